@@ -68,7 +68,7 @@ export interface HostDeps extends WorldParts {
   readonly keys: (node: number, file: KeyFile) => ClusterKeys;
   readonly log: WorldLog;
   /** The boot duration. Random by default. */
-  readonly bootTime?: (() => Millis) | undefined;
+  readonly bootTime?: ((node: number) => Millis) | undefined;
   /** Records a ground-truth event in the scenario's log. */
   readonly fact: (text: string) => void;
   readonly began: () => void;
@@ -263,7 +263,7 @@ export function createHost(deps: HostDeps): SimHost {
       bootId = Buffer.from(dice.bytes(16)).toString('hex');
       const boot = ++boots;
       note(`${self.name} powers on`);
-      timeline.after(deps.bootTime?.() ?? dice.between(MIN_BOOT_MS, MAX_BOOT_MS), () => {
+      timeline.after(deps.bootTime?.(self.id) ?? dice.between(MIN_BOOT_MS, MAX_BOOT_MS), () => {
         if (!powered || boot !== boots) return;
         hostGate.pass(() => {
           booted = true;

@@ -89,7 +89,7 @@ export interface WorldOptions {
   /** The bridge of a service, such as `br0` (bridges.ts). By default, this is its attribute `bridge`. */
   readonly bridgeOf?: (service: ServiceConfig) => string | undefined;
   /** The duration of the next boot. Random by default. */
-  readonly bootTime?: () => Millis;
+  readonly bootTime?: (node: number) => Millis;
   /** Called when the service's first resource on a node starts or its last one stops. */
   readonly activeChanged?: (service: string, node: number, is: boolean) => void;
   /** Called with each event of a daemon. */

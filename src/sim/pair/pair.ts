@@ -13,6 +13,8 @@ export interface Pair {
   readonly lan: Switch;
   /** Starts both hosts, places the guests, and connects the client. */
   start(): Promise<Client>;
+  /** Sets the duration of the host's next boots. With `undefined`, it is random again. */
+  setBootTime(node: number, ms: Millis | undefined): void;
   /** Advances time while the client keeps writing. */
   run(ms: Millis): Promise<void>;
   /** Advances time until the predicate holds. Violates L4 if that takes longer than `within`. */
@@ -34,8 +36,12 @@ const POLL_MS: Millis = 1_000;
 export function createPair(wiring: Wiring, seed: number): Pair {
   const { config } = readSimulationConfig(pairXml(wiring), 'cluster.xml');
   let client: Client | undefined;
+  const bootTimes = new Map<number, Millis | undefined>();
   const world: World = createWorldFrom(config, seed, undefined, {
-    bootTime: () => (client === undefined ? FIRST_BOOT_MS : world.dice.between(MIN_BOOT_MS, MAX_BOOT_MS)),
+    bootTime: (node) =>
+      client === undefined
+        ? FIRST_BOOT_MS
+        : (bootTimes.get(node) ?? world.dice.between(MIN_BOOT_MS, MAX_BOOT_MS)),
   });
   const lan = createSwitch(world);
 
@@ -82,5 +88,5 @@ export function createPair(wiring: Wiring, seed: number): Pair {
     return client;
   }
 
-  return { world, lan, start, run, until, isReady };
+  return { world, lan, start, run, until, isReady, setBootTime: (node, ms) => void bootTimes.set(node, ms) };
 }

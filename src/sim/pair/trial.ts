@@ -15,8 +15,8 @@ import { createPair, MAX_BOOT_MS, type Pair } from './pair.ts';
 export interface Limit {
   /** The longest time without an acknowledged write. */
   readonly gap: Millis;
-  /** Whether the guest may boot, once. */
-  readonly boots?: true;
+  /** How often the guest may boot. `true` means once. */
+  readonly boots?: true | number;
   /** Whether the guest must run on the other host before the fault is undone. */
   readonly moves?: true;
 }
@@ -31,8 +31,8 @@ export interface Trial {
   /** The limits for the guests of that host, and for the other guests. */
   readonly own: Limit;
   readonly others: Limit;
-  /** The hosts that may lose power, once. By default, none may. */
-  readonly off?: 'own' | 'both';
+  /** The hosts that may lose power, once, or how often each of them may. By default, none may. */
+  readonly off?: 'own' | 'both' | { readonly own: number; readonly others: number };
 }
 
 /** A live migration pauses a guest for less than this. */
@@ -52,8 +52,7 @@ export async function runTrial(trial: Trial, wiring: Wiring, node: number, seed:
     const check = (isInjected: boolean): void => {
       const problems = [
         ...world.hosts.flatMap(({ id, name, losses }) => {
-          const mayLosePower = trial.off === 'both' || (trial.off === 'own' && id === node);
-          return losses > Number(mayLosePower) ? `${name} has lost power ${times(losses)}` : [];
+          return losses > allowedLosses(trial, id === node) ? `${name} has lost power ${times(losses)}` : [];
         }),
         ...client.guests().flatMap((guest) => {
           const limit = guest.home === node ? trial.own : trial.others;
@@ -74,12 +73,17 @@ export async function runTrial(trial: Trial, wiring: Wiring, node: number, seed:
   });
 }
 
+function allowedLosses({ off }: Trial, isOwn: boolean): number {
+  if (typeof off === 'object') return isOwn ? off.own : off.others;
+  return Number(off === 'both' || (off === 'own' && isOwn));
+}
+
 function guestProblem(
   { service, home, gap, boots, servedBy }: Observed,
   limit: Limit,
   isInjected: boolean,
 ): string | undefined {
-  if (boots > Number(limit.boots === true)) return `${service} has booted ${times(boots)}`;
+  if (boots > Number(limit.boots ?? 0)) return `${service} has booted ${times(boots)}`;
   if (gap > limit.gap)
     return `${service} acknowledged no write for ${(gap / 1_000).toFixed(1)} s (limit: ${limit.gap / 1_000} s)`;
   if (servedBy === undefined) return `${service} does not acknowledge writes`;
