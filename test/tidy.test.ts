@@ -219,6 +219,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   // These calls run in other threads. commands.ts names `spawnGroup` as the default for other programs.
   'host/commands.ts': 'spawnGroup',
   'host/device-thread.ts': 'closeSync openSync readlinkSync realpathSync statSync writeSync',
+  'host/ipmi-thread.ts': 'closeSync existsSync openSync readlinkSync statSync',
   'host/kernel.ts': 'existsSync networkInterfaces readFileSync readdirSync',
   'host/spawn.ts': 'execa node:child_process readFileSync spawnGroup writeFileSync',
 };

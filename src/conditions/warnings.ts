@@ -173,6 +173,29 @@ export const WARNINGS = {
       ],
     }),
   },
+  'watchdog.blocked': {
+    area: 'fencing',
+    meaning: 'A write to the watchdog does not complete, so the watchdog may reset the node.',
+    render: ({ path, timeout, isBmc }: Named<'path' | 'timeout'> & { readonly isBmc: boolean }) => ({
+      summary: `${isBmc ? 'the BMC' : 'the driver'} does not accept the feedings of ${path}, so the watchdog may reset this node ${timeout} after the last one`,
+      remedies: [
+        isBmc
+          ? advise`stop the timer from another host with "ipmitool -I lanplus -H BMC -U USER mc watchdog off", and switch to <bmc_timer/>, which never resets a host (docs/watchdog.md)`
+          : advise`check dmesg for errors of the watchdog driver`,
+      ],
+    }),
+  },
+  'watchdog.bmc-resets': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: "cluster.xml has `<bmc_timer>`, but the BMC's timer is still the watchdog of the node.",
+    render: (_: object) => ({
+      summary: "the BMC's timer can still reset this node, because ipmi_watchdog provides its watchdog",
+      remedies: [
+        advise`remove ipmi_watchdog from /etc/modules-load.d as described in docs/watchdog.md, and then run ${picket('reboot', '--all')}`,
+      ],
+    }),
+  },
   'watchdog.depends-on-bmc': {
     area: 'fencing',
     meaning: 'The watchdog stops when the BMC restarts, so the fence method `self` is not used.',
@@ -213,6 +236,33 @@ export const WARNINGS = {
     render: (_: object) => ({
       summary: 'the fence method "self" cannot be used, because the watchdog stops if picketd crashes',
       remedies: [advise`use a watchdog that lists MAGICCLOSE in wdctl, or load its driver with nowayout=1`],
+    }),
+  },
+  'watchdog.timer-in-use': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning:
+      "Another program or the firmware runs the BMC's timer with an action, so `<bmc_timer>` is not used.",
+    render: (_: object) => ({
+      summary:
+        "another program or the firmware uses the BMC's timer as a watchdog, so a crash of this node is detected only after deadtime",
+      remedies: [
+        advise`stop that program (such as bmc-watchdog, or systemd with ipmi_watchdog), or disable the OS watchdog in the firmware settings; Picket uses the timer a minute after it has stopped`,
+      ],
+    }),
+  },
+  'watchdog.timer-not-fed': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning:
+      'The timer of `<bmc_timer>` cannot be fed. The host is not reset, but its crash is detected later.',
+    render: ({ cause, isMissing }: Named<'cause'> & { readonly isMissing: boolean }) => ({
+      summary: `cannot feed the BMC's timer, so a crash of this node is detected only after deadtime: ${cause}`,
+      remedies: [
+        isMissing
+          ? advise`load the drivers with "modprobe -a ipmi_si ipmi_devintf", and list them in /etc/modules-load.d (docs/watchdog.md)`
+          : advise`check dmesg for IPMI errors, and restart the BMC if this continues; the host keeps running`,
+      ],
     }),
   },
   'watchdog.timeout-differs': {

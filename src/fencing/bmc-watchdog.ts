@@ -61,11 +61,18 @@ const COARSE_TICK: Millis = 1_000;
 const SURE_SHARE = 0.9;
 /** A shorter limit would mistake a busy BMC or a long garbage collection for a crash. */
 const SHORTEST_LIMIT: Millis = 1_500;
+/** The countdown has 16 bits. */
+const LONGEST_TIMEOUT: Millis = 6_553_000;
 
 /** The gap between feeds after which a node is treated as stalled. It normally feeds once per keepalive. */
 export function unfedLimit({ keepalive, deadtime, fastFailover }: Timing): Millis {
   const limit = Math.max(deadtime / 2, 2 * keepalive);
   return fastFailover ? Math.min(limit, Math.max(3 * keepalive, SHORTEST_LIMIT)) : limit;
+}
+
+/** The timeout of `<bmc_timer>`. It must outlast the deadtime, because an expired timer provides no information. */
+export function evidenceTimeout({ deadtime }: Pick<Timing, 'deadtime'>): Millis {
+  return Math.min(Math.max(60_000, 3_000 * Math.ceil(deadtime / 1_000)), LONGEST_TIMEOUT);
 }
 
 /** The time since the last feeding as the timer shows it, its resolution, and the time that has certainly passed. */

@@ -24,16 +24,11 @@ interface Reply {
  * The code is inline, because a package upgrade may have replaced the files by the time the thread starts. The thread
  * allocates little, so it compacts its heap only once, before the first call.
  */
-const PROGRAM = `
+const program = (definitions: string): string => `
 const fs = require('node:fs');
 const { parentPort } = require('node:worker_threads');
-const calls = {
-  id: () => Number(fs.readlinkSync('/proc/thread-self').split('/').at(-1)),
-  resolve: (path) => ({ mode: fs.statSync(path).mode, path: fs.realpathSync(path) }),
-  open: fs.openSync,
-  write: (fd, text, deadline) => Number(process.hrtime.bigint()) / 1e6 <= deadline && fs.writeSync(fd, text) > 0,
-  close: fs.closeSync,
-};
+const calls = { id: () => Number(fs.readlinkSync('/proc/thread-self').split('/').at(-1)) };
+${definitions}
 globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 parentPort.on('message', ([name, ...args]) => {
   try {
@@ -43,13 +38,26 @@ parentPort.on('message', ([name, ...args]) => {
   }
 });`;
 
-/** The thread starts at the first call, and `started` then receives its kernel thread ID. */
-export function createDeviceThread(started: (thread: number) => void): DeviceThread {
+const DEVICE_CALLS = `Object.assign(calls, {
+  resolve: (path) => ({ mode: fs.statSync(path).mode, path: fs.realpathSync(path) }),
+  open: fs.openSync,
+  write: (fd, text, deadline) => Number(process.hrtime.bigint()) / 1e6 <= deadline && fs.writeSync(fd, text) > 0,
+  close: fs.closeSync,
+});`;
+
+/**
+ * Returns a function that executes a call by its name. `definitions` is JavaScript that adds functions to `calls`. The
+ * thread starts at the first call, and `started` then receives its kernel thread ID.
+ */
+export function createCallThread(
+  definitions: string,
+  started: (thread: number) => void,
+): <T>(...request: readonly unknown[]) => Promise<T> {
   const pending: ((reply: Reply) => void)[] = [];
   let worker: Worker | undefined;
 
   function start(): Worker {
-    const created = new Worker(PROGRAM, { eval: true, execArgv: [], trackUnmanagedFds: false });
+    const created = new Worker(program(definitions), { eval: true, execArgv: [], trackUnmanagedFds: false });
     created.on('message', (reply: Reply) => {
       pending.shift()?.(reply);
       if (pending.length === 0) created.unref();
@@ -73,11 +81,14 @@ export function createDeviceThread(started: (thread: number) => void): DeviceThr
     });
   }
 
-  async function call<T>(...request: readonly unknown[]): Promise<T> {
+  return async (...request) => {
     worker ??= start();
     return send(worker, request);
-  }
+  };
+}
 
+export function createDeviceThread(started: (thread: number) => void): DeviceThread {
+  const call = createCallThread(DEVICE_CALLS, started);
   return {
     resolve: (path) => call('resolve', path),
     open: (path, flags) => call('open', path, flags),

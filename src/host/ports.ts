@@ -383,6 +383,28 @@ export interface Watchdog {
   close(disarm: boolean): Promise<void>;
 }
 
+/**
+ * The watchdog timer of the host's own BMC, reached through an IPMI device such as /dev/ipmi0. A call may take 30 s,
+ * and rejects with HostError (ENOENT if the device is missing). A command that has timed out may still take effect.
+ */
+export interface LocalBmc {
+  readTimer(device: string): Promise<LocalTimer>;
+  /** Stops the timer, and sets its timeout (whole seconds) with no action, no interrupt and no logging. */
+  setTimer(device: string, timeout: Millis): Promise<void>;
+  /** Starts or restarts the countdown with the current settings, whichever program has made them. */
+  startTimer(device: string): Promise<void>;
+}
+
+export interface LocalTimer {
+  readonly isRunning: boolean;
+  /** Whether the operating system has set the timer, as opposed to the firmware or the boot loader. */
+  readonly isBySystem: boolean;
+  /** Whether the timer resets, powers off or interrupts the host. */
+  readonly hasAction: boolean;
+  readonly initialMs: Millis;
+  readonly remainingMs: Millis;
+}
+
 /** Notifications to systemd. They are fire and forget, and are sent only if systemd requested them. */
 export interface Notify {
   ready(): void;
@@ -422,6 +444,7 @@ export interface Host {
   readonly log: Log;
   readonly kernel: Kernel;
   readonly watchdogs: Watchdogs;
+  readonly localBmc: LocalBmc;
   readonly lockManager: LockManager;
   readonly notify: Notify;
   readonly webhooks: Webhooks;

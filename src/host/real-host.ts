@@ -6,6 +6,7 @@ import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
 import { createKernel, type KernelOptions } from '#src/host/kernel.ts';
+import { createLocalBmc } from '#src/host/local-bmc.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
 import { createLog, type LogLevel, logForm } from '#src/host/log.ts';
 import { memoryFiles } from '#src/host/memory-files.ts';
@@ -49,6 +50,7 @@ export function createHost(options: HostOptions): Host {
     webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
     watchdogs: createWatchdogs(commands, options.watchdog),
+    localBmc: createLocalBmc(commands),
     notify: createNotify({
       env: process.env,
       pid: process.pid,

@@ -123,6 +123,8 @@ export type Action =
       readonly drift: number;
       readonly isFast: boolean;
     }
+  /** Sets how long the node's BMC takes for each command from its host. Its network interface keeps working. */
+  | { readonly kind: 'ipmi-latency'; readonly node: At; readonly ms: Millis }
   /** The node's BMC loses its watchdog timer until the next feeding, as it does when it restarts. */
   | { readonly kind: 'watchdog-lost'; readonly node: At }
   /** All sessions of the node break now; new ones may be opened. */

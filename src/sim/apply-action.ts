@@ -78,6 +78,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'watchdog-latency':
       world.host(what.node).setWatchdogLatency(what.ms);
       return true;
+    case 'ipmi-latency':
+      world.host(what.node).bmcWatchdog.setIpmiLatency(what.ms);
+      return true;
     case 'watchdog-clock':
       world.host(what.node).bmcWatchdog.setClock(what.tick, 1 + (what.isFast ? what.drift : -what.drift));
       return true;

@@ -22,7 +22,7 @@ import { startOrder } from '#src/config/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
-import type { Files, Log, Millis, Watchdogs } from '#src/host/ports.ts';
+import type { Files, LocalBmc, Log, Millis, Watchdogs } from '#src/host/ports.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { toLedger } from '#src/membership/ledger.ts';
@@ -81,6 +81,7 @@ export interface DaemonParts extends WorldParts {
   readonly wallAtStart: () => Millis;
   readonly log: Log;
   readonly watchdogs: Watchdogs;
+  readonly localBmc: LocalBmc;
   readonly restart: () => void;
   readonly reboot: () => void;
   readonly exit: (poweroff: boolean) => void;
@@ -157,6 +158,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
         mtu: () => parts.wires.network.hostMtu,
       },
       watchdogs: parts.watchdogs,
+      localBmc: parts.localBmc,
       lockManager: parts.locks.port(self.id, life),
     },
     log,

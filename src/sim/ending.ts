@@ -70,6 +70,7 @@ export function repair(world: World): void {
   for (const host of world.hosts) {
     host.wake();
     host.setWatchdogLatency(0);
+    host.bmcWatchdog.setIpmiLatency(0);
     host.disk.become('ok');
     host.disk.tears = false;
     power.setMode(host.id, 'ok');

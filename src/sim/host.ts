@@ -7,6 +7,7 @@ import type { Node } from '#src/cluster/node.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';
+import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';
 import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
 import { createLife, type Life } from './life.ts';
@@ -14,7 +15,7 @@ import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
 import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
-import { type BmcWatchdog, createSimWatchdog } from './watchdog.ts';
+import { createSimWatchdog } from './watchdog.ts';
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
@@ -37,7 +38,7 @@ export interface SimHost extends Powered {
   keyFile: KeyFile;
   /** Whether the next daemon applies `fast_failover` from cluster.xml. */
   appliesFastFailover: boolean;
-  readonly bmcWatchdog: BmcWatchdog;
+  readonly bmcWatchdog: SimBmcTimer;
   /** Whether the last daemon read the cluster's key. */
   readonly hasClusterKey: boolean;
   /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
@@ -108,6 +109,7 @@ export function createHost(deps: HostDeps): SimHost {
     host.powerOff('shot');
     host.powerOn();
   });
+  const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;
   let mains = false;
   let booted = false;
@@ -154,6 +156,7 @@ export function createHost(deps: HostDeps): SimHost {
       wallAtStart: () => wallAtStart,
       log: log.of(self.name),
       watchdogs: watchdog.port(mine),
+      localBmc: bmc.port(mine),
       restart: () => host.restartDaemon(),
       reboot: () => void host.reboot(),
       exit: (poweroff: boolean) => (poweroff ? host.powerOff() : void stopped(daemon)),
@@ -204,8 +207,8 @@ export function createHost(deps: HostDeps): SimHost {
     processes,
     keyFile: 'shared',
     appliesFastFailover: true,
-    bmcWatchdog: watchdog,
-    bmcTimer: watchdog.timer,
+    bmcWatchdog: bmc,
+    bmcTimer: bmc.timer,
     setWatchdogLatency: watchdog.setLatency,
     get powered() {
       return powered;
@@ -251,6 +254,7 @@ export function createHost(deps: HostDeps): SimHost {
       end('power-lost');
       hostGate.forget();
       watchdog.powerLost();
+      bmc.powerLost();
       processes.powerLost();
       disk.powerLost(dice, deps.torn);
       deps.powerLost();

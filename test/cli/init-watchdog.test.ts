@@ -1,4 +1,4 @@
-/** When `picket init` changes the watchdog drivers of its hosts, and which cluster.xml results. */
+/** When `picket init` loads the IPMI drivers of its hosts, and which cluster.xml results. */
 import { expect, test, vi } from 'vitest';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
@@ -32,7 +32,7 @@ async function init(options: InitOptions, failing?: number) {
       const [, written] = /base64 -d >\S*cluster\.xml\.new\S* <<\S+\n([^-]*)\nEND-/.exec(script) ?? [];
       if (written !== undefined) xml = Buffer.from(written, 'base64').toString();
       if (script.includes('part name')) return { code: 0, stdout: inventoryOf(id) };
-      const loads = script.includes('modprobe ipmi_watchdog');
+      const loads = script.includes('modprobe -a ipmi_si ipmi_devintf');
       if (loads) loaded.push(id);
       return loads && id === failing ? { code: 1, stdout: 'Module not found' } : { code: 0, stdout: '' };
     },
@@ -45,11 +45,12 @@ async function init(options: InitOptions, failing?: number) {
   return { loaded, xml, notes: devices.notes.join('\n') };
 }
 
-test('both hosts load the driver, and the cost is shown', async () => {
+test('both hosts load the driver, and cluster.xml has no watchdog that could reset them', async () => {
   const { loaded, xml, notes } = await init({});
   expect(loaded).toEqual([1, 2]);
-  expect(xml).toMatch(/<heartbeat fast_failover="yes" keepalive="500ms">.*<watchdog timeout="60s"\/>/s);
-  expect(notes).toContain('hangs for 60 s is then reset. To decline, use --no-bmc-watchdog');
+  expect(xml).toMatch(/<heartbeat fast_failover="yes" keepalive="500ms">.*<bmc_timer\/>/s);
+  expect(xml).not.toContain('<watchdog');
+  expect(notes).toContain('To decline, use --no-bmc-watchdog');
 });
 
 test('a dry run changes nothing', async () => {
@@ -60,12 +61,12 @@ test('a dry run changes nothing', async () => {
   });
 });
 
-test('cluster.xml has no watchdog if it is declined, or if one host cannot load the driver', async () => {
+test('cluster.xml has no timer if it is declined, or if one host cannot load the driver', async () => {
   const [declined, failed] = [await init({ bmcWatchdog: false }), await init({}, 2)];
   expect(declined.loaded).toEqual([]);
   expect(failed.notes).toContain('n2: Module not found');
   for (const { xml } of [declined, failed]) {
     expect(xml).toContain('fast_failover="yes"');
-    expect(xml).not.toContain('<watchdog');
+    expect(xml).not.toContain('<bmc_timer');
   }
 });

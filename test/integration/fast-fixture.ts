@@ -27,7 +27,9 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
     const text = await readFile(clusterFile(lab), 'utf8');
     await writeFile(
       clusterFile(lab),
-      text.replaceAll(/ (fast_failover|overcommit|on_network_loss)="[^"]*"/g, ''),
+      text
+        .replaceAll(/ (fast_failover|overcommit|on_network_loss)="[^"]*"/g, '')
+        .replace(/<bmc_timer[^>]*>/, '<watchdog timeout="60s"/>'),
     );
     await lab.install(node, bootScript(lab, node, home));
   });

@@ -57,6 +57,16 @@ export function watchdogFile({ lab, node }: BmcPlace): string {
   return `${lab}/nodes/${node}/watchdog`;
 }
 
+/** The socket that takes the place of the node's /dev/ipmi0, where its BMC is the small one. */
+export function ipmiDevice({ lab, node }: Pick<BmcPlace, 'lab' | 'node'>): string {
+  return `${lab}/nodes/${node}/ipmi0`;
+}
+
+/** While this file exists, the small BMC does not respond to its own host. */
+export function hangFile({ lab, node }: Pick<BmcPlace, 'lab' | 'node'>): string {
+  return `${lab}/nodes/${node}/bmc-hangs`;
+}
+
 function configuration({ lab, node, index }: BmcPlace, password: string): string {
   const auths = ['callback', 'user', 'operator', 'admin'].map(
     (who) => `    allowed_auths_${who} none md2 md5 straight`,
@@ -116,8 +126,11 @@ async function prepareSmallBmc(
     slots: 8,
     script: [`${lab}/bin/chassis.sh`, lab, node],
     watchdogFile: watchdogFile(place),
+    ipmiDevice: ipmiDevice(place),
+    hangFile: hangFile(place),
     ...small,
   };
+  await rm(ipmiDevice(place), { force: true });
   if (small?.hostSocket !== undefined) await rm(small.hostSocket, { force: true });
   await writeFile(`${directory}/settings.json`, JSON.stringify(settings));
   return [process.execPath, `${import.meta.dirname}/small-bmc/main.ts`, `${directory}/settings.json`];

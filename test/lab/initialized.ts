@@ -5,7 +5,6 @@ import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { CONFIG_DIRECTORY } from '#src/apps/setup/inventory.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { IPMI, REDFISH } from '#src/apps/setup/protocols.ts';
-import { RECOMMENDED } from '#src/config/recommended.ts';
 import { BMC_USER } from './bmc.ts';
 import { DAEMON_PID } from './disturbances.ts';
 import { PICKET_HOME } from './install.ts';
@@ -15,7 +14,7 @@ import { clusterFile, PASSWORD, picketd, writeKey } from './picket.ts';
 export interface Initialized {
   /** The contents of <rm>. */
   readonly services: string;
-  /** Whether init found a watchdog in the BMCs. */
+  /** Whether init found the local BMCs, and therefore wrote `<bmc_timer>`. */
   readonly bmcWatchdog?: boolean;
   /** Whether init was given a witness, and therefore also set up self-fencing with the chipset's watchdog. */
   readonly witness?: boolean;
@@ -27,12 +26,14 @@ export interface Initialized {
   readonly fenceDaemon?: string;
 }
 
+/** The hosts share /dev, but each has its own /run. */
+const IPMI_DEVICE = '/run/ipmi0';
 const LINKS = ['lan0', 'lan1'] as const;
 
 /** The options for `createLab`. The small BMC is used because the watchdog of ipmi_sim does not work. */
 export function bmcsFor({ redfish, witness }: Partial<Initialized>): LabOptions {
   return {
-    ...(redfish ? { protocols: 'redfish' } : { smallBmc: { watchdogMs: RECOMMENDED.bmcWatchdogTimeout } }),
+    ...(redfish ? { protocols: 'redfish' } : { smallBmc: {} }),
     ...(witness && { witness, chipsetWatchdogMs: 10_000 }),
   };
 }
@@ -64,6 +65,7 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
     bmcWatchdog,
   })
     .replace('<heartbeat', `<heartbeat auth="${CONFIG_DIRECTORY}/authkey" ${heartbeat}`)
+    .replace('<bmc_timer', `<bmc_timer device="${IPMI_DEVICE}"`)
     .replace('<fence_daemon', `<fence_daemon ${fenceDaemon}`)
     .replace(/<rm (.*)\/>/, `<rm $1>${services}</rm>`);
   const inLab = (path: string): string => path.replaceAll(CONFIG_DIRECTORY, lab.shared);
@@ -83,5 +85,5 @@ export async function bootWitness(lab: Lab, home = PICKET_HOME): Promise<void> {
 export function bootScript(lab: Lab, node: string, home?: string): string {
   const chipset = lab.chipsetWatchdog(node);
   const watchdog = existsSync(chipset) ? chipset : lab.watchdogFile(node);
-  return `echo $$ >${DAEMON_PID}\nexec ${picketd(lab, node, home)} --watchdog ${watchdog}\n`;
+  return `ln -sf ${lab.ipmiDevice(node)} ${IPMI_DEVICE}\necho $$ >${DAEMON_PID}\nexec ${picketd(lab, node, home)} --watchdog ${watchdog}\n`;
 }

@@ -19,6 +19,7 @@ import { auditLog, auditPower } from './audit.ts';
 import {
   type BmcPlace,
   bmcRuns,
+  ipmiDevice,
   ipmitool,
   loginsOf,
   type RedfishChoice,
@@ -74,6 +75,8 @@ export interface Lab {
   bootIdFile(node: string): string;
   /** With `smallBmc`: the file through which the node feeds the watchdog of its BMC, for `picketd --watchdog`. */
   watchdogFile(node: string): string;
+  /** With `smallBmc`: the socket through which the node reaches its own BMC, for `<bmc_timer device>`. */
+  ipmiDevice(node: string): string;
   /** With `chipsetWatchdogMs`: the same for the watchdog of its chipset. */
   chipsetWatchdog(node: string): string;
   /** A path of the node (such as /run/picket/control.sock) as the test reaches it; valid until the node dies. */
@@ -290,6 +293,7 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     bootIdFile: (node) => own(node, 'boot-id'),
     watchdogFile: (node) => watchdogFile(place(node)),
     chipsetWatchdog: (node) => own(node, 'chipset-watchdog'),
+    ipmiDevice: (node) => ipmiDevice(place(node)),
     inside: async (node, path) => `/proc/${await running(node)}/root${path}`,
     install: (node, script) => writeFile(own(node, 'rc'), script),
     output: (node) => readFile(own(node, 'rc.log'), 'utf8').catch(() => ''),

@@ -8,7 +8,7 @@
  * | model step       | implementation |
  * | ---------------- | --- |
  * | tick: heartbeats | membership/detector.ts: `silent` is silentFor, and `unheard` is unheardFor |
- * | feed             | cluster/quorum/watchdog-controller.ts recordGap; `yields` is delayAfterStall in race-controller.ts |
+ * | feed             | cluster/quorum/bmc-timer.ts recordGap; `yields` is delayAfterStall in race-controller.ts |
  * | MAY_READ, read   | cluster/fencing/evidence-watch.ts; fencing/bmc-watchdog.ts judgeTimer |
  * | IN_TURN          | fencing/race.ts untilTurn; cluster/fencing/race-weights.ts sinceLoss |
  * | MAY_SKIP, send   | cluster/fencing/race-controller.ts untilPowerOff |

@@ -87,7 +87,7 @@ test.each([
     ping: wiring.witness ? undefined : '10.20.0.254',
     witness: wiring.witness ? '10.20.0.250' : undefined,
     watchdog: isFallback,
-    bmcWatchdog: wiring.watchdog === 'bmc',
+    bmcWatchdog: wiring.watchdog !== 'none',
   });
   const settings = ({ nodes, services: _, heartbeat, watchdog, ...rest }: ClusterConfig): unknown => ({
     ...rest,

@@ -45,6 +45,7 @@ describe('random scenarios', () => {
       | 'watchdog-clock'
       | 'watchdog-lost'
       | 'watchdog-latency'
+      | 'ipmi-latency'
       | 'manual-migration'
       | 'manual-start'
       | 'restart-network'

@@ -63,6 +63,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   loss: one('loss', { lost: SHARE, doubled: SHARE, late: SHARE }),
   latency: one('latency', { ms: MS }),
   'watchdog-latency': one('watchdog-latency', { node: NODE, ms: MS }),
+  'ipmi-latency': one('ipmi-latency', { node: NODE, ms: MS }),
   'watchdog-clock': one('watchdog-clock', { node: NODE, tick: MS, drift: SHARE, isFast: fc.boolean() }),
   'watchdog-lost': one('watchdog-lost', { node: NODE }),
   'fast-failover': one('fast-failover', { node: NODE, on: fc.boolean() }),

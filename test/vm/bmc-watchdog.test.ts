@@ -1,50 +1,31 @@
-/** A BMC watchdog, fed through the kernel's ipmi_watchdog and read over the network (docs/watchdog.md). */
+/** `<bmc_timer>` through the kernel's /dev/ipmi0, next to the watchdog of the chipset (docs/watchdog.md). */
+import { rm, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import type { ClusterEvent } from '#src/api/types/status.ts';
-import { BMC_USER } from '#test/lab/bmc.ts';
-import { followEvents } from '#test/lab/control.ts';
-import { partition } from '#test/lab/faults.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { hangFile } from '#test/lab/bmc.ts';
 import { until } from '#test/lab/until.ts';
+import { eventOf, PREFER_N2, sendToBmc } from './bmc-timer.ts';
 import {
-  boot,
+  bootTogether,
   createVmCluster,
   lastConsoles,
   ownerOf,
-  PASSWORD,
-  startPicket,
+  POLL_MS,
   statusWhen,
   together,
   WAIT_MS,
 } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
-const TIMEOUT_S = 90;
-/** The time allowed for reading a past event. */
-const PAST_MS = 60_000;
-/** n2 has the higher fencing priority, so n1 is second in a fence race until it has taken over. */
-const RM = `  <rm>
-    <failoverdomains>
-      <failoverdomain name="prefer-n2" ordered="1">
-        <failoverdomainnode name="n2" priority="1"/><failoverdomainnode name="n1" priority="2"/>
-      </failoverdomain>
-    </failoverdomains>
-    <service name="web" domain="prefer-n2">
-      <process name="web" command="/bin/sleep 1000000"/>
-    </service>
-  </rm>`;
-const LOAD_DRIVER =
-  'echo ipmi_watchdog >/etc/modules-load.d/ipmi-watchdog.conf; modprobe ipmi_watchdog; sync';
+const OWN_TIMER = /SMS\/OS.*Started\/Running.*No action.*Initial Countdown: +60\.0 sec/s;
 
 let lab: VmLab;
-let boots: Record<string, string>;
+let boots: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
-  const more = `<watchdog timeout="${TIMEOUT_S}s"/>`;
-  lab = await createVmCluster({ rm: RM, more, agent: 'fence_ipmi', bmcWatchdog: true, later: true });
-  boots = { ...(await boot(lab)) };
-  for (const node of lab.nodes) await lab.must(node, ['sh', '-ec', LOAD_DRIVER]);
-  await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
-  await together(lab);
+  const more = '<bmc_timer/><watchdog timeout="60s"/>';
+  lab = await createVmCluster({ rm: PREFER_N2, more, agent: 'fence_ipmi', localBmc: true });
+  boots = await bootTogether(lab);
   await statusWhen(lab, 'n1', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
 });
 afterEach(async ({ task }) => {
@@ -52,92 +33,71 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => lab?.destroy());
 
-async function eventOf(node: string, wanted: string, since = 0, deadline = WAIT_MS): Promise<ClusterEvent> {
-  const events = followEvents(lab.socket(node));
-  try {
-    return await events.wait(wanted, ({ name, at }) => name === wanted && at >= since, deadline);
-  } finally {
-    events.close();
-  }
+const timerOf = (node: string): Promise<string> => sendToBmc(lab, node, 'mc watchdog get');
+const isUsed = ({ timing }: StatusDocument, node: string): boolean =>
+  timing?.failover?.find((one) => one.node === node)?.bmcWatchdog === 'yes';
+
+function timerRuns(node: string): Promise<true> {
+  const check = async (): Promise<true | undefined> => OWN_TIMER.test(await timerOf(node)) || undefined;
+  return until(`the timer of ${node}`, check, WAIT_MS, undefined, POLL_MS);
 }
 
-/** The node's watchdog timer, as read by ipmitool on its peer. */
-function timerOf(node: string): Promise<string> {
-  const way = ['-I', 'lanplus', '-C', '3', '-H', lab.bmcAddress(node), '-U', BMC_USER, '-E'];
-  const script = 'read -r IPMI_PASSWORD; export IPMI_PASSWORD; exec ipmitool "$@" mc watchdog get';
-  return lab.must(node === 'n1' ? 'n2' : 'n1', ['sh', '-c', script, 'sh', ...way], {
-    input: `${PASSWORD}\n`,
-  });
-}
-
-async function comesBack(node: string): Promise<void> {
-  boots[node] = await lab.reach(node, boots[node]);
-  await together(lab);
-}
-
-test('the daemon arms the watchdog with the timeout from cluster.xml, and the peer can read it', async () => {
-  expect((await eventOf('n2', 'watchdog.armed')).data).toEqual({
-    identity: 'IPMI',
-    timeout: TIMEOUT_S * 1_000,
-  });
+test('the peer reads a timer without an action, and the chipset keeps /dev/watchdog', async () => {
+  await statusWhen(lab, 'n1', 'both timers', (status) => lab.nodes.every((node) => isUsed(status, node)));
   const timer = await timerOf('n2');
-  expect(timer).toMatch(/SMS\/OS.*Started\/Running.*Hard Reset/s);
-  expect(timer).toMatch(new RegExp(`Initial Countdown: +${TIMEOUT_S}\\.0 sec`));
+  expect(timer).toMatch(OWN_TIMER);
+  expect(timer).toMatch(/Logging: +Off.*Pre-timeout interrupt: +None/s);
+  expect((await eventOf(lab, 'n2', 'watchdog.armed')).data).toMatchObject({ identity: 'i6300ESB timer' });
 });
 
-test('the watchdog keeps running while the daemon restarts', async () => {
+test('the timer is set again after it was changed', async () => {
+  await sendToBmc(lab, 'n2', 'mc watchdog off');
+  expect(await timerRuns('n2')).toBe(true);
+});
+
+test('a BMC that hangs causes a warning and no reset, and is used again when it recovers', async () => {
   const since = Date.now();
-  await lab.must('n2', ['systemctl', 'restart', 'picket'], { timeout: WAIT_MS });
-  expect((await eventOf('n2', 'watchdog.armed', since)).data).toMatchObject({ identity: 'IPMI' });
-  await together(lab);
-  expect(await timerOf('n2')).toContain('Started/Running');
+  const hang = hangFile({ lab: lab.directory, node: 'n2' });
+  await writeFile(hang, '');
+  const failed = await eventOf(lab, 'n2', 'watchdog.timer-failed', since);
+  console.log(`figure: the hang was reported after ${failed.at - since} ms: ${failed.message}`);
+  await statusWhen(lab, 'n1', 'the withdrawal', (status) => !isUsed(status, 'n2'));
+  const hasExpired = async (): Promise<true | undefined> =>
+    /Is: +Stopped/.test(await timerOf('n2')) || undefined;
+  await until('the expiry', hasExpired, WAIT_MS, undefined, POLL_MS);
+  await rm(hang);
+  await statusWhen(lab, 'n1', 'the recovery', (status) => isUsed(status, 'n2'));
+  expect(await timerOf('n2')).toMatch(OWN_TIMER);
+  expect(await lab.reach('n2')).toBe(boots['n2']);
   expect(await lab.orders('n2')).toEqual([]);
 });
 
 test('the host with the lower fencing priority skips the fence delay for a dead peer', async () => {
   const killed = await lab.kill('n2');
-  await eventOf('n1', 'fence.succeeded');
-  const skipped = await eventOf('n1', 'fence.delay-skipped', 0, PAST_MS);
-  const dead = await eventOf('n1', 'peer.dead', killed);
+  const skipped = await eventOf(lab, 'n1', 'fence.delay-skipped', killed);
+  console.log(`figure: ${skipped.at - killed} ms after the death: ${skipped.message}`);
   await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
-  const [off] = await lab.orders('n2');
-  expect(off?.order).toBe('set power 0');
-  console.log(
-    `figure: the fence delay was skipped ${skipped.at - dead.at} ms after the peer was declared dead: ${skipped.message}`,
-  );
-  await comesBack('n2');
-  expect(await timerOf('n2')).toContain('Started/Running');
+  expect((await lab.orders('n2'))[0]?.order).toBe('set power 0');
+  await lab.reach('n2', boots['n2']);
+  await together(lab);
+  await timerRuns('n2');
 });
 
-test('when both hosts feed their watchdogs, the one with the higher fencing priority fences first', async () => {
-  await lab.setFaults(partition(['n1'], ['n2']));
-  const before = (await lab.orders('n2')).length;
-  const off = await until('the fence of n2', async () => (await lab.orders('n2'))[before], WAIT_MS);
-  expect(off.order).toBe('set power 0');
-  await lab.setFaults([]);
-  await comesBack('n2');
-  expect(await lab.orders('n1')).toEqual([]);
-});
-
-test('a daemon that has handed over all services disarms the watchdog when it exits', async () => {
+test('a clean stop stops the timer', async () => {
   await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
   expect(await timerOf('n2')).toMatch(/Watchdog Timer Is: +Stopped/);
-  await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: WAIT_MS });
-  await together(lab);
 });
 
-test('a host whose own BMC has failed reports that, and still fences its peer', async () => {
+test("another program's watchdog is reported, and neither changed nor fed", async () => {
+  // The timer use is "OS load", with a hard reset after 3,000 s.
+  await sendToBmc(lab, 'n2', 'raw 6 0x24 3 1 0 0 0x30 0x75');
+  await sendToBmc(lab, 'n2', 'mc watchdog reset');
   const since = Date.now();
-  await lab.stopBmc('n1');
-  const failed = await eventOf('n1', 'watchdog.failed', since);
-  expect(failed.message).toContain("this host's BMC rejected the attempt to feed");
-  // Until its timer expires, n1 appears dead to its peer and therefore yields.
-  const hasRunOut = async () => Date.now() > failed.at + TIMEOUT_S * 1_000 || undefined;
-  await until('the end of its timer', hasRunOut, WAIT_MS);
-  const killed = await lab.kill('n2');
-  const fenced = await eventOf('n1', 'fence.succeeded', killed);
-  console.log(`figure: fenced ${fenced.at - killed} ms after the death`);
-  await statusWhen(lab, 'n1', 'a warning', (status) =>
-    JSON.stringify(status).includes('watchdog is not armed'),
-  );
+  await lab.must('n2', ['systemctl', 'start', 'picket'], { timeout: WAIT_MS });
+  const failed = await eventOf(lab, 'n2', 'watchdog.timer-failed', since);
+  expect(failed.message).toContain('another program or the firmware');
+  const elapsed = (Date.now() - since) / 1_000;
+  const timer = await timerOf('n2');
+  expect(timer).toMatch(/OS Load.*Started\/Running.*Hard Reset/s);
+  expect(Number(/Present Countdown: +([\d.]+)/.exec(timer)?.[1])).toBeLessThan(3_001 - elapsed);
 });

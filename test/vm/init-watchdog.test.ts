@@ -1,10 +1,10 @@
 /**
- * `picket init` sets up the BMC watchdog on real kernels, and leaves a watchdog that is in use alone. Node.js starts
+ * `picket init` loads the drivers for the BMC's timer on real kernels, next to the chipset's watchdog. Node.js starts
  * slowly on these hosts, so only the last test runs the command there. The others run its steps over SSH.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs } from '#src/apps/cli/setup/bmc-watchdogs.ts';
-import { BLACKLIST_FILE, LOAD_FILE } from '#src/apps/setup/bmc-watchdog.ts';
+import { LOAD_FILES, type TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';
 import type { Shell } from '#src/host/ports.ts';
 import { openShell } from '#src/host/shell.ts';
@@ -18,7 +18,6 @@ const CONFIG = read(
 );
 
 let lab: VmLab;
-let boots: Readonly<Record<string, string>>;
 let notes: string[] = [];
 const shells: Shell[] = [];
 
@@ -27,22 +26,20 @@ const sh = (node: string, script: string): Promise<string> => lab.must(node, ['s
 const onBoth = (script: string): Promise<string[]> =>
   Promise.all(lab.nodes.map(async (node) => (await sh(node, script)).trim()));
 const drivers = (): Promise<string[]> =>
-  onBoth('cd /sys/module; echo $(ls -d softdog ipmi_watchdog 2>/dev/null)');
+  onBoth('cd /sys/module; echo $(ls -d i6300esb ipmi_devintf ipmi_watchdog 2>/dev/null)');
 
 beforeAll(async () => {
-  lab = await createVmLab({ password: PASSWORD, bmcWatchdog: true, files: () => ({}) });
-  boots = await boot(lab);
+  lab = await createVmLab({ password: PASSWORD, localBmc: true, files: () => ({}) });
+  await boot(lab);
   // Without libvirt, a connection to its socket keeps systemd busy.
   await onBoth('rm /usr/bin/virsh');
-  // softdog claims /dev/watchdog in the same way as the driver of a chipset.
-  await sh('n2', 'modprobe softdog soft_margin=3600');
 });
 afterAll(async () => {
   for (const shell of shells) shell.close();
   await lab?.destroy();
 });
 
-async function plan(): Promise<readonly HostChange[]> {
+async function plan(driver: TimerDriver = 'ipmi_devintf'): Promise<readonly HostChange[]> {
   const hosts = lab.nodes.map(async (name) => {
     const args = ['-c', `${lab.shell(name).replace(' -t ', ' -T ')} sh`];
     const shell = openShell({ file: 'sh', args, env: { PATH: process.env['PATH'] ?? '' } });
@@ -50,38 +47,37 @@ async function plan(): Promise<readonly HostChange[]> {
     return { name, ips: [], reach: name, shell, inventory: await readInventory(shell, WAIT_MS) };
   });
   notes = [];
-  return planBmcWatchdogs(CONFIG, await Promise.all(hosts), report);
+  return planBmcWatchdogs(driver, CONFIG, await Promise.all(hosts), report);
 }
 
-test('a watchdog that is in use is left alone, even if it was opened after the plan was made', async () => {
-  const changes = await plan();
-  expect(changes, notes.join('\n')).toMatchObject([{ replaces: [] }, { replaces: ['softdog'] }]);
-  const holder = await sh('n2', 'exec 3>/dev/watchdog; sleep 3000 >/dev/null 2>&1 & echo $!');
-  expect(await applyBmcWatchdogs(changes, report)).toBe(false);
-  expect(await drivers()).toEqual(['', 'softdog']);
+test('a timer that runs with an action prevents the setup, and one without an action does not', async () => {
+  await sh('n2', 'ipmitool raw 6 0x24 4 1 0 0 0x30 0x75; ipmitool mc watchdog reset');
   expect(await plan()).toEqual([]);
-  expect(notes.join('\n')).toContain('n2: sleep is using a watchdog');
-  await sh('n2', `kill ${holder.trim()}; until printf V >/dev/watchdog; do sleep 1; done`);
+  expect(notes.join('\n')).toContain("n2: another program or the firmware uses the BMC's timer");
+  await sh('n2', 'ipmitool mc watchdog off; ipmitool mc watchdog reset');
+  expect(await plan()).toHaveLength(2);
 });
 
-test('an unused driver is replaced, and a second run changes nothing', async () => {
-  expect(await applyBmcWatchdogs(await plan(), report), notes.join('\n')).toBe(true);
-  expect(await drivers()).toEqual(['ipmi_watchdog', 'ipmi_watchdog']);
-  const again = await plan();
-  expect(again, notes.join('\n')).toMatchObject([{ loads: false }, { loads: false }]);
-  expect(await applyBmcWatchdogs(again, report)).toBe(true);
-  expect(await sh('n2', `cat ${BLACKLIST_FILE} ${LOAD_FILE}`)).toBe('blacklist softdog\nipmi_watchdog\n');
+test('missing drivers are loaded now and at boot, and a second run changes nothing', async () => {
+  const changes = await plan();
+  await sh('n2', 'rmmod ipmi_devintf ipmi_si');
+  for (let run = 0; run < 2; run++)
+    expect(await applyBmcWatchdogs(changes, report), notes.join('\n')).toBe(true);
+  expect(await drivers()).toEqual(['i6300esb ipmi_devintf', 'i6300esb ipmi_devintf']);
+  expect(await sh('n2', `cat ${LOAD_FILES.ipmi_devintf}`)).toBe('ipmi_si\nipmi_devintf\n');
+});
+
+test('a host that joins a cluster on ipmi_watchdog gets that driver only if it has no other watchdog', async () => {
+  expect(await plan('ipmi_watchdog')).toEqual([]);
+  expect(notes.join('\n')).toContain('n2: another driver provides its /dev/watchdog');
+  await onBoth('rmmod i6300esb');
+  expect(await applyBmcWatchdogs(await plan('ipmi_watchdog'), report), notes.join('\n')).toBe(true);
   for (const text of await onBoth('wdctl /dev/watchdog')) expect(text).toMatch(/Identity: +IPMI/);
+  await onBoth(`rmmod ipmi_watchdog; rm ${LOAD_FILES.ipmi_watchdog}; modprobe i6300esb`);
 });
 
-test('the driver is loaded at boot', async () => {
-  await lab.reset('n2');
-  await lab.reach('n2', boots['n2']);
-  expect(await drivers()).toEqual(['ipmi_watchdog', 'ipmi_watchdog']);
-});
-
-test('picket init loads the driver and writes <watchdog>', async () => {
-  await onBoth('rm -f /usr/bin/virsh; rmmod ipmi_watchdog');
+test('picket init writes <bmc_timer>, and leaves the watchdog of the chipset alone', async () => {
+  await onBoth(`rm ${LOAD_FILES.ipmi_devintf}`);
   const key = await sh(
     'n1',
     `mkdir -p /root/.ssh; ssh-keygen -q -t ed25519 -N '' -f /root/.ssh/id_ed25519; cat /root/.ssh/id_ed25519.pub
@@ -95,7 +91,7 @@ test('picket init loads the driver and writes <watchdog>', async () => {
     ['picket', 'init', '--node', 'n2', '--bmc', ...bmcs, ...login, '--yes', '--no-start'],
     { input: `${PASSWORD}\n`, timeout: WAIT_MS },
   );
-  expect(await drivers(), stderr + stdout).toEqual(['ipmi_watchdog', 'ipmi_watchdog']);
-  for (const text of await onBoth('cat /etc/picket/cluster.xml'))
-    expect(text).toContain('<watchdog timeout="60s"/>');
+  expect(await drivers(), stderr + stdout).toEqual(['i6300esb ipmi_devintf', 'i6300esb ipmi_devintf']);
+  for (const text of await onBoth(`cat ${LOAD_FILES.ipmi_devintf} /etc/picket/cluster.xml`))
+    expect(text).toMatch(/ipmi_devintf.*<bmc_timer\/>/s);
 });

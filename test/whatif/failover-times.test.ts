@@ -33,6 +33,7 @@ const CLUSTERS = {
   'old with a watchdog': cluster('', { more: WATCHDOG }),
   fast: cluster(FAST),
   new: cluster(FAST, { more: WATCHDOG }),
+  timer: cluster(FAST, { more: '<bmc_timer/>' }),
   delayed: cluster(FAST, { more: `${WATCHDOG}<fence_daemon post_fail_delay="4s"/>` }),
   three: cluster(FAST, { nodes: 3, more: WATCHDOG }),
   'three delayed': cluster(FAST, { nodes: 3, more: `${WATCHDOG}<fence_daemon post_fail_delay="4s"/>` }),
@@ -129,10 +130,21 @@ test('doctor shows the gain of each change for an older file', () => {
   ]);
 });
 
-test('doctor suggests nothing that is in use, unavailable, or less safe for self-fencing', () => {
+test('doctor suggests nothing that is in use or unavailable', () => {
   expect(notesOf(CLUSTERS.new, true)).toEqual([]);
   expect(notesOf(cluster(FAST, {}, 'fence_virsh'), false)).toEqual([]);
-  expect(notesOf(CLUSTERS.self, false)).toEqual([]);
+});
+
+test('doctor shows the conversion only for a BMC timer that is the watchdog', () => {
+  const notes = (config: ClusterConfig, isFed: boolean) => {
+    const failover = expectedFailovers({ config, ledger: new Map(), feedsBmc: () => isFed });
+    return failoverTimeNotes({ timing: { failover } } as StatusDocument);
+  };
+  expect(notes(CLUSTERS.new, true)).toMatchObject([
+    { nodes: ['node1', 'node2'], remedies: [expect.stringContaining('<bmc_timer/>')] },
+  ]);
+  expect(notes(CLUSTERS.new, false)).toEqual([]);
+  expect(notes(CLUSTERS.timer, true)).toEqual([]);
 });
 
 test('doctor says which node to upgrade before fast failover is enabled', () => {

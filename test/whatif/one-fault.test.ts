@@ -22,6 +22,7 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   'the switch restarts': SWITCH,
   'the switch restarts, and there is no direct cable': SWITCH,
   'a BMC restarts': ['fence of node1 fails', 'fence of node1 works at 40s'],
+  'a BMC hangs': ['fence of node1 fails'],
   'a BMC loses its cable': ['fence of node1 fails'],
   'a data disk fails': ['data disk of node1 fails'],
   'a system disk is full': ['system disk of node1 is full'],

@@ -17,6 +17,20 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'bmc-watchdog-stalled-node-yields',
   },
   {
+    name: 'withdrawal-is-never-lost',
+    what: 'A node whose BMC hangs stops yielding, although its peer has not received the withdrawal of its timer.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/quorum/bmc-timer.ts',
+        find: 'return Math.min(withdrawnAt, announcedAt + deps.config().heartbeat.deadtime + feeder.state().timeout);',
+        replace: 'return feeder.state().pending === undefined ? Infinity : -Infinity;',
+      },
+    ],
+    seeds: 0,
+    scenario: 'bmc-timer-hangs-during-a-race',
+  },
+  {
     name: 'unfed-since-its-shot',
     what: 'A peer that has not fed its BMC watchdog for a long time is treated as harmless, even if it may have fenced before.',
     rules: ['L2'],

@@ -3,7 +3,7 @@
  * from a busy disk would stall the heartbeats.
  */
 import { readFileSync } from 'node:fs';
-import { addonFile } from '#src/host/installation.ts';
+import { koffiFile } from '#src/host/installation.ts';
 
 /** bin/picketd passes this option if the installation contains the addon that locks memory. */
 const WITHOUT_LARGE_PAGES = '--use-largepages=off';
@@ -33,7 +33,7 @@ export function lockCode(): void {
 function lockMappedFiles(): boolean {
   try {
     const addon = { exports: {} as Koffi };
-    process.dlopen(addon, addonFile('koffi'));
+    process.dlopen(addon, koffiFile());
     const mlock2 = addon.exports.load('libc.so.6').func('int mlock2(uintptr_t, size_t, unsigned int)');
     // mlockall would also lock the heap, whose free pages V8 could then no longer return to the kernel.
     return [...readFileSync('/proc/self/maps', 'latin1').matchAll(FILE_MAPPING)].every(([, from, to]) => {

@@ -17,7 +17,7 @@ export interface ClusterAnswers {
   readonly witness: string | undefined;
   /** Whether the hosts' watchdogs are used. Self-fencing requires them. */
   readonly watchdog: boolean;
-  /** Whether every host feeds its BMC's watchdog, so that a peer can detect a crash from that timer. */
+  /** Whether every host feeds its BMC's watchdog timer (`<bmc_timer>`), so that a peer can detect a crash from it. */
   readonly bmcWatchdog?: boolean;
 }
 
@@ -29,8 +29,6 @@ export interface NodeAnswers extends NodeFencing {
 
 /** The attributes of `<heartbeat>` in a new cluster. */
 export const INIT_HEARTBEAT = { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` };
-/** The attributes of `<watchdog>` in a new cluster whose hosts feed the watchdogs of their BMCs. */
-export const INIT_BMC_WATCHDOG = { timeout: `${RECOMMENDED.bmcWatchdogTimeout / 1_000}s` };
 /** A fence by watchdog takes three timeouts, so it needs a short one. */
 const SELF_FENCING_WATCHDOG = { timeout: '10s' };
 
@@ -66,9 +64,8 @@ export function clusterText(answers: ClusterAnswers): string {
   const children: readonly XmlText[] = [
     heartbeat,
     ...(witness === undefined ? [] : [one('witness', { address: witness })]),
-    ...(watchdog || bmcWatchdog
-      ? [one('watchdog', watchdog ? SELF_FENCING_WATCHDOG : INIT_BMC_WATCHDOG)]
-      : []),
+    ...(bmcWatchdog ? [one('bmc_timer', {})] : []),
+    ...(watchdog ? [one('watchdog', SELF_FENCING_WATCHDOG)] : []),
     // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.
     ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
     {

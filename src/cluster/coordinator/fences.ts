@@ -40,7 +40,7 @@ export interface ViewFencesDeps
   readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
   readonly quorum: Pick<
     QuorumController,
-    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'watchdog'
+    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'bmcTimer'
   >;
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly readBmcTimer: ReadBmcTimer;
@@ -108,8 +108,8 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
         if (!deps.isStopped())
           deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
       },
-      feedBeforeFence: async () => deps.quorum.watchdog?.feedBeforeFence(),
-      stalledUntil: () => deps.quorum.watchdog?.stalledUntil() ?? -Infinity,
+      feedBeforeFence: deps.quorum.bmcTimer.feedBeforeFence,
+      stalledUntil: deps.quorum.bmcTimer.stalledUntil,
       grace: () => grace(peer).delay,
       cutOff: deps.quorum.cutOff,
       permit: deps.quorum.permit(peer),

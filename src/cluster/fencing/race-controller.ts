@@ -47,7 +47,7 @@ export interface RaceControllerDeps
   readonly readPeerTimer: PeerWatchdogDeps['read'];
   /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
-  /** See WatchdogController. */
+  /** See OwnTimer. */
   readonly feedBeforeFence: () => Promise<void>;
   readonly stalledUntil: () => Millis;
   /** The delay that cluster.xml sets before fencing the peer. Both sides wait for it, so it adds to the race delay. */

@@ -31,7 +31,7 @@ export interface DepartureDeps
   /** The reason if this node's departure has been canceled. This has an effect only until the node has left. */
   readonly recalled?: () => string | undefined;
   readonly isShuttingDown: () => boolean;
-  readonly quorum: Pick<QuorumController, 'watchdog'>;
+  readonly quorum: Pick<QuorumController, 'watchdog' | 'left'>;
 }
 
 export interface Departure {
@@ -269,7 +269,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     await takeDisksDown();
     // If a watchdog protects the devices, peers treat this announcement alone as proof that they are down.
     if (!guardsDisks() || !deps.local.prerequisites.mayBeUp()) deps.membership().announce('left');
-    await deps.quorum.watchdog?.left();
+    await deps.quorum.left();
     await repeatAnnouncement();
     return undefined;
   }

@@ -1,47 +1,163 @@
 /**
- * Tracks the gaps in feeding the BMC's watchdog timer, which a peer may read as evidence of a stall.
+ * Tracks the gaps in feeding the BMC's watchdog timer, which a peer may read as evidence of a stall. It serves both ways
+ * to feed that timer: `<bmc_timer>` (timer-feeder.ts), and `<watchdog>` on ipmi_watchdog (watchdog-controller.ts).
  *
- * After a long gap between two feedings, this node yields to its peer (fencing/bmc-watchdog.ts). A slow BMC causes such
- * gaps continually, so the node would never fence. It therefore stops announcing the timer in its heartbeats. A peer
- * that missed this change has not heard from the node since, and a feeding one deadtime later shows it that the node
- * may be fencing. From then on no peer can draw a conclusion from the timer, and gaps are ignored.
+ * After a long gap between two feedings, this node yields to its peer (fencing/bmc-watchdog.ts). A BMC that hangs or is
+ * slow causes such gaps continually, so the node would never fence. It therefore stops announcing the timer in its
+ * heartbeats. A peer relies only on the last heartbeat that it has received, so gaps are ignored in each of these cases:
+ *
+ * - Every peer has acknowledged a heartbeat without the announcement.
+ * - The last announcement is older than a deadtime and the timeout. A peer needs a timer that has been counting since
+ *   before this node could have detected the loss, and no timer counts for that long.
+ * - A slow BMC has accepted a feeding one deadtime after the last announcement. That shows a peer that missed the change
+ *   that this node may be fencing.
  */
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { inSeconds } from '#src/cluster/fencing/messages.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 
-export interface BmcTimer {
-  /** The end of the last long gap between two feedings. */
-  readonly unfedUntil: Millis;
-  /** When the BMC last caused such a gap. */
-  readonly slowAt: Millis;
-  /** Set while the BMC is slow. `isIgnored` means that no peer can still rely on its timer. */
-  readonly slow?: { readonly since: Millis; readonly took: Millis; readonly isIgnored: boolean } | undefined;
+/** What the heartbeats and the fence race need to know about this node's timer. */
+export interface OwnTimer {
+  /** Whether heartbeats announce that the peer may draw conclusions from the BMC's timer. */
+  feedsBmc(): boolean;
+  /** Feeds the BMC's timer now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
+  feedBeforeFence(): Promise<void>;
+  /**
+   * The last time (monotonic ms) at which a peer reading the BMC's timer could have concluded that this node had
+   * stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
+   */
+  stalledUntil(): Millis;
 }
 
-export const NO_GAPS: BmcTimer = { unfedUntil: -Infinity, slowAt: -Infinity };
+export interface GapTrackerDeps extends Pick<NodeContext, 'clock' | 'config'> {
+  /** When this node sent the last heartbeat that every peer has acknowledged, or -Infinity. */
+  readonly acknowledgedAt: () => Millis;
+}
+
+export interface Feeder {
+  state(): {
+    /** Whether the BMC's timer is being fed, and the last attempt has not failed. */
+    readonly isFed: boolean;
+    /** When the last confirmed feeding began. */
+    readonly fedAt: Millis;
+    readonly timeout: Millis;
+    readonly pending: { readonly began: Millis; readonly done: Promise<void> } | undefined;
+  };
+  /** Begins a feeding, unless one is pending or feeding is not allowed. */
+  feedNow(): void;
+}
+
+export interface GapTracker extends OwnTimer {
+  /** Must be called if an earlier daemon may have announced the timer, which has not been fed since. */
+  inherit(): void;
+  /** Must be called when the BMC has confirmed a feeding, before the state of the feeder changes. */
+  confirmed(began: Millis): void;
+  warnings(): readonly Condition[];
+}
+
 /** The BMC is treated as slow if it causes two long gaps within this time, and until it has caused none for as long. */
 const SLOW_MS: Millis = 5 * 60_000;
 
-/** Records a gap. It lasts only until the timer expires, because a peer can conclude nothing from an expired timer. */
-export function afterGap(timer: BmcTimer, now: Millis, expiresAt: Millis): BmcTimer {
-  return timer.slow?.isIgnored === true ? timer : { ...timer, unfedUntil: Math.min(now, expiresAt) };
+export function createGapTracker(deps: GapTrackerDeps, feeder: Feeder): GapTracker {
+  const { clock } = deps;
+  /** The end of the last long gap between two feedings. */
+  let unfedUntil: Millis = -Infinity;
+  let announcedAt: Millis = -Infinity;
+  /** When this node learned that every peer has received a heartbeat without the announcement. */
+  let withdrawnAt: Millis = Infinity;
+  /** When the BMC last caused a long gap. */
+  let slowAt: Millis = -Infinity;
+  let slow: { readonly since: Millis; readonly took: Millis; readonly isIgnored: boolean } | undefined;
+  const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
+
+  function announce(): void {
+    announcedAt = clock.now();
+    withdrawnAt = Infinity;
+  }
+
+  function noteWithdrawal(): void {
+    if (announcedAt === -Infinity || withdrawnAt < Infinity) return;
+    // A heartbeat is sent slightly after its contents were collected.
+    if (deps.acknowledgedAt() > announcedAt + deps.config().heartbeat.keepalive / 2)
+      withdrawnAt = clock.now();
+  }
+
+  /** The time after which no peer can draw a conclusion from the timer, unless it is announced again. */
+  function reliedOnUntil(): Millis {
+    noteWithdrawal();
+    return Math.min(withdrawnAt, announcedAt + deps.config().heartbeat.deadtime + feeder.state().timeout);
+  }
+
+  /** Records a gap if it is long or may become long. */
+  function recordGap(isUnconfirmed = false): void {
+    const { isFed, fedAt } = feeder.state();
+    const isGap = isUnconfirmed || !isFed || clock.now() - fedAt >= stallLimit();
+    if (isGap && slow?.isIgnored !== true)
+      unfedUntil = Math.max(unfedUntil, Math.min(clock.now(), reliedOnUntil()));
+  }
+
+  /** Waits for the pending feeding, but only until this node is treated as stalled. */
+  async function awaitFeeding(): Promise<void> {
+    const { fedAt, pending } = feeder.state();
+    const left = fedAt + stallLimit() - clock.now();
+    if (pending !== undefined && left > 0) await waitAtMost(clock, left, pending.done);
+  }
+
+  return {
+    inherit() {
+      announce();
+      unfedUntil = clock.now();
+    },
+    confirmed(began) {
+      recordGap();
+      const now = clock.now();
+      const took = now - began;
+      // A gap that ends with a quick write was caused by the daemon, not by the BMC.
+      if (now - feeder.state().fedAt >= stallLimit() && took >= stallLimit() / 4) {
+        if (now - slowAt < SLOW_MS) slow = { since: now, isIgnored: false, ...slow, took };
+        slowAt = now;
+      }
+      if (now - slowAt >= SLOW_MS) slow = undefined;
+      if (slow === undefined) announce();
+      else if (began >= slow.since + deps.config().heartbeat.deadtime) slow = { ...slow, isIgnored: true };
+    },
+    feedsBmc() {
+      const { isFed, pending } = feeder.state();
+      const isAnnounced =
+        isFed && slow === undefined && clock.now() - (pending?.began ?? Infinity) < stallLimit();
+      if (isAnnounced) announce();
+      else noteWithdrawal();
+      return isAnnounced;
+    },
+    async feedBeforeFence() {
+      if (slow?.isIgnored === true || reliedOnUntil() <= clock.now()) return;
+      const asked = clock.now();
+      // The BMC may have received a pending feeding before this node lost its peer, so another one must follow.
+      await awaitFeeding();
+      feeder.feedNow();
+      await awaitFeeding();
+      recordGap(feeder.state().fedAt < asked);
+    },
+    stalledUntil() {
+      recordGap();
+      return unfedUntil;
+    },
+    warnings: () =>
+      slow === undefined ? [] : [condition('watchdog.slow', { duration: inSeconds(slow.took) })],
+  };
 }
 
-/** Evaluates the duration of a feeding that has just been confirmed. `fedAt` is the time of the previous one. */
-export function afterFeeding(
-  timer: BmcTimer,
-  { fedAt, began, now }: Readonly<Record<'fedAt' | 'began' | 'now', Millis>>,
-  timing: ClusterConfig['heartbeat'],
-): BmcTimer {
-  let { slowAt, slow } = timer;
-  const took = now - began;
-  // A gap that ends with a quick write was caused by the daemon, not by the BMC.
-  if (now - fedAt >= unfedLimit(timing) && took >= unfedLimit(timing) / 4) {
-    if (now - slowAt < SLOW_MS) slow = { since: now, isIgnored: false, ...slow, took };
-    slowAt = now;
-  }
-  if (now - slowAt >= SLOW_MS) slow = undefined;
-  if (slow !== undefined && began >= slow.since + timing.deadtime) slow = { ...slow, isIgnored: true };
-  return { ...timer, slowAt, slow };
+/** A node uses one way to feed its timer at a time, but a gap of the other way may be recent. */
+export function eitherTimer(timers: readonly (OwnTimer | undefined)[]): OwnTimer {
+  const all = timers.filter((timer) => timer !== undefined);
+  return {
+    feedsBmc: () => all.map((timer) => timer.feedsBmc()).includes(true),
+    async feedBeforeFence() {
+      await Promise.all(all.map((timer) => timer.feedBeforeFence()));
+    },
+    stalledUntil: () => Math.max(...all.map((timer) => timer.stalledUntil())),
+  };
 }

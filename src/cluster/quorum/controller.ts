@@ -13,14 +13,17 @@ import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/
 import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import type { Cancel } from '#src/host/ports.ts';
+import { canReadTimer } from '#src/fencing/agents/device-list.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
+import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { createNoQuorum } from './no-quorum.ts';
+import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
@@ -57,6 +60,9 @@ export interface QuorumController
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
   readonly watchdog: WatchdogController | undefined;
+  readonly bmcTimer: OwnTimer;
+  /** Stops the watchdog and the BMC's timer after this node has left the cluster. */
+  left(): Promise<void>;
   witness(): WitnessStatus | undefined;
 }
 
@@ -70,7 +76,7 @@ export function quorumDelegate(
     proposing: (epoch, members) => quorum().proposing(epoch, members),
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
-    feedsBmc: () => quorum().watchdog?.feedsBmc() === true,
+    feedsBmc: () => quorum().bmcTimer.feedsBmc(),
     lacksWitness: () => quorum().witness()?.reachable === false,
   };
 }
@@ -98,13 +104,32 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     emit,
   });
 
-  const { watchdogs } = ports;
+  const { watchdogs, localBmc } = ports;
+  const acknowledgedAt = (): Millis =>
+    clock.now() -
+    Math.max(
+      0,
+      ...membership()
+        .peers()
+        .map(({ unheardFor }) => unheardFor ?? Infinity),
+    );
+  const feeder =
+    localBmc &&
+    createTimerFeeder({
+      ...deps,
+      bmc: localBmc,
+      files: ports.files,
+      acknowledgedAt,
+      isReadable: () => config().nodes.some((node) => node.id === deps.self.id && canReadTimer(node)),
+      isWatchdog: () => watchdog?.usesBmc() === true,
+    });
   const watchdog =
     watchdogs &&
     createWatchdogController({
       ...deps,
       self: deps.self.id,
       watchdogs,
+      acknowledgedAt,
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
       supportedAt: () =>
         supportOf({
@@ -172,6 +197,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     async start() {
       noQuorum.check();
       await watchdog?.begin();
+      await feeder?.begin();
       ping.start();
       await watch.start();
     },
@@ -204,6 +230,11 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       return 'a node that is fenced by its watchdog brings up its DRBD devices only after joining the cluster';
     },
     watchdog,
+    bmcTimer: eitherTimer([watchdog, feeder]),
+    async left() {
+      await watchdog?.left();
+      await feeder?.left();
+    },
     useKeys: watch.useKeys,
     witnessKey: watch.witnessKey,
     now: watch.now,
@@ -215,6 +246,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       ...watch.warnings(),
       ...ping.warnings(),
       ...(watchdog?.warnings() ?? []),
+      ...(feeder?.warnings() ?? []),
     ],
     stop() {
       recheck();
@@ -223,6 +255,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isolation.stop();
       noQuorum.stop();
       watchdog?.stop();
+      feeder?.stop();
     },
   };
 }

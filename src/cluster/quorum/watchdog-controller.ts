@@ -23,11 +23,10 @@ import {
   errorMessage,
   HostError,
   type Millis,
-  pause,
   type Watchdog,
   type Watchdogs,
 } from '#src/host/ports.ts';
-import { afterFeeding, afterGap, type BmcTimer, NO_GAPS } from './bmc-timer.ts';
+import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
 import {
   dueAction,
   FEEDINGS,
@@ -42,9 +41,10 @@ import { type FeedingInput, isFresh, judgeFeeding } from './watchdog-policy.ts';
 
 export interface WatchdogControllerDeps
   extends Pick<
-    NodeContext,
-    'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
-  > {
+      NodeContext,
+      'clock' | 'log' | 'config' | 'emit' | 'self' | 'boot' | 'ledger' | 'epoch' | 'sendReport'
+    >,
+    GapTrackerDeps {
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
@@ -59,7 +59,7 @@ export interface WatchdogControllerDeps
   readonly refused: () => void;
 }
 
-export interface WatchdogController {
+export interface WatchdogController extends OwnTimer {
   /** Takes over the previous daemon's watchdog, or opens it. Never rejects, and retries if the open fails. */
   begin(): Promise<void>;
   /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
@@ -68,15 +68,8 @@ export interface WatchdogController {
   armed(): boolean;
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
-  /** Whether heartbeats announce that the peer may draw conclusions from the BMC's timer. */
-  feedsBmc(): boolean;
-  /** Feeds the BMC's watchdog now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
-  feedBeforeFence(): Promise<void>;
-  /**
-   * The last time (monotonic ms) at which a peer reading the BMC's timer could have concluded that this node had
-   * stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
-   */
-  stalledUntil(): Millis;
+  /** Whether the last device that was open is the timer of the BMC. */
+  usesBmc(): boolean;
   /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
   forbidsStart(): string | undefined;
   /** Stops the watchdog after this node has released everything and left the cluster. */
@@ -102,8 +95,7 @@ function stricter(wanted: Rules, before: Rules | undefined): Rules {
 export function createWatchdogController(deps: WatchdogControllerDeps): WatchdogController {
   const { clock, log, emit, notes, boot } = deps;
   let state = NO_WATCHDOG;
-  /** Set if the last device that was open belongs to the BMC. */
-  let bmc: BmcTimer | undefined;
+  let usesBmc = false;
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
@@ -112,6 +104,18 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let timer: Cancel = () => {};
   const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
   const isReleased = (): boolean => state.phase === 'released';
+  const gaps = createGapTracker(deps, {
+    state: () => ({
+      isFed: usesBmc && state.phase === 'fed',
+      fedAt: state.fedAt,
+      timeout: state.settings.timeout,
+      pending: state.feeding && { began: state.feeding.began, done: pendingFeed },
+    }),
+    feedNow() {
+      timer();
+      tick();
+    },
+  });
 
   /** Applies the event, and reports the change. */
   function send(event: WatchdogEvent, now = clock.now()): void {
@@ -178,8 +182,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const { timeout, identity } = device;
       note = next;
       send({ type: 'opened', device, settings: { ...settings, timeout } });
+      // Next to <bmc_timer>, the plain file of a lab represents the watchdog of the chipset.
+      usesBmc = device.isBmc && !(device.isFile && deps.config().bmcTimer !== undefined);
       // A running watchdog has not been fed since the previous daemon exited, or since feeding failed.
-      bmc = device.isBmc ? { ...NO_GAPS, ...bmc, ...(isRunning && { unfedUntil: state.fedAt }) } : undefined;
+      if (usesBmc && isRunning) gaps.inherit();
       const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
       emit({ name: 'watchdog.armed', message, data: { timeout, identity } });
       if (timeout !== settings.timeout) await notes.write({ ...next, timeout });
@@ -202,8 +208,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (isCurrent && typeof result === 'string') fail(result);
       return;
     }
-    recordGap();
-    bmc &&= afterFeeding(bmc, { fedAt: state.fedAt, began, now: clock.now() }, deps.config().heartbeat);
+    if (usesBmc) gaps.confirmed(began);
     if (clock.now() > deadline && !judgeFeeding(observe(state.settings)).feed) close();
     send({ type: 'fed' });
   }
@@ -221,20 +226,17 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     publisher.follow();
   }
 
-  /** Records a gap in feeding the BMC's timer if it is long or may become long. */
-  function recordGap(isUnconfirmed = false): void {
-    const { phase, fedAt, settings } = state;
-    if (isUnconfirmed || phase !== 'fed' || clock.now() - fedAt >= stallLimit())
-      bmc &&= afterGap(bmc, clock.now(), fedAt + settings.timeout);
-  }
-
-  /** Waits for the pending feeding, but only until this node is treated as stalled. */
-  async function awaitFeed(): Promise<void> {
-    const left = state.fedAt + stallLimit() - clock.now();
-    if (state.feeding === undefined || left <= 0) return;
-    const finished = new AbortController();
-    void pendingFeed.then(() => finished.abort());
-    await pause(clock, left, finished.signal);
+  function blocked(): readonly Condition[] {
+    const { device, feeding, settings } = state;
+    const limit = Math.min(stallLimit(), settings.timeout / 2);
+    if (device === undefined || clock.now() - (feeding?.began ?? Infinity) < limit) return [];
+    return [
+      condition('watchdog.blocked', {
+        path: settings.device,
+        timeout: seconds(settings.timeout),
+        isBmc: usesBmc,
+      }),
+    ];
   }
 
   const publisher = createPublisher({
@@ -271,25 +273,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     guardsDisks: () =>
       (state.phase === 'off' ? configuredTerms(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
-    feedsBmc: () =>
-      bmc !== undefined &&
-      bmc.slow === undefined &&
-      state.phase === 'fed' &&
-      clock.now() - (state.feeding?.began ?? Infinity) < stallLimit(),
-    async feedBeforeFence() {
-      if (bmc === undefined || bmc.slow?.isIgnored === true) return;
-      const asked = clock.now();
-      // The BMC may have received a pending feeding before this node lost its peer, so another one must follow.
-      await awaitFeed();
-      timer();
-      tick();
-      await awaitFeed();
-      recordGap(state.fedAt < asked);
-    },
-    stalledUntil() {
-      recordGap();
-      return bmc?.unfedUntil ?? -Infinity;
-    },
+    usesBmc: () => usesBmc,
+    feedsBmc: gaps.feedsBmc,
+    feedBeforeFence: gaps.feedBeforeFence,
+    stalledUntil: gaps.stalledUntil,
     forbidsStart() {
       const { strict, patience } = state.settings;
       if (!strict || isFresh(clock.now(), patience, deps.supportedAt())) return undefined;
@@ -326,7 +313,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
       ];
     },
-    warnings: () => warningsOf(state, bmc, deps.config().watchdog?.timeout),
+    warnings: () => [...warningsOf(state, deps.config().watchdog?.timeout), ...blocked(), ...gaps.warnings()],
     stop() {
       timer();
       publisher.stop();
@@ -358,14 +345,13 @@ function termsOf(state: WatchdogState, boot: string): WatchdogTerms | undefined 
   return { boot, armed, patience, timeout, strict, ...(guardsDisks && { guardsDisks }) };
 }
 
-function warningsOf(state: WatchdogState, bmc?: BmcTimer, wanted?: Millis): readonly Condition[] {
+function warningsOf(state: WatchdogState, wanted?: Millis): readonly Condition[] {
   const { phase, device, settings, why } = state;
   const found: Condition[] = [];
   const isClosed = phase === 'shut' || phase === 'deferred';
   if (isClosed && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
   const flaw = selfFenceFlaw(state);
   if (flaw !== undefined) found.push(flaw);
-  if (bmc?.slow !== undefined) found.push(condition('watchdog.slow', { duration: seconds(bmc.slow.took) }));
   if (device?.isFile === true) found.push(condition('watchdog.plain-file', {}));
   if (device !== undefined && wanted !== undefined && wanted !== settings.timeout) {
     const facts = { active: seconds(settings.timeout), configured: seconds(wanted) };
@@ -388,7 +374,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EBUSY:
     '; another program has it open, most likely systemd. Set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or stop watchdog, sbd or wd_keepalive)',
   ENOENT:
-    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), ipmi_watchdog for a BMC (not with the fence method "self"), or softdog',
+    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), or softdog',
   ENODEV: '; the driver found no hardware',
   EACCES: '; picketd must run as root',
   ENOTTY: '; specify a watchdog device',

@@ -13,7 +13,7 @@ import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer, deviceMethods } from '#src/fencing/agents/device-list.ts';
-import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { evidenceTimeout, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -60,7 +60,13 @@ export function expectedFailovers(input: FailoverInput): readonly ExpectedFailov
     const isFed = input.feedsBmc(node.id);
     const bmcWatchdog = !isFed ? 'no' : canReadTimer(node) ? 'yes' : 'unreadable';
     const isAssumed = measured === undefined && deviceMethods(node).length > 0;
-    return { node: node.name, bmcWatchdog, ...(isAssumed && { assumedFence: ASSUMED_OFF_MS }), failures };
+    return {
+      node: node.name,
+      bmcWatchdog,
+      ...(isFed && input.config.bmcTimer === undefined && { bmcResets: true }),
+      ...(isAssumed && { assumedFence: ASSUMED_OFF_MS }),
+      failures,
+    };
   });
 }
 
@@ -125,7 +131,8 @@ function byDevice(
     return { detect, wait: grace, fence };
   if (detect < heartbeat.deadtime && grace === 0) return { detect, wait: 0, fence };
   // An expired timer provides no information.
-  const skipsTurn = isUnfed && (watchdog?.timeout ?? Infinity) > heartbeat.deadtime + grace;
+  const timeout = config.bmcTimer === undefined ? watchdog?.timeout : evidenceTimeout(heartbeat);
+  const skipsTurn = isUnfed && (timeout ?? Infinity) > heartbeat.deadtime + grace;
   const turn = skipsTurn ? 0 : fenceDelay(input, peer.id, node.id);
   return { detect, wait: Math.round(Math.max(0, silenceOf(heartbeat) + grace + turn - detect)), fence };
 }

@@ -1,6 +1,7 @@
 /** Finds the settings that would shorten a failover, by estimating its time with each of them. */
 
 import type { FailureKind, Speedup } from '#src/api/types/fencing-status.ts';
+import { IPMI_DEVICE } from '#src/config/grammar/bmc-timer.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { RECOMMENDED } from '#src/config/recommended.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
@@ -26,12 +27,12 @@ export function speedups(now: FailoverInput, outdated: readonly string[] = []): 
   const keepalive = Math.min(config.heartbeat.keepalive, RECOMMENDED.keepalive);
   const frequent = edit(fast, { heartbeat: { ...fast.config.heartbeat, keepalive } });
   const readable = edit(frequent, { nodes: config.nodes.map(withBuiltInAgent) });
-  // Self-fencing is the method for a BMC that has failed, so its watchdog should not be that of the BMC.
+  // A node that cannot feed a configured timer has a warning with the cause.
   const unfed = readable.config.nodes.filter(
-    (node) => canReadTimer(node) && !now.feedsBmc(node.id) && !node.fence.some(({ self }) => self === true),
+    (node) => config.bmcTimer === undefined && canReadTimer(node) && !now.feedsBmc(node.id),
   );
   const fed: FailoverInput = {
-    ...readable,
+    ...(unfed.length === 0 ? readable : edit(readable, { bmcTimer: { device: IPMI_DEVICE } })),
     feedsBmc: (node) => now.feedsBmc(node) || unfed.some(({ id }) => id === node),
   };
   const external = config.nodes.filter(

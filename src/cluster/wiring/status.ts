@@ -118,7 +118,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       const { timings: links, traffic } = membership;
       const feedsBmc = (id: NodeId): boolean =>
         (id === node.self.id
-          ? parts.quorum.watchdog?.feedsBmc()
+          ? parts.quorum.bmcTimer.feedsBmc()
           : membership.peer(id)?.heartbeat?.feedsBmc) === true;
       const input = { config, ledger: agreement.ledger, feedsBmc };
       return {

@@ -440,6 +440,8 @@ const CATALOG = {
     fed: nodeEvent('info', 'the watchdog is fed again, so this node will not be reset'),
     starving: nodeEvent('info', 'the watchdog is no longer fed and is about to reset this node', 'until'),
     stopped: nodeEvent('info', 'the watchdog was stopped because this node runs no services'),
+    'timer-failed': nodeEvent('warning', "the BMC's timer cannot be fed; the host is not reset"),
+    'timer-fed': nodeEvent('info', "the BMC's timer is being fed, so a peer can detect a crash from it"),
   },
   witness: {
     back: nodeEvent('info', 'the witness responds again'),

@@ -6,8 +6,11 @@ export interface Wiring {
   /** Without a direct cable, DRBD replicates over the LAN. */
   readonly cable: boolean;
   readonly witness: boolean;
-  /** `bmc`: the hosts feed the watchdogs of their BMCs. `fallback`: `init --watchdog-fallback`, which needs a witness. */
-  readonly watchdog: 'bmc' | 'none' | 'fallback';
+  /**
+   * `bmc`: the hosts feed the timers of their BMCs. `fallback`: also self-fencing, which needs a witness.
+   * `ipmi_watchdog`: the BMC's timer is the watchdog, as earlier versions of `picket init` set it up.
+   */
+  readonly watchdog: 'bmc' | 'none' | 'fallback' | 'ipmi_watchdog';
   /** The guests alternate between the hosts. */
   readonly guests: number;
 }
@@ -21,9 +24,10 @@ export const CABLE = 1;
 export const GUEST_MIB = 4_096;
 
 const WATCHDOGS: Readonly<Record<Wiring['watchdog'], string>> = {
-  bmc: `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`,
+  bmc: '<bmc_timer/>',
+  ipmi_watchdog: `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`,
   none: '',
-  fallback: '<watchdog timeout="10s"/><cman no_quorum_policy="stop"/>',
+  fallback: '<bmc_timer/><watchdog timeout="10s"/><cman no_quorum_policy="stop"/>',
 };
 
 export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {

@@ -136,6 +136,18 @@ export const FAULTS: readonly Trial[] = [
     ),
     ...HARMLESS,
   },
+  {
+    name: 'a BMC hangs',
+    inject: applies(
+      (node) => ({ kind: 'device', node, mode: 'hangs' }),
+      (node) => ({ kind: 'ipmi-latency', node, ms: FOREVER }),
+    ),
+    undo: applies(
+      (node) => ({ kind: 'device', node, mode: 'ok' }),
+      (node) => ({ kind: 'ipmi-latency', node, ms: 0 }),
+    ),
+    ...HARMLESS,
+  },
   { name: 'a BMC loses its cable', ...unplugs((node) => `bmc${node}`), ...HARMLESS },
   {
     name: 'a data disk fails',

@@ -121,6 +121,7 @@ const FORMS: FormTable<Action['kind']> = {
   ],
   latency: [keyword('latency'), field('ms', duration)],
   'watchdog-latency': [keyword('watchdog'), AT, keyword('takes'), field('ms', duration)],
+  'ipmi-latency': [keyword('ipmi'), AT, keyword('takes'), field('ms', duration)],
   'watchdog-clock': [
     keyword('watchdog'),
     AT,

@@ -9,6 +9,8 @@ import { type Invent, type Later, later, now, pair, soon } from './faults.ts';
 /** A host that stalls for this long has crashed, because only a reset or the final repair ends the stall. */
 const FOREVER: Millis = 3_600_000;
 
+const FEEDERS = ['bmc_timer', 'bmc_timer', 'bmc_timer', 'ipmi_watchdog', 'none'] as const;
+
 /** Enables the feature with a deadtime that is much longer than the evidence needs. Most nodes feed their BMCs. */
 export function fastCluster(dice: Dice, cluster: RandomCluster): RandomCluster {
   const keepalive =
@@ -17,11 +19,14 @@ export function fastCluster(dice: Dice, cluster: RandomCluster): RandomCluster {
   const times = `keepalive="${keepalive}ms" deadtime="${deadtime}ms" initdead="${deadtime + 5_000}ms"`;
   let xml = cluster.xml.replace(/keepalive=.* initdead="\w+"/, `fast_failover="yes" ${times}`);
   const device = `<watchdog device="${BMC_WATCHDOG}"`;
-  if (!xml.includes('<watchdog') && dice.chance(0.8))
+  const feeder = dice.pick(FEEDERS);
+  if (feeder === 'ipmi_watchdog' && !xml.includes('<watchdog'))
     xml = xml.replace('  <clusternodes>', `  ${device} timeout="${dice.pick(['30s', '60s'])}"/>\n$&`);
+  if (feeder === 'bmc_timer' && !xml.includes('<bmc_timer'))
+    xml = xml.replace('  <clusternodes>', '  <bmc_timer/>\n$&');
   if (dice.chance(0.25)) xml = withPdu(xml);
   // The BMC's watchdog disables self-fencing. A few clusters combine them to verify that no node relies on the reset.
-  if (!xml.includes('<method name="self"') || dice.chance(0.15))
+  if ((feeder !== 'bmc_timer' && !xml.includes('<method name="self"')) || dice.chance(0.15))
     xml = xml.replace('<watchdog timeout', `${device} timeout`);
   return { ...cluster, xml, keepalive, deadtime };
 }
@@ -111,6 +116,11 @@ const slowFeedings: NodeFault = (dice, _, node) => [
   ...later(2_000 + soon(dice, 30_000), { kind: 'watchdog-latency', node, ms: 0 }),
 ];
 
+const slowIpmi: NodeFault = (dice, _, node) => [
+  ...now({ kind: 'ipmi-latency', node, ms: dice.chance(0.5) ? FOREVER : 100 + dice.below(1_500) }),
+  ...later(2_000 + soon(dice, 90_000), { kind: 'ipmi-latency', node, ms: 0 }),
+];
+
 const slowDevice: NodeFault = (dice, _, node) => [
   ...now({ kind: 'device', node, mode: dice.chance(0.8) ? 'late' : 'slow', ms: 500 + dice.below(4_000) }),
   ...later(20_000, { kind: 'device', node, mode: 'ok' }),
@@ -118,7 +128,7 @@ const slowDevice: NodeFault = (dice, _, node) => [
 
 const DEATHS: readonly NodeFault[] = [powerLoss, powerLoss, powerLoss, pulledCords, crash, crash, crash];
 const INTERRUPTIONS: readonly NodeFault[] = [pause, pause, pause, stall, stall, restart, linksDown, flap];
-const BMC_FAULTS: readonly NodeFault[] = [bmcRestart, slowFeedings, slowDevice];
+const BMC_FAULTS: readonly NodeFault[] = [bmcRestart, slowFeedings, slowIpmi, slowDevice];
 
 function delayed(by: Millis, fault: readonly Later[]): readonly Later[] {
   return fault.map(({ after, what }) => ({ after: after + by, what }));

@@ -213,7 +213,7 @@ function immediateRun(args: readonly string[]): Run {
 
 /**
  * cluster.xml does not name the driver of the watchdog. Without the status of a running cluster, it is assumed to be the
- * BMC's, except with self-fencing, as `picket init` sets it up.
+ * BMC's, except with self-fencing or `<bmc_timer>`, as earlier versions of `picket init` set it up.
  */
 function withBmcWatchdog(
   config: ClusterConfig,
@@ -223,6 +223,7 @@ function withBmcWatchdog(
   const fed = today?.timing?.failover?.flatMap(({ node, bmcWatchdog }) => (bmcWatchdog === 'no' ? [] : node));
   // All simulated nodes use the same device, and the BMC's would disable self-fencing that works in reality.
   const isBmc =
+    config.bmcTimer === undefined &&
     fed?.length !== 0 &&
     !nodes.some(({ name, fence }) => fence.some(({ self }) => self === true) && !fed?.includes(name));
   return watchdog !== undefined && isBmc

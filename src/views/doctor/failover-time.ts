@@ -23,7 +23,7 @@ const ADVICE: Readonly<Record<Speedup['change'], (nodes: string) => { cause: str
   }),
   'bmc-watchdog': (nodes) => ({
     cause: `The BMC watchdog of ${nodes} is not in use`,
-    remedy: `load ipmi_watchdog as described in docs/watchdog.md, and add <watchdog timeout="${RECOMMENDED.bmcWatchdogTimeout / 1_000}s"/>; a host whose daemon hangs for that long is then reset`,
+    remedy: 'add <bmc_timer/>, which never resets a host. Each host needs /dev/ipmi0 (see docs/watchdog.md)',
   }),
 };
 
@@ -32,7 +32,28 @@ const PROCEDURE = [
   'To verify the result, run: picket status --timing',
 ];
 
-export function failoverTimeNotes({ timing }: StatusDocument): readonly Note[] {
+/** A daemon keeps feeding an armed watchdog for the rest of the boot, and the initramfs has a copy of the blacklist. */
+const CONVERSION = [
+  'On each host, run: rm -f /etc/modules-load.d/picket-watchdog.conf /etc/modprobe.d/picket-watchdog.conf',
+  'On each host, run: update-initramfs -u -k all (with dracut: dracut -f --regenerate-all)',
+  'To add <bmc_timer/>, and to remove <watchdog> unless the fence method "self" needs it, run: picket config edit',
+  'To end the running watchdogs by rebooting one host at a time, run: picket reboot --all',
+];
+
+export function failoverTimeNotes(status: StatusDocument): readonly Note[] {
+  return [...speedupNotes(status), ...conversionNotes(status)];
+}
+
+function conversionNotes({ timing }: StatusDocument): readonly Note[] {
+  const nodes = timing?.failover?.flatMap(({ node, bmcResets }) => (bmcResets === true ? node : [])) ?? [];
+  if (nodes.length === 0) return [];
+  const text = `The watchdog of ${listed(nodes)} is the BMC's, so a BMC that hangs resets its host, and self-fencing is not possible`;
+  const remedy =
+    'convert to <bmc_timer/>, which detects a crash just as quickly and never resets a host. All nodes need this version of Picket';
+  return [{ area: 'fencing', nodes, text, remedies: [remedy], procedure: CONVERSION }];
+}
+
+function speedupNotes({ timing }: StatusDocument): readonly Note[] {
   const all = timing?.speedups ?? [];
   return all.map(({ change, failure, nodes, from, to, outdated }, index) => {
     const { cause, remedy } = ADVICE[change](listed(nodes));

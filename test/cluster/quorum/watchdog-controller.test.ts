@@ -21,6 +21,7 @@ function controllerWith(
     config: () => ({ ...config, watchdog: { device: '/dev/watchdog0', timeout: 10_000 } }),
     notes: { read: async () => undefined, write: async () => true, forget: async () => {} },
     supportedAt: () => undefined,
+    acknowledgedAt: () => -Infinity,
     owns: () => false,
     joining: () => false,
     mustStop: () => false,
@@ -284,7 +285,9 @@ test('feedings are not queued behind a blocked one, and a device that stays bloc
   const recovered = Promise.withResolvers<void>();
   bmc.hang = recovered.promise;
   bmc.deadlines.length = 0;
-  await pass(40);
+  await pass(7);
+  expect(controller.warnings()).toMatchObject([{ code: 'watchdog.blocked' }]);
+  await pass(33);
   expect(bmc.deadlines).toHaveLength(1);
   expect(controller.warnings()).toMatchObject([
     { code: 'watchdog.not-armed', text: expect.stringContaining('/dev/watchdog0 does not respond') },

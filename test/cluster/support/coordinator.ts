@@ -1,9 +1,11 @@
 /** An isolated coordinator of two nodes. The test decides when its submissions are committed. */
+
 import {
   type Coordinator,
   type CoordinatorDeps,
   createCoordinator,
 } from '#src/cluster/coordinator/coordinator.ts';
+import { eitherTimer } from '#src/cluster/quorum/bmc-timer.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -46,7 +48,7 @@ export function coordinatorOn(
     quorum: {
       verdict: () => ({ quorate: true, reason: 'two-node rule' }),
       witness: () => undefined,
-      watchdog: undefined,
+      bmcTimer: eitherTimer([]),
       permit: () => undefined,
       afterGrace: () => async () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),

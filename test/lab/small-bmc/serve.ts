@@ -3,10 +3,12 @@
  * handles one request at a time and ignores unknown sessions. small-bmc.test.ts verifies it with ipmitool.
  */
 import { createSocket } from 'node:dgram';
+import { existsSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chassis } from './chassis.ts';
 import { answer, answerHost, capabilities, commandOf, control, type Parts, response } from './commands.ts';
 import { type Access, createSessions } from './sessions.ts';
-import { serveSystemInterface } from './system-interface.ts';
+import { type HostRequest, serveIpmiDevice, serveSystemInterface } from './system-interface.ts';
 import { createWatchdogTimer, drive, followDevice } from './watchdog.ts';
 
 export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Access, 'users'>> {
@@ -20,6 +22,10 @@ export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Acc
   readonly watchdogMs?: number;
   /** The Unix socket through which a QEMU machine uses this as its own BMC. */
   readonly hostSocket?: string;
+  /** The Unix socket that takes the place of the host's /dev/ipmi0. */
+  readonly ipmiDevice?: string;
+  /** The BMC does not respond to its host while this file exists. It still responds on the network. */
+  readonly hangFile?: string;
   /** Called for each Open Session request. */
   readonly onLogin?: () => void;
 }
@@ -42,6 +48,7 @@ const ON_EXPIRY = [undefined, 3, 0, 2];
 
 export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc> {
   const { chassis, host = '127.0.0.1', port = 0, watchdogFile, watchdogMs = 60_000, hostSocket } = options;
+  const { ipmiDevice, hangFile } = options;
   const guid = Buffer.from('a123456789abcdefa123456789000002', 'hex');
   const access: Access = { suites: [3, 17], kg: undefined, slots: 4, guid, ...options };
   const sessions = createSessions(access);
@@ -87,10 +94,14 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
     watchdogFile === undefined
       ? undefined
       : followDevice(watchdogFile, (what) => drive(watchdog, watchdogMs, what));
-  const inBand =
-    hostSocket === undefined
-      ? undefined
-      : serveSystemInterface(hostSocket, (...request) => answerHost(parts, ...request));
+  const fromHost: HostRequest = async (...request) => {
+    while (open && hangFile !== undefined && existsSync(hangFile)) await sleep(50);
+    return answerHost(parts, ...request);
+  };
+  const inBand = [
+    hostSocket === undefined ? undefined : serveSystemInterface(hostSocket, fromHost),
+    ipmiDevice === undefined ? undefined : serveIpmiDevice(ipmiDevice, fromHost),
+  ];
   await new Promise<void>((bound) => socket.bind(port, host, bound));
   return {
     port: socket.address().port,
@@ -101,7 +112,7 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
     close() {
       open = false;
       unfollow?.();
-      inBand?.close();
+      for (const server of inBand) server?.close();
       watchdog.stop();
       return new Promise((closed) => socket.close(closed));
     },

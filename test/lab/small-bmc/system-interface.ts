@@ -38,6 +38,17 @@ export function serveSystemInterface(path: string, answer: HostRequest): Server 
   }).listen(path);
 }
 
+/** Takes the place of /dev/ipmi0 on a host without a kernel of its own, as src/host/local-bmc.ts expects. */
+export function serveIpmiDevice(path: string, answer: HostRequest): Server {
+  return createServer((socket) => {
+    socket.on('error', () => {});
+    socket.once('data', (request: Buffer) => {
+      const [netFn = 0, command = 0] = request;
+      void answer(netFn, command, request.subarray(2)).then((body) => socket.end(Buffer.from(body)));
+    });
+  }).listen(path);
+}
+
 function framed(bytes: readonly number[]): Buffer {
   const whole = [...bytes, -bytes.reduce((a, b) => a + b, 0) & 0xff];
   const escaped = whole.flatMap((byte) => (FRAMING.includes(byte) ? [ESCAPE, byte | ESCAPED] : [byte]));

@@ -46,7 +46,7 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .option('--no-fencing', 'allow nodes without a fence device')
     .option('--watchdog', 'use watchdog self-fencing for nodes without a BMC')
     .option('--watchdog-fallback', 'use watchdog self-fencing as the last method of every node')
-    .option('--no-bmc-watchdog', 'do not set up the BMC watchdogs, which speed up the failover after a crash')
+    .option('--no-bmc-watchdog', "do not use the BMCs' timers, which speed up the failover after a crash")
     .option('--witness <address>', 'address of a third host that runs picket-witness')
     .option(
       '--ping <address>',
@@ -160,7 +160,7 @@ export function declareNode(program: Command, end: End): void {
     )
     .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
     .option('--watchdog-fallback', "use watchdog self-fencing as the node's last method")
-    .option('--no-bmc-watchdog', "do not set up the host's BMC watchdog, even if the other nodes use theirs")
+    .option('--no-bmc-watchdog', "do not load the drivers for the timer of the host's BMC")
     .option('--no-fencing', 'allow a node without a fence device')
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')

@@ -9,13 +9,12 @@ import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';
 import { hasFencing } from '#src/apps/setup/node-fencing.ts';
 import { listed } from '#src/conditions/format.ts';
-import { RECOMMENDED } from '#src/config/recommended.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { commandFile } from '#src/host/installation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { columns } from '#src/views/columns.ts';
 import { agrees } from './ask.ts';
-import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs, usesBmcWatchdog } from './bmc-watchdogs.ts';
+import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
@@ -106,7 +105,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   return succeeded ? 0 : 1;
 }
 
-/** Builds and shows the plan, and sets up the BMC watchdogs, on which cluster.xml depends. Throws CliError if the user declines it. */
+/** Builds and shows the plan, and loads the IPMI drivers, on which cluster.xml depends. Throws CliError if the user declines it. */
 async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts): Promise<Plan> {
   const { asker, open, random } = ports;
   const output = options.json === true ? (): void => {} : print;
@@ -135,8 +134,8 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
   const answers = await gatherAnswers(options, hosts, ports);
   const plain = await firstPlan(answers, hosts, random);
   const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
-  const timeout = plain.config.watchdog?.timeout ?? RECOMMENDED.bmcWatchdogTimeout;
-  const changes = hasBmc ? await offerBmcWatchdogs({ ...plain, timeout }, options, ports) : [];
+  const wantsTimer = hasBmc && options.bmcWatchdog !== false;
+  const changes = wantsTimer ? planBmcWatchdogs('ipmi_devintf', plain.config, plain.hosts, ports.report) : [];
   const plan = changes.length > 0 ? await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random) : plain;
   if (options.json !== true) printFile(withoutSecrets(plan.files.at(-1)?.text ?? ''));
   for (const node of answers.nodes)
@@ -152,39 +151,20 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
   )
     throw new CliError('canceled; nothing was changed');
   if (await applyBmcWatchdogs(changes, ports.report)) return plan;
-  if (plain.config.watchdog === undefined) ports.report('cluster.xml is written without <watchdog>.');
+  ports.report('cluster.xml is written without <bmc_timer>.');
   return plain;
 }
 
-/** Sets up the BMC watchdog of each host that lacks it in a cluster that uses them, as after a reinstallation. */
+/** Loads the driver for the BMC's timer on each host that may lack it, as after a reinstallation. */
 async function withBmcWatchdogs(plan: Plan, options: InitOptions, ports: SetupPorts): Promise<Plan> {
-  const { config } = plan;
+  const driver = options.bmcWatchdog === false ? undefined : timerDriverOf(plan.config, plan.hosts);
   const hosts = plan.hosts.filter(
     ({ inventory }) => inventory?.picket === 'installed' && !inventory.watchdogs.isBmcDevice,
   );
-  if (hosts.length === 0 || config.watchdog === undefined || !usesBmcWatchdog(config, plan.hosts))
-    return plan;
-  const changes = await offerBmcWatchdogs(
-    { config, hosts, timeout: config.watchdog.timeout },
-    options,
-    ports,
-  );
+  if (driver === undefined || hosts.length === 0) return plan;
+  const changes = planBmcWatchdogs(driver, plan.config, hosts, ports.report);
   if (options.dryRun !== true) await applyBmcWatchdogs(changes, ports.report);
   return plan;
-}
-
-/** Returns the changes that are possible and that the user has not declined. */
-async function offerBmcWatchdogs(
-  { config, hosts, timeout }: Pick<Plan, 'config' | 'hosts'> & { readonly timeout: Millis },
-  { bmcWatchdog, yes, dryRun }: InitOptions,
-  { asker, report }: SetupPorts,
-): Promise<readonly HostChange[]> {
-  const changes = bmcWatchdog === false ? [] : planBmcWatchdogs(config, hosts, report);
-  if (changes.length === 0) return [];
-  const cost = `  A host whose daemon hangs for ${timeout / 1_000} s is then reset.`;
-  const mayAsk = asker !== undefined && yes !== true && dryRun !== true;
-  report(mayAsk ? cost : `${cost} To decline, use --no-bmc-watchdog.`);
-  return !mayAsk || (await agrees(asker, 'Use the BMC watchdog', true)) ? changes : [];
 }
 
 function hostLine({ node, files, problems }: HostOutcome): string {

@@ -10,6 +10,7 @@ import { CliError } from '#src/apps/cli/run.ts';
 import { print, printError } from '#src/apps/cli/terminal.ts';
 import { user } from '#src/apps/cli/user.ts';
 import { readHost } from '#src/apps/setup/answers.ts';
+import type { TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
@@ -25,7 +26,7 @@ import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { valid } from './ask.ts';
-import { applyBmcWatchdogs, planBmcWatchdogs, usesBmcWatchdog } from './bmc-watchdogs.ts';
+import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers } from './finish.ts';
@@ -99,8 +100,8 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     );
     if (shell === undefined) throw new CliError(`copying the files to ${name} requires SSH access as root`);
     if (options.json !== true) for (const line of powerLossLines(grown, [name])) printError(line);
-    const needsWatchdog = options.bmcWatchdog !== false && (await feedBmcWatchdogs(config, hosts));
-    const watchdogs = needsWatchdog ? planBmcWatchdogs(grown, [fresh], ports.report) : [];
+    const driver = options.bmcWatchdog === false ? undefined : await timerDriver(config, hosts);
+    const watchdogs = driver === undefined ? [] : planBmcWatchdogs(driver, grown, [fresh], ports.report);
     return applyChange(session, {
       edited,
       why: `node ${name} was added`,
@@ -234,10 +235,14 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
   return reportResult(result, options, { code: result.state === 'done' ? 'SUCCESS' : 'FAIL', ...details });
 }
 
-async function feedBmcWatchdogs(config: ClusterConfig, hosts: readonly DaemonHost[]): Promise<boolean> {
-  if (config.watchdog === undefined) return false;
-  const members = hosts.map(async ({ shell }) => ({ inventory: await readInventory(shell) }));
-  return usesBmcWatchdog(config, await Promise.all(members));
+async function timerDriver(
+  config: ClusterConfig,
+  hosts: readonly DaemonHost[],
+): Promise<TimerDriver | undefined> {
+  // Only the members' drivers show whether a <watchdog> is the BMC's.
+  const inspected = config.watchdog === undefined || config.bmcTimer !== undefined ? [] : hosts;
+  const members = inspected.map(async ({ shell }) => ({ inventory: await readInventory(shell) }));
+  return timerDriverOf(config, await Promise.all(members));
 }
 
 function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): string[] {

@@ -1,0 +1,120 @@
+/** The BMC's timer as `<bmc_timer>` uses it: through the host's IPMI interface, and without an action. */
+import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
+import { type Cancel, HostError, type LocalBmc, type LocalTimer, type Millis } from '#src/host/ports.ts';
+import type { Timeline } from './clock.ts';
+import type { Life } from './life.ts';
+import type { BmcWatchdog, SimWatchdog } from './watchdog.ts';
+
+/** The BMC has one timer, so these methods also cover the case that it is the host's watchdog. */
+export interface SimBmcTimer extends BmcWatchdog, Pick<SimWatchdog, 'timer' | 'powerLost'> {
+  port(life: Life): LocalBmc;
+  /** Sets how long each command takes, including a pending one. A command takes effect when it completes. */
+  setIpmiLatency(ms: Millis): void;
+}
+
+/** The caller gives up after this time, but the kernel may still deliver the command later. */
+const RESPONSE_WITHIN: Millis = 30_000;
+
+export function createSimBmcTimer(timeline: Timeline, watchdog: SimWatchdog): SimBmcTimer {
+  let timeout: Millis | undefined;
+  let fedAt: Millis | undefined;
+  let bmcClock = { tick: 100, speed: 1 };
+  let latency: Millis = 0;
+  /** The commands in the kernel's queue. The first one is in progress. */
+  const queue: (() => void)[] = [];
+  let cancel: Cancel = () => {};
+
+  function proceed(): void {
+    cancel();
+    if (queue.length === 0) return;
+    cancel = timeline.after(latency, () => {
+      queue.shift()?.();
+      proceed();
+    });
+  }
+
+  function command<T>(life: Life, execute: () => T | HostError): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (life.over) return;
+      const respond = (result: T | HostError): void =>
+        life.enter(() => (result instanceof HostError ? reject(result) : resolve(result)), 'input');
+      if (latency === 0 && queue.length === 0) {
+        const result = execute();
+        return result instanceof HostError ? reject(result) : resolve(result);
+      }
+      const giveUp = timeline.after(RESPONSE_WITHIN, () =>
+        respond(new HostError('ETIMEDOUT', 'the BMC does not respond')),
+      );
+      const complete = (): void => {
+        giveUp();
+        respond(execute());
+      };
+      if (queue.push(complete) === 1) proceed();
+    });
+  }
+
+  /** An expired timer stops. */
+  function countdown(): BmcTimer | undefined {
+    if (timeout === undefined || fedAt === undefined) return undefined;
+    const { tick, speed } = bmcClock;
+    const ticks = Math.floor((timeline.now * speed) / tick) - Math.floor((fedAt * speed) / tick);
+    return ticks * tick < timeout ? { initialMs: timeout, remainingMs: timeout - ticks * tick } : undefined;
+  }
+
+  function read(): LocalTimer {
+    const armed = watchdog.timer();
+    const shown = armed ?? countdown();
+    const idle = { initialMs: timeout ?? 0, remainingMs: 0 };
+    return {
+      ...(shown ?? idle),
+      isRunning: shown !== undefined,
+      isBySystem: true,
+      hasAction: armed !== undefined,
+    };
+  }
+
+  function forget(): void {
+    timeout = undefined;
+    fedAt = undefined;
+  }
+
+  return {
+    timer: () => watchdog.timer() ?? countdown(),
+    unfedFor: () =>
+      watchdog.timer() === undefined ? timeline.now - (fedAt ?? timeline.now) : watchdog.unfedFor(),
+    setClock(tick, speed) {
+      bmcClock = { tick: Math.max(1, tick), speed };
+      watchdog.setClock(tick, speed);
+    },
+    loseTimer() {
+      const wasRunning = countdown() !== undefined;
+      forget();
+      return watchdog.loseTimer() || wasRunning;
+    },
+    powerLost() {
+      cancel();
+      queue.length = 0;
+      forget();
+    },
+    setIpmiLatency(ms) {
+      latency = ms;
+      proceed();
+    },
+    port: (life) => ({
+      readTimer: () => command(life, read),
+      setTimer: (_, wanted) =>
+        command(life, () => {
+          watchdog.loseTimer();
+          timeout = wanted;
+          fedAt = undefined;
+        }),
+      startTimer: () =>
+        command(life, () => {
+          if (timeout === undefined)
+            return new HostError('EIO', 'the BMC did not execute Reset Watchdog Timer (code 0x80)');
+          fedAt = timeline.now;
+          return undefined;
+        }),
+    }),
+  };
+}

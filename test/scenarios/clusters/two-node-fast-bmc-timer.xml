@@ -1,0 +1,20 @@
+<!-- Two nodes with fast failover and <bmc_timer>. Node 1 runs web, so it has the higher fencing priority. -->
+<cluster name="fast" config_version="1">
+  <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/authkey"><link name="lan"/></heartbeat>
+  <bmc_timer/>
+  <clusternodes>
+    <clusternode name="node1" nodeid="1">
+      <address link="lan" ip="10.0.0.1"/>
+      <fence><method name="ipmi"><device name="ipmi_n01"/></method></fence>
+    </clusternode>
+    <clusternode name="node2" nodeid="2">
+      <address link="lan" ip="10.0.0.2"/>
+      <fence><method name="ipmi"><device name="ipmi_n02"/></method></fence>
+    </clusternode>
+  </clusternodes>
+  <fencedevices>
+    <fencedevice name="ipmi_n01" agent="fence_sim" passwd="ipmi_n01"/>
+    <fencedevice name="ipmi_n02" agent="fence_sim" passwd="ipmi_n02"/>
+  </fencedevices>
+  <rm><service name="web"><sim name="web"/></service></rm>
+</cluster>
