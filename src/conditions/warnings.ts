@@ -524,8 +524,8 @@ export const WARNINGS = {
   'witness.unreachable': {
     area: 'quorum',
     meaning: 'The witness does not respond.',
-    render: ({ address }: Named<'address'>) => ({
-      summary: `the witness (${address}) does not respond, so it cannot vote if the nodes lose contact`,
+    render: ({ address, isSuspended }: Named<'address'> & { isSuspended?: boolean }) => ({
+      summary: `the witness (${address}) does not respond, so ${isSuspended ? 'the two-node rule applies, and no node can fence itself' : 'it cannot vote if the nodes lose contact'}`,
     }),
   },
   'ping.failed': {

@@ -107,6 +107,8 @@ export interface WitnessConfig {
   readonly port: number;
   /** Counted in expectedVotes. */
   readonly votes: number;
+  /** Two nodes continue without the witness's vote where that is safe. See cluster/ledger/witness-role.ts. */
+  readonly optional?: true;
 }
 
 export interface NodeConfig {

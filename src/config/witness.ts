@@ -21,6 +21,7 @@ export function readWitness(
   const text = attributes.required('address');
   const port = attributes.integer('port', WITNESS_PORT);
   const votes = attributes.integer('votes', 1);
+  const optional = attributes.flag('optional', false);
   attributes.finish();
   expectNoChildren(element, problems);
   const all = nodes.reduce((sum, node) => sum + node.votes, 0);
@@ -44,5 +45,5 @@ export function readWitness(
     const message = `${host} is an address of ${own.name}, so the witness would fail together with that node`;
     attributes.error('address', message, 'run the witness on a host that is not a cluster node');
   }
-  return { host, port, votes };
+  return { host, port, votes, ...(optional && { optional }) };
 }

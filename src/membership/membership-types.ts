@@ -49,6 +49,8 @@ export interface MembershipDelegate
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;
+  /** Whether this node currently uses the two-node rule although the cluster has a witness. */
+  isIndependent?(): boolean;
   /** This node has stalled (see StallCheck), so queued operations must not start. */
   doubting?(): void;
   /** See Echo.off. */

@@ -183,6 +183,7 @@ export class Membership {
       confirmedDown: () => this.confirmedDown,
       recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
+      isIndependent: () => delegate.isIndependent?.() === true,
       quorate: () => delegate.quorate?.() !== false,
       unread: () =>
         this.peers().flatMap(({ id, unreadFor = Infinity }) => (unreadFor < config.deadtime ? id : [])),

@@ -36,6 +36,8 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   /** Triggers a full reevaluation, which calls `consider`. */
   readonly recheck: () => void;
   readonly votePromised: () => boolean;
+  /** See MembershipDelegate. */
+  readonly isIndependent: () => boolean;
   readonly quorate: () => boolean;
   /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
   readonly unread: () => readonly NodeId[];
@@ -159,7 +161,8 @@ export function createProposer(deps: ProposerDeps): Proposer {
   function startUp(now: Millis): ReturnType<typeof decideStartUp> {
     const here = eligible.map((member) => member.id);
     const { ledger, known } = deps.agreement();
-    const { votes } = config;
+    const isIndependent = deps.isIndependent();
+    const votes = isIndependent ? { ...config.votes, twoNode: true } : config.votes;
     const promised = deps.votePromised();
     const unread = deps.unread();
     const decides = votes.nodes.length > 2 || votes.witness !== undefined;
@@ -187,7 +190,9 @@ export function createProposer(deps: ProposerDeps): Proposer {
       quorate: judgeQuorum(votes, here, promised).quorate,
       startupFencing: config.startupFencing,
       quorateWithWitness: votes.witness !== undefined && judgeQuorum(votes, here, true).quorate,
-      resumes: canResume ? { ...config, isTwoNode: !decides, refusing: refusing(now) } : undefined,
+      resumes: canResume
+        ? { ...config, isTwoNode: !decides || isIndependent, refusing: refusing(now) }
+        : undefined,
     });
   }
 

@@ -12,6 +12,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'shutdown',
   'planned-reboots',
   'accepts-disks-down',
+  'optional-witness',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -22,6 +23,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'shutdown',
   'planned-reboots',
   'accepts-disks-down',
+  'optional-witness',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

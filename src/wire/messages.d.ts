@@ -998,7 +998,10 @@ export namespace picket {
         PLANNED_REBOOTS = 7,
 
         /** ACCEPTS_DISKS_DOWN value */
-        ACCEPTS_DISKS_DOWN = 8
+        ACCEPTS_DISKS_DOWN = 8,
+
+        /** OPTIONAL_WITNESS value */
+        OPTIONAL_WITNESS = 9
     }
 
     /**

@@ -2654,6 +2654,7 @@ export const picket = $root.picket = (() => {
      * @property {number} SHUTDOWN=6 SHUTDOWN value
      * @property {number} PLANNED_REBOOTS=7 PLANNED_REBOOTS value
      * @property {number} ACCEPTS_DISKS_DOWN=8 ACCEPTS_DISKS_DOWN value
+     * @property {number} OPTIONAL_WITNESS=9 OPTIONAL_WITNESS value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2665,6 +2666,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[6] = "SHUTDOWN"] = 6;
         values[valuesById[7] = "PLANNED_REBOOTS"] = 7;
         values[valuesById[8] = "ACCEPTS_DISKS_DOWN"] = 8;
+        values[valuesById[9] = "OPTIONAL_WITNESS"] = 9;
         return values;
     })();
 

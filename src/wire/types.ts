@@ -88,7 +88,8 @@ export type Ability =
   | 'fast-failover'
   | 'shutdown'
   | 'planned-reboots'
-  | 'accepts-disks-down';
+  | 'accepts-disks-down'
+  | 'optional-witness';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

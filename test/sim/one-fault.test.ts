@@ -8,6 +8,7 @@ import { AS_IN_THE_GUIDE, NODES, pairXml } from '#src/sim/pair/config.ts';
 import { FAULTS } from '#src/sim/pair/faults.ts';
 import { OPERATIONS } from '#src/sim/pair/operations.ts';
 import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
+import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 
 describe.each(FAULTS)('$name', (fault) => {
@@ -15,6 +16,13 @@ describe.each(FAULTS)('$name', (fault) => {
   test.each(NODES)('on host %i', async (node) => {
     const witness = FAULTS.indexOf(fault) % 2 === node - 1;
     const { violation, log } = await runTrial(fault, { ...AS_IN_THE_GUIDE, witness }, node, node);
+    expect(violation, log.join('\n')).toBeUndefined();
+  });
+});
+
+describe.each(WITNESS_FAULTS)('$name', (faults) => {
+  test.each(NODES)('beginning on host %i', async (node) => {
+    const { violation, log } = await runTrial(faults, AS_IN_THE_GUIDE, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
   });
 });

@@ -17,6 +17,7 @@ import { STATUS } from './status.ts';
 import { STRAYS } from './strays.ts';
 import { WAITING } from './waiting.ts';
 import { WATCHDOGS } from './watchdogs.ts';
+import { WITNESS } from './witness.ts';
 
 export const SABOTAGES: readonly Sabotage[] = [
   ...FENCING,
@@ -32,6 +33,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...ADVICE,
   ...WAITING,
   ...WATCHDOGS,
+  ...WITNESS,
   ...EVIDENCE,
   ...HARM,
   ...READINESS,

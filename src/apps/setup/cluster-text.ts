@@ -63,7 +63,9 @@ export function clusterText(answers: ClusterAnswers): string {
   };
   const children: readonly XmlText[] = [
     heartbeat,
-    ...(witness === undefined ? [] : [one('witness', { address: witness })]),
+    ...(witness === undefined
+      ? []
+      : [one('witness', { address: witness, ...(nodes.length === 2 && { optional: 'yes' }) })]),
     ...(bmcWatchdog ? [one('bmc_timer', {})] : []),
     ...(watchdog ? [one('watchdog', SELF_FENCING_WATCHDOG)] : []),
     // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.

@@ -207,8 +207,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed,
   });
   const { leaving } = deps;
-  /** Whether the witness is reachable and would vote for the remaining nodes when others leave. */
-  const witnessed = (): boolean => deps.quorum.witness()?.reachable === true;
+  /** Whether the witness would vote for the remaining nodes when others leave, or is not needed. */
+  const witnessed = (): boolean => deps.quorum.witness()?.reachable === true || deps.quorum.isIndependent();
   const rebooting = createRebootCoordinator({
     view,
     config,

@@ -40,7 +40,14 @@ export interface ViewFencesDeps
   readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
   readonly quorum: Pick<
     QuorumController,
-    'verdict' | 'witness' | 'permit' | 'afterGrace' | 'cutOff' | 'bmcTimer'
+    | 'verdict'
+    | 'witness'
+    | 'isIndependent'
+    | 'dependsOnWitness'
+    | 'permit'
+    | 'afterGrace'
+    | 'cutOff'
+    | 'bmcTimer'
   >;
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly readBmcTimer: ReadBmcTimer;
@@ -82,7 +89,12 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   /** A fence race applies only to a two-node cluster without a third vote. */
   function raceOfTwo(): RaceController | undefined {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;
-    if (!votesOf(config()).twoNode || config().nodes.length !== 2 || peer === undefined) return undefined;
+    if (
+      !(votesOf(config()).twoNode || deps.quorum.isIndependent()) ||
+      config().nodes.length !== 2 ||
+      peer === undefined
+    )
+      return undefined;
     return createRaceController({
       ...deps,
       peer,
@@ -135,6 +147,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   const selfFences = createSelfFenceTimeouts({
     ...deps,
     fences,
+    dependsOnWitness: (node) => deps.quorum.dependsOnWitness(view, node),
     echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
   });
   return { fences, selfFences };

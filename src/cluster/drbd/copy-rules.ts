@@ -23,6 +23,8 @@ export interface Copies {
   readonly resource: string;
   /** This node's boot id. */
   readonly boot: string;
+  /** Earlier boots since which the witness has not voted for a peer, so that no operator can have chosen its copy. */
+  readonly unopposedSince?: readonly string[];
   readonly own: Copy;
   readonly peers: readonly Copy[];
 }
@@ -51,9 +53,12 @@ export function observe(
     (state.writable || isOnlyCopy || !wasVerified);
   const kept = state.inconsistent ? undefined : confirmed(divergenceOf(copies, own), state);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
+  const verified =
+    wasVerified || isCompared || state.writable || havePeersReported(copies, state) || isUnopposed(copies);
   return {
     boot,
-    verified: wasVerified || isCompared || state.writable || havePeersReported(copies, state),
+    verified,
+    verifiedIn: verified ? undefined : lastVerifiedBoot(own),
     ...(needsComparison && { needsComparison }),
     diverged: kept ?? (hasMovedOn ? mark : undefined),
     supersedes: own.record?.supersedes,
@@ -203,7 +208,17 @@ export function timeText(at: Millis): string {
  * operator can choose another copy only while this node is off or connected to that copy.
  */
 function isVerified({ boot, own }: Copies): boolean {
-  return own.record?.boot === boot && own.record.verified;
+  return lastVerifiedBoot(own) === boot;
+}
+
+function lastVerifiedBoot({ record }: Copy): string | undefined {
+  return record?.verified === true ? record.boot : record?.verifiedIn;
+}
+
+/** Whether the copy was verified in an earlier boot, and the witness confirms that no peer has had quorum since. */
+function isUnopposed(copies: Copies): boolean {
+  const verifiedIn = lastVerifiedBoot(copies.own);
+  return verifiedIn !== undefined && copies.unopposedSince?.includes(verifiedIn) === true;
 }
 
 /** Returns the record that the copy has diverged, unless another node's record supersedes it. */

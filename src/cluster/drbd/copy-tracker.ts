@@ -11,6 +11,7 @@ import {
   drbdKey,
 } from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
+import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
@@ -125,7 +126,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       memberBoot: activeView?.members.find((member) => member.id === id)?.incarnation.boot,
     });
     const peers = deps.config().nodes.filter(({ id }) => id !== self.id);
-    return { resource, boot, own: copy(self), peers: peers.map(copy) };
+    const unopposedSince = unopposedBoots(ledger, boot);
+    return { resource, boot, unopposedSince, own: copy(self), peers: peers.map(copy) };
   }
 
   /** Omits peers without a record, which are diskless or run an earlier release that ignores marks. */

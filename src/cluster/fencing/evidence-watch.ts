@@ -30,7 +30,7 @@ export interface EvidenceWatchDeps
   extends Pick<NodeContext, 'self' | 'config' | 'membership'>,
     Pick<EvidenceQuery, 'readTimer'> {
   readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
-  /** Whether the witness responds and grants its vote to this node's view. */
+  /** Whether the witness responds and grants its vote to this node's view, or is not needed. */
   readonly hasWitnessVote: () => boolean;
   readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
   readonly devices: Pick<DeviceMonitor, 'wouldFence' | 'logIn' | 'checkOpen'>;

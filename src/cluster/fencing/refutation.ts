@@ -5,7 +5,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';
@@ -46,7 +46,7 @@ const REPEAT_AFTER_MS: Millis = 60_000;
 export function createRefutation(deps: RefutationDeps): Refutation {
   const { self, config, membership, containment } = deps;
   const ledger = (): Ledger => committedLedger(membership().agreement);
-  const isPair = (): boolean => votesOf(config()).twoNode;
+  const isPair = (): boolean => votesIn(config(), ledger(), self.incarnation.boot).twoNode;
   const mayFence = (): boolean => membership().agreement.isCoordinator && deps.mayAct();
 
   /** Whether this node has rebooted or left since its last view. */

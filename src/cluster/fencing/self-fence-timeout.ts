@@ -19,6 +19,7 @@ import {
   resetWithin,
   type WatchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
+import { mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { FenceController } from './controller.ts';
@@ -27,6 +28,8 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly self: NodeId;
   readonly view: View;
   readonly ledger: Ledger;
+  /** See QuorumController. */
+  readonly dependsOnWitness: (node: NodeId) => boolean;
   readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
   /**
    * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
@@ -73,8 +76,12 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     const terms = countedOn(ledger, node);
     const name = deps.nodeName(node);
     if (terms === undefined) {
-      const message = `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`;
-      fences.awaitingTimeout(node, message, null, false);
+      fences.awaitingTimeout(
+        node,
+        textFor(mayBeIndependent(ledger) ? 'independent' : 'unarmed', name),
+        null,
+        false,
+      );
       return;
     }
     const { deadtime, keepalive } = deps.config().heartbeat;
@@ -87,6 +94,13 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
+      if (!deps.dependsOnWitness(node)) {
+        if (recorded !== 'independent')
+          fences.awaitingTimeout(node, textFor('independent', name), null, false);
+        recorded = 'independent';
+        await pause(clock, keepalive, stopped.signal);
+        continue;
+      }
       // The lost node may have held the witness's vote, and so kept feeding its watchdog, until this view obtained it.
       const left = Math.max(
         needed - span,
@@ -124,7 +138,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
 }
 
 /** The last recorded state of the wait. */
-type WaitState = 'nothing' | 'silent' | 'heard' | 'unanswered';
+type WaitState = 'nothing' | 'silent' | 'heard' | 'unanswered' | 'unarmed' | 'independent';
 
 function nextState(recorded: WaitState, isHeard: boolean, isOverdue: boolean): WaitState {
   if (recorded === 'unanswered') return recorded;
@@ -132,8 +146,12 @@ function nextState(recorded: WaitState, isHeard: boolean, isOverdue: boolean): W
   return isOverdue ? 'unanswered' : 'heard';
 }
 
-function textFor(recorded: WaitState, name: string, by: string): string {
+function textFor(recorded: WaitState, name: string, by = ''): string {
   switch (recorded) {
+    case 'unarmed':
+      return `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`;
+    case 'independent':
+      return `${name} may be running without the witness's vote, so a timeout cannot prove that it is off`;
     case 'heard':
       return `${by} still receives heartbeats from ${name}, which may rejoin`;
     case 'unanswered':

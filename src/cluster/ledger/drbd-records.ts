@@ -38,6 +38,8 @@ const CopyRecord = object({
   boot: text(),
   /** Whether the node has established, during that boot, that no operator chose another copy without its knowledge. */
   verified: flag(),
+  /** While `verified` is false, the last boot in which it was true. */
+  verifiedIn: v.optional(text()),
   /** The copy may be outdated even if DRBD reports UpToDate, until DRBD has compared it with the disk of a peer. */
   needsComparison: optional(onlyTrue()),
   diverged: v.optional(Divergence),

@@ -11,6 +11,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis, Watchdog } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { mayBeIndependent } from './witness-role.ts';
 
 const span = strict(v.pipe(v.number(), v.minValue(0)));
 
@@ -90,6 +91,7 @@ export function resetWithin(terms: Pick<WatchdogTerms, 'patience' | 'timeout'>):
 
 /** The terms under which other nodes may rely on the watchdog of the node's recorded boot. Undefined if they cannot. */
 export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
+  if (mayBeIndependent(ledger)) return undefined;
   const terms = watchdogTerms(ledger, node);
   const { boot } = nodeRecord(ledger, node).incarnation ?? {};
   return terms?.armed === true && terms.strict && terms.boot === boot ? terms : undefined;

@@ -13,6 +13,7 @@ import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/
 import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { dependsOnWitness } from '#src/cluster/ledger/witness-role.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
@@ -23,6 +24,7 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { createNoQuorum } from './no-quorum.ts';
+import { startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
@@ -46,6 +48,10 @@ export interface QuorumController
   /** See AgreementHost.proposing. */
   proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   votePromised(): boolean;
+  /** See ledger/witness-role.ts. */
+  isIndependent(): boolean;
+  /** For the coordinator: whether the lost node cannot be independent, so that it must fence itself. */
+  dependsOnWitness(view: View, node: NodeId): boolean;
   /**
    * Whether the view being formed may fence and start services. Throws to abort the first view after a start if it has
    * no quorum and a missing node is unaccounted for, because later views would trust its record of that node.
@@ -70,13 +76,17 @@ export interface QuorumController
 export function quorumDelegate(
   quorum: () => QuorumController,
 ): Required<
-  Pick<MembershipDelegate, 'proposing' | 'votePromised' | 'quorate' | 'feedsBmc' | 'lacksWitness'>
+  Pick<
+    MembershipDelegate,
+    'proposing' | 'votePromised' | 'quorate' | 'feedsBmc' | 'lacksWitness' | 'isIndependent'
+  >
 > {
   return {
     proposing: (epoch, members) => quorum().proposing(epoch, members),
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
+    isIndependent: () => quorum().isIndependent(),
     lacksWitness: () => quorum().witness()?.reachable === false,
   };
 }
@@ -86,6 +96,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const { clock, commands } = ports;
   let formed: QuorumVerdict = { quorate: false, reason: 'no view' };
   let recheck: Cancel = () => {};
+  let stopRoleKeeper: Cancel = () => {};
   const watch = createQuorumWatch({ ...deps, changed });
   const ping = createPingWatch({ config, commands, clock, emit });
   const reachesWitness = (): boolean => watch.status()?.reachable === true;
@@ -133,12 +144,12 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
       supportedAt: () =>
         supportOf({
-          votes: votesOf(config()),
+          votes: watch.votes(),
           self: deps.self.id,
           now: clock.now(),
           peers: membership().peers(),
           witnessed: watch.holdsVote(),
-          quorate: watch.now().quorate || isHeldByPeer(),
+          quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
         }),
       owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
       refused() {
@@ -156,6 +167,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
    */
   function guardsDisks(): boolean {
     return watchdog?.guardsDisks() === true;
+  }
+
+  function isIndependent(): boolean {
+    return config().quorum.witness !== undefined && watch.votes().twoNode;
   }
 
   /** A node that cannot store a view starts nothing, so it needs no reset while its peer responds. */
@@ -203,6 +218,9 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     },
     proposing: (epoch, members) => watch.proposing(epoch, idsOf(members)),
     votePromised: watch.promised,
+    isIndependent,
+    dependsOnWitness: ({ epoch }, node) =>
+      dependsOnWitness(membership().agreement.ledger, node, watch.formerHolders(epoch)),
     merged({ epoch, members, startUp }, confirmedDown) {
       formed = watch.judge(epoch, idsOf(members));
       const present = idsOf(members);
@@ -220,8 +238,12 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isolation.viewChanged();
       noQuorum.check();
       recheck();
+      stopRoleKeeper();
+      const { activeView: view, isCoordinator } = membership().agreement;
+      if (view === undefined || !isCoordinator) return;
       // The witness's vote may have been granted or withdrawn while the view was being formed.
-      if (membership().agreement.isCoordinator) recheck = clock.after(1, changed);
+      recheck = clock.after(1, changed);
+      stopRoleKeeper = startRoleKeeper({ ...deps, view, watch });
     },
     forbidsStart,
     forbidsPrerequisites() {
@@ -250,6 +272,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     ],
     stop() {
       recheck();
+      stopRoleKeeper();
       watch.stop();
       ping.stop();
       isolation.stop();

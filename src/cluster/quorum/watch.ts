@@ -5,12 +5,12 @@
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Datagrams, Random } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
+import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -28,6 +28,8 @@ export interface QuorumWatch {
   start(): Promise<void>;
   /** Whether a view of these members may fence and start services now. */
   judge(epoch: Epoch, members: readonly NodeId[]): QuorumVerdict;
+  /** The votes as this node counts them now. */
+  votes(): Votes;
   /** The verdict on the active view. */
   now(): QuorumVerdict;
   /** Requests the witness's vote if it is useful. If it is decisive, waits for it for up to two keepalives. */
@@ -68,9 +70,13 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     });
   const place = witness === undefined ? '' : `${witness.host} port ${witness.port}`;
 
+  function votes(): Votes {
+    return votesIn(deps.config(), deps.membership().agreement.ledger, self.incarnation.boot);
+  }
+
   /** Verdict on a view of these members, with or without the witness's vote. */
   function count(members: readonly NodeId[], witnessed: boolean): QuorumVerdict {
-    return judgeQuorum(votesOf(deps.config()), members, witnessed);
+    return judgeQuorum(votes(), members, witnessed);
   }
 
   function judge(epoch: Epoch, members: readonly NodeId[]): QuorumVerdict {
@@ -147,6 +153,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       startedAt = ports.clock.now();
       await client?.start();
     },
+    votes,
     judge,
     now,
     async proposing(epoch, members) {
@@ -197,7 +204,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     },
     warnings() {
       if (!silent || twoNode) return [];
-      return [condition('witness.unreachable', { address: place })];
+      return [condition('witness.unreachable', { address: place, isSuspended: votes().twoNode })];
     },
     stop: () => client?.stop(),
   };

@@ -2,7 +2,7 @@
 
 import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
 import { directive, inMaintenance, LOCK } from '#src/cluster/ledger/directive-records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { type FencingInput, nodeFencing } from '#src/cluster/status/fencing.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -44,7 +44,7 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     const survivors = survey.members.filter((id) => id !== node.id);
     const { affected, bound, moves, causes: ofServices } = takeover(survey, node.id);
     const isAlone = survivors.length === 0;
-    const quorum = isAlone ? [] : quorumCauses(input, survivors);
+    const quorum = isAlone ? [] : quorumCauses(input, node.id, survivors);
     const blocking = isAlone
       ? [NO_NODE]
       : [...quorum, ...fencingCauses(input, node), ...diskCauses(input, survivors), ...common];
@@ -81,9 +81,9 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
 
 const NO_NODE: Cause = { kind: 'no-node', text: 'no other node is online' };
 
-function quorumCauses(input: VerdictInput, survivors: readonly NodeId[]): readonly Cause[] {
+function quorumCauses(input: VerdictInput, lost: NodeId, survivors: readonly NodeId[]): readonly Cause[] {
   const { config, view, withoutWitness, isEarly } = input;
-  const votes = votesOf(config);
+  const votes = votesWithout(config, input.ledger, lost);
   if (judgeQuorum(votes, survivors).quorate) return [];
   const { quorate, reason } = judgeQuorum(votes, survivors, true);
   if (!quorate) {

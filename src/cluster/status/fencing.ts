@@ -6,6 +6,7 @@ import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-recor
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
+import { mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
@@ -57,7 +58,12 @@ function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
     ({ by, device, why: reason }) => `${by} cannot use ${device}: ${reason}`,
   );
   const lacksWatchdog = target.fence.some(({ self }) => self === true) && !canSelfFence(target, input);
-  if (lacksWatchdog) why.push('its own watchdog is not armed or is unsuitable for self-fencing');
+  if (lacksWatchdog)
+    why.push(
+      mayBeIndependent(input.ledger)
+        ? 'it does not fence itself until both nodes reach the witness'
+        : 'its own watchdog is not armed or is unsuitable for self-fencing',
+    );
   if (able.length < others.length) return fenced(able.length === 0 ? 'no' : 'partly', why.join('; '));
   const unknown = others.some(({ id }) => id === input.self) && !hasChecked(target, input);
   if (unknown)

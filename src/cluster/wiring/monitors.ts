@@ -71,7 +71,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     mayAct: quorum.mayAct,
     hasWitnessVote() {
       const witness = quorum.witness();
-      return witness?.reachable === true && witness.ours;
+      return (witness?.reachable === true && witness.ours) || quorum.isIndependent();
     },
     unfenceChanged: () => health.follow?.(),
   });

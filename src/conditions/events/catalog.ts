@@ -446,6 +446,10 @@ const CATALOG = {
   witness: {
     back: nodeEvent('info', 'the witness responds again'),
     silent: nodeEvent('warning', 'the witness does not respond, so it cannot vote if the nodes lose contact'),
+    suspended: nodeEvent(
+      'info',
+      'two nodes use the two-node rule until both reach their optional witness again',
+    ),
   },
 } as const;
 

@@ -163,4 +163,9 @@ export const WITNESS = element({
   ),
   port: may(integer(1, 65_535), 'The UDP port of the witness.', String(DEFAULT_PORT)),
   votes: may(integer(1, 255), "The witness's votes. Must be less than the sum of the nodes' votes.", '1'),
+  optional: may(
+    FLAG,
+    'Two nodes use the two-node rule while the witness is unreachable, and a sole survivor keeps running without it. Has no effect unless there are two nodes, and they and the witness have one vote each.',
+    'no',
+  ),
 });

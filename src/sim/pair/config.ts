@@ -45,7 +45,7 @@ export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/key">
     <link name="lan"/>${cable ? '<link name="cable" role="replication"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}
   </heartbeat>
-  ${witness ? '<witness address="10.20.0.250"/>' : ''}${WATCHDOGS[watchdog]}
+  ${witness ? '<witness address="10.20.0.250" optional="yes"/>' : ''}${WATCHDOGS[watchdog]}
   <clusternodes>
     ${NODES.map(node).join('\n    ')}
   </clusternodes>

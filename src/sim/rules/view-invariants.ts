@@ -2,11 +2,12 @@
  * Checks S3 and S4 on the disks. Every start must be authorized by the state that the members have stored, and no epoch
  * may identify two views. Epochs are compared with epochs.ts, so that a bug in the daemon's comparison is detected.
  */
+import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import type { DurableState } from '#src/membership/ledger-store.ts';
-import type { LedgerRecord, NodeStanding, View } from '#src/membership/types.ts';
+import type { LedgerRecord, Member, NodeStanding, View } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { LEDGER } from '../daemon-run.ts';
 import type { SimHost } from '../host.ts';
@@ -95,10 +96,18 @@ export function createViewInvariants({
       report('S4', `node ${node} is not a member of its active view ${key}`);
   }
 
+  /** Whether the member has stored that it needs no witness. S1 and S2 check that its peer respects this. */
+  function isIndependent({ id, incarnation }: Member): boolean {
+    const state = config().quorum.witness?.optional === true ? stored(id) : undefined;
+    // A damaged file does not affect a running daemon.
+    if (state === 'damaged') return true;
+    return witnessRole(toLedger(state?.records ?? [])).independent?.includes(incarnation.boot) === true;
+  }
+
   function quorate(view: View, withWitness = true): boolean {
     const { nodes, quorum } = config();
     const ids = new Set(view.members.map(({ id }) => id));
-    if (quorum.twoNode && nodes.length === 2) return ids.size > 0;
+    if (nodes.length === 2 && (quorum.twoNode || view.members.some(isIndependent))) return ids.size > 0;
     const sum = (all: typeof nodes): number => all.reduce((total, { votes }) => total + votes, 0);
     const witness = quorum.witness?.votes ?? 0;
     const expected = Math.max(quorum.expectedVotes, sum(nodes) + witness);

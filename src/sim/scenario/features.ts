@@ -22,6 +22,7 @@ const SHARES = {
   discardedCopy: 0.33,
   readOnlyDisks: 0.1,
   keyRotations: 0.1,
+  optionalWitness: 0.6,
 } as const;
 
 export type Feature = keyof typeof SHARES;

@@ -18,6 +18,7 @@ import { migrations, withGuests } from './guests.ts';
 import { hostFaults } from './hosts.ts';
 import { keyRotations } from './key-rotations.ts';
 import { withMemory } from './memory.ts';
+import { withOptionalWitness, witnessOutages } from './optional-witness.ts';
 import { pairFaults } from './pairs.ts';
 import { partFailures, withParts } from './parts.ts';
 import { readOnlyDisks } from './read-only-disks.ts';
@@ -43,7 +44,7 @@ export interface SeedKind {
 export function randomSimulation(seed: number, { nodes, fastFailover = false }: SeedKind = {}): Simulation {
   const dice = createDice(seed);
   const size = nodes ?? (fastFailover ? dice.pick(FAST_SIZES) : undefined);
-  const plain = withParts(seed, randomCluster(dice.fork(), size));
+  const plain = withOptionalWitness(seed, withParts(seed, randomCluster(dice.fork(), size)));
   const usual = withStorage(seed, withGuests(seed, withWatchdogs(seed, plain)));
   const cluster = fastFailover ? fastCluster(dice.fork(), usual) : usual;
   const length = Math.round(dice.between(SHORTEST_MS, LONGEST_MS) / 1_000) * 1_000;
@@ -58,7 +59,7 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   plan.push(...reboots(seed, cluster, length), ...shutdowns(seed, cluster, length));
   plan.push(...migrations(seed, cluster, length).filter(({ at }) => at < length));
   plan.push(...hostFaults(seed, cluster, length), ...pairFaults(seed, cluster, length));
-  plan.push(...withdrawals(seed, cluster, length));
+  plan.push(...withdrawals(seed, cluster, length), ...witnessOutages(seed, cluster, length));
   plan.push(...bmcRestarts(seed, cluster, length), ...deafBmcs(seed, cluster, length));
   plan.push(...advised(seed, cluster, length), ...configEdits(seed, cluster, length));
   plan.push(...readOnlyDisks(seed, cluster, length), ...keyRotations(seed, cluster, length));

@@ -68,6 +68,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
     },
     config: () => ({ ...CONFIG, quorum }),
     ledger,
+    dependsOnWitness: () => true,
     fences: {
       lost: () => (waited.fencedAt === undefined ? [3] : []),
       async fencedByTimeout() {

@@ -48,6 +48,8 @@ export function coordinatorOn(
     quorum: {
       verdict: () => ({ quorate: true, reason: 'two-node rule' }),
       witness: () => undefined,
+      isIndependent: () => false,
+      dependsOnWitness: () => true,
       bmcTimer: eitherTimer([]),
       permit: () => undefined,
       afterGrace: () => async () => undefined,

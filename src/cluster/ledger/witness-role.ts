@@ -1,0 +1,73 @@
+/**
+ * What each of two nodes with a witness may assume about its peer (`witness-role`). quorum/role-keeper.ts writes it.
+ *
+ * With `<witness optional="yes">`, a node can become independent. It then has quorum without the witness, as under the
+ * two-node rule, and no longer fences itself. Its peer must therefore not rely on a timeout, and learns that in one of two ways:
+ *
+ * - Both nodes become independent while the witness is unreachable. Both have removed `lastVote` before.
+ * - A sole survivor becomes independent after a vote for a view without its peer. The witness then contradicts the peer's `lastVote`.
+ *
+ * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
+ */
+import type { ClusterConfig } from '#src/config/model.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Votes } from '#src/membership/quorum.ts';
+import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import type { FormerHolder } from '#src/wire/witness-types.ts';
+import { votesOf } from './votes.ts';
+
+export const WITNESS_ROLE_KEY = 'witness-role';
+
+export interface WitnessRole {
+  /** Either node may become independent, so a fence by timeout requires `lastVote`. Both have stored this beforehand. */
+  readonly optional?: true;
+  /** The boots in which the nodes are independent. */
+  readonly independent?: readonly string[];
+  /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */
+  readonly lastVote?: Epoch;
+  /** The boots in which a node has established that. */
+  readonly confirmedIn?: readonly string[];
+}
+
+export function witnessRole(ledger: Ledger): WitnessRole {
+  return (ledger.get(WITNESS_ROLE_KEY)?.value ?? {}) as WitnessRole;
+}
+
+export function isWitnessedPair({ nodes, quorum }: ClusterConfig): boolean {
+  return quorum.witness?.votes === 1 && nodes.length === 2 && nodes.every(({ votes }) => votes === 1);
+}
+
+export function isIndependent(ledger: Ledger, boot: string | undefined): boolean {
+  return boot !== undefined && witnessRole(ledger).independent?.includes(boot) === true;
+}
+
+/** The votes as a node counts them in the given boot. */
+export function votesIn(config: ClusterConfig, ledger: Ledger, boot: string | undefined): Votes {
+  const votes = votesOf(config);
+  return isWitnessedPair(config) && isIndependent(ledger, boot) ? { ...votes, twoNode: true } : votes;
+}
+
+/** The votes as the other members of the current view would count them after the loss of the node. */
+export function votesWithout(config: ClusterConfig, ledger: Ledger, lost: NodeId): Votes {
+  const survivor = config.nodes.find(({ id }) => id !== lost)?.id ?? lost;
+  return votesIn(config, ledger, nodeRecord(ledger, survivor).incarnation?.boot);
+}
+
+/** Whether the ledger leaves open that a lost node is independent, so that a timeout proves nothing. */
+export function mayBeIndependent(ledger: Ledger): boolean {
+  const { optional, lastVote } = witnessRole(ledger);
+  return optional === true && lastVote === undefined;
+}
+
+/** Whether the node must still fence itself, given the former holders that the witness has reported with its vote. */
+export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
+  const { optional, lastVote } = witnessRole(ledger);
+  return optional !== true || former.some((one) => one.node === node && sameEpoch(one.epoch, lastVote));
+}
+
+/** The boots of this node, including the current one, across which its peer has not run on its own. */
+export function unopposedBoots(ledger: Ledger, boot: string): readonly string[] {
+  const { confirmedIn = [] } = witnessRole(ledger);
+  return confirmedIn.includes(boot) ? confirmedIn : [];
+}

@@ -1,0 +1,94 @@
+/** Keeps the record in ledger/witness-role.ts up to date during one view. Runs on the coordinator. */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import {
+  isWitnessedPair,
+  WITNESS_ROLE_KEY,
+  type WitnessRole,
+  witnessRole,
+} from '#src/cluster/ledger/witness-role.ts';
+import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { sameJson } from '#src/host/json.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
+import type { View } from '#src/membership/types.ts';
+import { neutralRole, roleAlone, roleTogether } from './role-rules.ts';
+import type { QuorumWatch } from './watch.ts';
+
+export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
+  readonly view: View;
+  readonly watch: Pick<QuorumWatch, 'status' | 'holdsVote' | 'formerHolders'>;
+}
+
+export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
+  const { view, config, clock, watch } = deps;
+  const { agreement } = deps.membership();
+  const peer = config().nodes.find(({ id }) => id !== view.epoch.proposer);
+  const boots = view.members.map(({ incarnation }) => incarnation.boot);
+  const isOptional = config().quorum.witness?.optional === true;
+  /** Since when both nodes have stored the neutral record, in monotonic ms. */
+  let neutralSince: Millis | undefined;
+
+  const store = async (role: WitnessRole | null): Promise<boolean> =>
+    !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
+
+  async function together({ id }: NodeConfig): Promise<void> {
+    const seen = deps.membership().peer(id);
+    const isUnreachable = watch.status()?.reachable === false || seen?.heartbeat?.lacksWitness === true;
+    const current = witnessRole(agreement.ledger);
+    const facts = {
+      epoch: view.epoch,
+      boots,
+      isOptional: isOptional && hasAbility(seen, 'optional-witness'),
+      witness: isUnreachable ? 'unreachable' : watch.holdsVote() ? 'voted' : 'unknown',
+    } as const;
+    const wanted = roleTogether(current, facts);
+    if (sameJson(wanted, current)) return;
+    if (wanted.optional) {
+      if (neutralSince === undefined) {
+        if (!(await store(neutralRole(current, facts.isOptional)))) return;
+        neutralSince = clock.now();
+      }
+      // An independent node has fed its watchdog unconditionally until now, and a timeout counts from the last heartbeat.
+      const oldest = Math.max(seen?.silentFor ?? Infinity, seen?.unheardFor ?? Infinity);
+      if (wanted.lastVote !== undefined && oldest >= clock.now() - neutralSince) return;
+    }
+    neutralSince = undefined;
+    if ((await store(wanted)) && wanted.independent !== undefined)
+      deps.emit({
+        name: 'witness.suspended',
+        message: 'the nodes use the two-node rule until both can reach the witness again',
+      });
+  }
+
+  async function alone(node: NodeConfig): Promise<void> {
+    if (!watch.holdsVote()) return;
+    const current = witnessRole(agreement.ledger);
+    const { standing, incarnation } = nodeRecord(agreement.ledger, node.id);
+    const survivesFence = node.fence.some((method) => isStorageMethod(node, method));
+    const wanted = roleAlone(current, {
+      boot: boots[0] ?? '',
+      isOptional,
+      peerVote: watch.formerHolders(view.epoch).find((former) => former.node === node.id)?.epoch,
+      peer: { standing, boot: incarnation?.boot, survivesFence },
+    });
+    if (!sameJson(wanted, current)) await store(wanted);
+  }
+
+  /** After a change of cluster.xml, the record is removed once every node has given up its independence. */
+  async function remove(): Promise<void> {
+    if (view.members.length < config().nodes.length || agreement.ledger.get(WITNESS_ROLE_KEY)?.value == null)
+      return;
+    if (await store(neutralRole(witnessRole(agreement.ledger), false))) await store(null);
+  }
+
+  const loop: Loop = createLoop(clock, async () => {
+    if (peer !== undefined) await (view.members.length > 1 ? together(peer) : alone(peer));
+    return config().heartbeat.keepalive / (neutralSince === undefined ? 1 : 4);
+  });
+  if (isWitnessedPair(config())) loop.start();
+  else void remove();
+  return loop.stop;
+}

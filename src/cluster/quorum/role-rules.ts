@@ -1,0 +1,67 @@
+/** Decides the next value of the record in ledger/witness-role.ts. */
+import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import type { Epoch, NodeStanding } from '#src/membership/types.ts';
+
+export interface TogetherFacts {
+  readonly epoch: Epoch;
+  readonly boots: readonly string[];
+  /** Whether cluster.xml makes the witness optional, and both daemons know the rules for that. */
+  readonly isOptional: boolean;
+  /** `voted`: the view has the vote, and both nodes use the witness. `unreachable`: one of them cannot reach it. */
+  readonly witness: 'voted' | 'unreachable' | 'unknown';
+}
+
+export interface AloneFacts {
+  readonly boot: string;
+  readonly isOptional: boolean;
+  /** The last view with the peer that had the vote, according to the witness. */
+  readonly peerVote: Epoch | undefined;
+  readonly peer: {
+    readonly standing: NodeStanding;
+    readonly boot: string | undefined;
+    /** Whether the peer may keep running in the same boot after a fence by a device. */
+    readonly survivesFence: boolean;
+  };
+}
+
+/** A sole survivor rarely reboots, and its copies need only the previous boot in which they were up. */
+const BOOTS_KEPT = 8;
+
+/** The record without any permission. It lies between two different values, because each node stores a change separately. */
+export function neutralRole({ optional }: WitnessRole, isOptional: boolean): WitnessRole {
+  return optional || isOptional ? { optional: true } : {};
+}
+
+/** For a view with both nodes. */
+export function roleTogether(current: WitnessRole, facts: TogetherFacts): WitnessRole {
+  const { epoch, boots, isOptional, witness } = facts;
+  const neutral = neutralRole(current, isOptional);
+  if (witness === 'voted') return { ...neutral, lastVote: epoch, confirmedIn: boots };
+  if (witness === 'unreachable' && isOptional) return { ...neutral, independent: boots };
+  return neutral;
+}
+
+/** For a view of one node that has the witness's vote. */
+export function roleAlone(
+  current: WitnessRole,
+  { boot, isOptional, peerVote, peer }: AloneFacts,
+): WitnessRole {
+  const { optional, lastVote, confirmedIn = [] } = current;
+  const isDown = peer.standing === 'fenced' || peer.standing === 'left';
+  const kept = current.independent ?? [];
+  const becomesIndependent = isOptional && optional && isDown && !kept.includes(boot);
+  const independent = becomesIndependent ? [...kept, boot].slice(-BOOTS_KEPT) : kept;
+  const role: WitnessRole = { ...(optional && { optional }), ...(independent.length > 0 && { independent }) };
+  if (peerVote === undefined) return role;
+  if (sameEpoch(peerVote, lastVote)) {
+    const boots = confirmedIn.includes(boot) ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
+    return { ...role, lastVote: peerVote, confirmedIn: boots };
+  }
+  // The peer may have run on its own, and only the end of its independence makes it need the witness again.
+  const needsWitness =
+    peer.standing === 'left'
+      ? !kept.includes(peer.boot ?? '')
+      : peer.standing === 'fenced' && !peer.survivesFence;
+  return needsWitness ? { ...role, lastVote: peerVote, confirmedIn: [boot] } : role;
+}

@@ -1,0 +1,33 @@
+/** Sabotages of the conclusions that two nodes draw from the witness's record of its votes. */
+import type { Sabotage } from './sabotage.ts';
+
+export const WITNESS: readonly Sabotage[] = [
+  {
+    name: 'times-out-a-sole-survivor',
+    what: "A node relies on a timeout although the witness reports a later vote for the lost node.",
+    rules: ['S1', 'S2'],
+    patches: [
+      {
+        file: 'cluster/ledger/witness-role.ts',
+        find: 'return optional !== true || former.some(',
+        replace: 'return true || former.some(',
+      },
+    ],
+    seeds: 1,
+    scenario: 'sole-survivor-is-not-timed-out',
+  },
+  {
+    name: 'trusts-its-copy-after-any-vote',
+    what: 'A rebooted node uses its DRBD copy although the witness has voted for the peer in the meantime.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/quorum/role-rules.ts',
+        find: 'if (sameEpoch(peerVote, lastVote)) {',
+        replace: 'if (lastVote !== undefined) {',
+      },
+    ],
+    seeds: 1,
+    scenario: 'witness-contradicts-a-former-survivor',
+  },
+];
