@@ -1,6 +1,7 @@
 /** Builds the status document from the ledger and this node's own observations. */
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
+import type { OperationKind } from '#src/api/types/in-progress.ts';
 import type {
   MigrationProgressStatus,
   NodeHealth,
@@ -87,8 +88,8 @@ export interface StatusInput
   readonly configFile?: string;
   readonly watchdog?: WatchdogStatus | undefined;
   readonly warnings: readonly Condition[];
-  /** Whether a command is changing cluster.xml or the key on one node after the other. */
-  readonly isChanging?: boolean;
+  /** The kinds of the operations in progress. */
+  readonly running?: readonly OperationKind[];
   /** When the warning with this text first appeared; undefined if that is unknown. */
   readonly sinceOf?: (text: string) => Millis | undefined;
   /** The services that remain on a node in standby; undefined except on the coordinator. */
@@ -187,8 +188,12 @@ function allWarnings(input: StatusInput): readonly Condition[] {
   ];
   // These warnings advise finishing a change, which is wrong while its command is still running.
   const isPremature = (one: Condition): boolean =>
-    input.isChanging === true &&
-    hasCode(one, 'config.file-newer', 'config.restart-pending', 'key.rotation-unfinished');
+    input.running?.some((kind) =>
+      kind === 'key-rotate'
+        ? hasCode(one, 'key.rotation-unfinished')
+        : ['config-apply', 'node-change'].includes(kind) &&
+          hasCode(one, 'config.file-newer', 'config.restart-pending'),
+    ) === true;
   return all
     .filter((one) => !isPremature(one))
     .map((warning) => {

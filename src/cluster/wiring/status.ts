@@ -36,7 +36,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const operations = parts.operations.current();
   const document = buildStatus({
-    isChanging: operations.some(({ kind }) => ['config-apply', 'key-rotate', 'node-change'].includes(kind)),
+    running: operations.map(({ kind }) => kind),
     version: node.version,
     config,
     self: node.self.id,
