@@ -16,9 +16,8 @@
  * next cycle. The nodes alternate instead, beginning with the unsure turn for the lower node ID and the last turn for
  * the higher one.
  *
- * The first turn is shortened with short keepalives and fast devices, and with `fast_failover`, which checks for
- * isolation before the deadtime. The second turn then begins earlier but ends at the usual time, so all later turns
- * stay compatible with peers that do not shorten the first turn.
+ * The first turn is shorter with `fast_failover`, which checks for isolation before the deadtime. The second turn then
+ * begins earlier but ends at the usual time, so all later turns stay compatible with peers that do not check ahead.
  */
 import { isolationMs } from '#src/fencing/isolation.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -50,18 +49,14 @@ export interface Pace {
   readonly asksPings: boolean;
   /** Whether this node checks for isolation before the deadtime, so that its first turn needs no time for that. */
   readonly checksAhead?: boolean;
-  /** Whether the peer is known to reduce the margin of its first turn. */
-  readonly peerIsQuick?: boolean;
   /** Whether the peer is known to check for isolation before the deadtime. */
   readonly peerChecksAhead?: boolean;
 }
 
-/** The assumed power-off time until a fence has measured it. A BMC may hold the button for 4 s after it responds. */
+/** The shortest power-off time that the turns allow for. A BMC may hold the button for 4 s after it responds. */
 export const ASSUMED_OFF_MS: Millis = 5_000;
 /** How late a node may start its turn, because clocks, schedulers and BMCs are not exact. */
 export const MARGIN: Millis = 1_000;
-/** The minimum margin of a shortened first turn. The view that records the loss must be stored within this time. */
-const LEAST_MARGIN: Millis = 400;
 
 /** The node with the higher weight goes first. If the weights are equal, the lower node ID does. */
 export function turnOf(self: Contender, peer: Contender, peerName: string): Turn {
@@ -98,14 +93,14 @@ export function untilTurn(
   // A long `fence_delay` leaves spare time, so a node may start later in its turn if the command still takes effect
   // before the turn ends.
   const spare = Math.max(0, second - stepOf(pace));
-  const margin = MARGIN + spare - (place === 'first' ? savedMs(pace) : 0);
+  const margin = MARGIN + spare;
   if (place === 'first' && !cutOff && elapsed >= 0 && elapsed < longer) {
     // For the very first turn, the ping targets have already been checked.
     const latest = margin + isolationCheckMs(pace) - aheadMs(pace, pace.checksAhead);
     return elapsed <= latest ? 0 : cycle - elapsed;
   }
-  if (place === 'second' && !cutOff && pace.peerIsQuick === true && elapsed < second)
-    return Math.max(0, second - savedMs(pace) - aheadMs(pace, pace.peerChecksAhead) - elapsed);
+  if (place === 'second' && !cutOff && elapsed < second)
+    return Math.max(0, second - aheadMs(pace, pace.peerChecksAhead) - elapsed);
   const missed = Math.max(0, Math.ceil((elapsed - begins - margin - allowance) / cycle));
   return Math.max(0, begins + Math.max(missed, cutOff ? 1 : 0) * cycle - elapsed);
 }
@@ -152,18 +147,12 @@ export function untilPeerHasActed(pace: Pace, place: Place, peerElapsed: Millis)
 
 /** Returns the earliest time after the loss at which the peer of the first node sends a command. */
 export function firstTurnEnds(pace: Pace): Millis {
-  return turnsOf(pace).second - savedMs(pace) - aheadMs(pace, pace.checksAhead);
+  return turnsOf(pace).second - aheadMs(pace, pace.checksAhead);
 }
 
 /** Returns how much shorter the first turn is for a node that checks for isolation before the deadtime. */
 function aheadMs(pace: Pace, checksAhead: boolean | undefined): Millis {
   return checksAhead === true && pace.configured === 'auto' ? Math.floor(isolationCheckMs(pace)) : 0;
-}
-
-/** Returns how much the first turn is shortened. The margin is reduced if detection and power-off are both fast. */
-function savedMs(pace: Pace): Millis {
-  if (pace.configured !== 'auto') return 0;
-  return Math.max(0, MARGIN - Math.max(LEAST_MARGIN, pace.skew, landsWithin(pace)));
 }
 
 /** Returns the latest start of the second turn, and the length of that turn and all later ones. */

@@ -101,6 +101,7 @@ export class Membership {
           agreement: this.agreement,
           echoing: this.echoing,
           network: this.network,
+          race: delegate.raceTerms?.(),
         }),
       }),
       nodeName: config.nodeName,

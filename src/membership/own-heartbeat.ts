@@ -23,6 +23,7 @@ export interface OwnHeartbeatDeps {
     readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;
     readonly unwritable: boolean;
+    readonly race: Heartbeat['race'];
     readonly configVersion: number;
     /** Fingerprints of the keys that this node accepts. */
     readonly keys: readonly number[];
@@ -50,6 +51,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       agreement,
       echoing,
       network,
+      race,
     } = now();
     return {
       sender: self.id,
@@ -78,6 +80,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       version: VERSION,
       abilities: OWN_ABILITIES,
       wall: clock.wall(),
+      race,
       ...network,
     };
   };

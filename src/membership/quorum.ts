@@ -13,6 +13,8 @@ export interface QuorumVerdict {
   readonly quorate: boolean;
   /** For status: `2 of 3 votes`, `two-node rule` ... */
   readonly reason: string;
+  /** Set if the missing node may have quorum too, so that the fence race must decide between the two. */
+  readonly isContested?: true;
 }
 
 /**
@@ -24,7 +26,7 @@ export interface QuorumVerdict {
 export function judgeQuorum(votes: Votes, members: readonly NodeId[], witnessed = false): QuorumVerdict {
   const present = sum(votes.nodes.filter((node) => members.includes(node.id)));
   if (votes.twoNode && votes.nodes.length === 2) {
-    return { quorate: present > 0, reason: `two-node rule, ${members.length} of 2 nodes` };
+    return { quorate: present > 0, reason: `two-node rule, ${members.length} of 2 nodes`, isContested: true };
   }
   const witness = votes.witness ?? 0;
   const expected = Math.max(votes.expectedVotes, sum(votes.nodes) + witness);

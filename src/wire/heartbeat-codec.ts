@@ -11,7 +11,7 @@ import {
   writeIncarnation,
 } from './epochs.ts';
 import { picket } from './messages.js';
-import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState } from './types.ts';
+import type { BlockedLink, Carrier, Echo, Heartbeat, HeartbeatState, RaceTerms } from './types.ts';
 
 const STATES: readonly HeartbeatState[] = ['joining', 'member', 'leaving', 'left', 'restarting'];
 const CARRIERS: readonly Carrier[] = ['unknown', 'up', 'down'];
@@ -65,7 +65,19 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
       blocked: heartbeat.blocked.map((one) => ({ ...one, result: BLOCKED.indexOf(one.result) })),
     }),
     ...(heartbeat.firewall !== undefined && { firewall: heartbeat.firewall }),
+    ...(heartbeat.race !== undefined && { race: writeRaceTerms(heartbeat.race) }),
   }).finish();
+}
+
+function writeRaceTerms(terms: RaceTerms): picket.RaceTerms.$Properties {
+  const { keepalive, warntime, deadtime, fenceDelay, ...flags } = terms;
+  return {
+    keepaliveMs: Math.ceil(keepalive),
+    warntimeMs: Math.ceil(warntime),
+    deadtimeMs: Math.ceil(deadtime),
+    fenceDelayMs: fenceDelay === 'auto' ? null : Math.ceil(fenceDelay),
+    ...flags,
+  };
 }
 
 /** Returns undefined for anything but a complete, valid heartbeat. Never throws. */
@@ -108,6 +120,19 @@ function read(wire: picket.Heartbeat): Heartbeat {
     ...(readNumber(wire.wallMs) > 0 && { wall: readNumber(wire.wallMs) }),
     ...(wire.blocked.length > 0 && { blocked: wire.blocked.map(readBlocked) }),
     ...(wire.firewall !== '' && { firewall: wire.firewall }),
+    ...(wire.race && { race: readRaceTerms(wire.race) }),
+  };
+}
+
+function readRaceTerms(wire: picket.RaceTerms.$Properties): RaceTerms {
+  return {
+    keepalive: wire.keepaliveMs ?? 0,
+    warntime: wire.warntimeMs ?? 0,
+    deadtime: wire.deadtimeMs ?? 0,
+    fastDeath: wire.fastDeath === true,
+    fenceDelay: wire.fenceDelayMs ?? 'auto',
+    asksPings: wire.asksPings === true,
+    twoNode: wire.twoNode === true,
   };
 }
 

@@ -330,6 +330,9 @@ export namespace picket {
         /** Heartbeat disksUp. */
         disksUp: string[];
 
+        /** Heartbeat race. */
+        race?: (picket.RaceTerms.$Properties|null);
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -447,12 +450,108 @@ export namespace picket {
             /** Heartbeat disksUp */
             disksUp?: (string[]|null);
 
+            /** Heartbeat race */
+            race?: (picket.RaceTerms.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a Heartbeat. */
         type $Shape = picket.Heartbeat.$Properties;
+    }
+
+    /**
+     * Properties of a RaceTerms.
+     * @deprecated Use picket.RaceTerms.$Properties instead.
+     */
+    interface IRaceTerms extends picket.RaceTerms.$Properties {
+    }
+
+    /** Represents a RaceTerms. */
+    class RaceTerms {
+
+        /**
+         * Constructs a new RaceTerms.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: picket.RaceTerms.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** RaceTerms keepaliveMs. */
+        keepaliveMs: number;
+
+        /** RaceTerms warntimeMs. */
+        warntimeMs: number;
+
+        /** RaceTerms deadtimeMs. */
+        deadtimeMs: number;
+
+        /** RaceTerms fastDeath. */
+        fastDeath: boolean;
+
+        /** RaceTerms fenceDelayMs. */
+        fenceDelayMs?: (number|null);
+
+        /** RaceTerms asksPings. */
+        asksPings: boolean;
+
+        /** RaceTerms twoNode. */
+        twoNode: boolean;
+
+        /**
+         * Encodes the specified RaceTerms message. Does not implicitly {@link picket.RaceTerms.verify|verify} messages.
+         * @param message RaceTerms message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: picket.RaceTerms.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a RaceTerms message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {picket.RaceTerms & picket.RaceTerms.$Shape} RaceTerms
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): picket.RaceTerms & picket.RaceTerms.$Shape;
+    }
+
+    namespace RaceTerms {
+
+        /** Properties of a RaceTerms. */
+        interface $Properties {
+
+            /** RaceTerms keepaliveMs */
+            keepaliveMs?: (number|null);
+
+            /** RaceTerms warntimeMs */
+            warntimeMs?: (number|null);
+
+            /** RaceTerms deadtimeMs */
+            deadtimeMs?: (number|null);
+
+            /** RaceTerms fastDeath */
+            fastDeath?: (boolean|null);
+
+            /** RaceTerms fenceDelayMs */
+            fenceDelayMs?: (number|null);
+
+            /** RaceTerms asksPings */
+            asksPings?: (boolean|null);
+
+            /** RaceTerms twoNode */
+            twoNode?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a RaceTerms. */
+        type $Shape = picket.RaceTerms.$Properties;
     }
 
     /**

@@ -555,6 +555,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [unwritable] Heartbeat unwritable
          * @property {boolean|null} [disksDown] Heartbeat disksDown
          * @property {Array.<string>|null} [disksUp] Heartbeat disksUp
+         * @property {picket.RaceTerms.$Properties|null} [race] Heartbeat race
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -842,6 +843,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.disksUp = $util.emptyArray;
 
         /**
+         * Heartbeat race.
+         * @member {picket.RaceTerms.$Properties|null|undefined} race
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.race = null;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -922,6 +931,8 @@ export const picket = $root.picket = (() => {
             if (message.disksUp != null && message.disksUp.length)
                 for (let i = 0; i < message.disksUp.length; ++i)
                     writer.uint32(/* id 33, wireType 2 =*/266).string(message.disksUp[i]);
+            if (message.race != null && $Object.hasOwnProperty.call(message, "race"))
+                $root.picket.RaceTerms.encode(message.race, writer.uint32(/* id 40, wireType 2 =*/322).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1256,6 +1267,12 @@ export const picket = $root.picket = (() => {
                         message.disksUp.push(reader.stringVerify());
                         continue;
                     }
+                case 40: {
+                        if (wireType !== 2)
+                            break;
+                        message.race = $root.picket.RaceTerms.decode(reader, reader.size(), $undefined, _depth + 1, message.race);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -1274,6 +1291,269 @@ export const picket = $root.picket = (() => {
         };
 
         return Heartbeat;
+    })();
+
+    picket.RaceTerms = (function() {
+
+        /**
+         * Properties of a RaceTerms.
+         * @typedef {Object} picket.RaceTerms.$Properties
+         * @property {number|null} [keepaliveMs] RaceTerms keepaliveMs
+         * @property {number|null} [warntimeMs] RaceTerms warntimeMs
+         * @property {number|null} [deadtimeMs] RaceTerms deadtimeMs
+         * @property {boolean|null} [fastDeath] RaceTerms fastDeath
+         * @property {number|null} [fenceDelayMs] RaceTerms fenceDelayMs
+         * @property {boolean|null} [asksPings] RaceTerms asksPings
+         * @property {boolean|null} [twoNode] RaceTerms twoNode
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a RaceTerms.
+         * @memberof picket
+         * @interface IRaceTerms
+         * @augments picket.RaceTerms.$Properties
+         * @deprecated Use picket.RaceTerms.$Properties instead.
+         */
+
+        /**
+         * Shape of a RaceTerms.
+         * @typedef {picket.RaceTerms.$Properties} picket.RaceTerms.$Shape
+         */
+
+        /**
+         * Constructs a new RaceTerms.
+         * @memberof picket
+         * @classdesc Represents a RaceTerms.
+         * @constructor
+         * @param {picket.RaceTerms.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const RaceTerms = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * RaceTerms keepaliveMs.
+         * @member {number} keepaliveMs
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.keepaliveMs = 0;
+
+        /**
+         * RaceTerms warntimeMs.
+         * @member {number} warntimeMs
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.warntimeMs = 0;
+
+        /**
+         * RaceTerms deadtimeMs.
+         * @member {number} deadtimeMs
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.deadtimeMs = 0;
+
+        /**
+         * RaceTerms fastDeath.
+         * @member {boolean} fastDeath
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.fastDeath = false;
+
+        /**
+         * RaceTerms fenceDelayMs.
+         * @member {number|null|undefined} fenceDelayMs
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.fenceDelayMs = null;
+
+        /**
+         * RaceTerms asksPings.
+         * @member {boolean} asksPings
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.asksPings = false;
+
+        /**
+         * RaceTerms twoNode.
+         * @member {boolean} twoNode
+         * @memberof picket.RaceTerms
+         * @instance
+         */
+        RaceTerms.prototype.twoNode = false;
+
+        // OneOf field names bound to virtual getters and setters
+        let $oneOfFields;
+
+        // Virtual OneOf for proto3 optional field
+        $Object.defineProperty(RaceTerms.prototype, "_fenceDelayMs", {
+            get: $util.oneOfGetter($oneOfFields = ["fenceDelayMs"]),
+            set: $util.oneOfSetter($oneOfFields)
+        });
+
+        /**
+         * Encodes the specified RaceTerms message. Does not implicitly {@link picket.RaceTerms.verify|verify} messages.
+         * @function encode
+         * @memberof picket.RaceTerms
+         * @static
+         * @param {picket.RaceTerms.$Properties} message RaceTerms message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        RaceTerms.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.keepaliveMs != null && $Object.hasOwnProperty.call(message, "keepaliveMs") && message.keepaliveMs !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.keepaliveMs);
+            if (message.warntimeMs != null && $Object.hasOwnProperty.call(message, "warntimeMs") && message.warntimeMs !== 0)
+                writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.warntimeMs);
+            if (message.deadtimeMs != null && $Object.hasOwnProperty.call(message, "deadtimeMs") && message.deadtimeMs !== 0)
+                writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.deadtimeMs);
+            if (message.fastDeath != null && $Object.hasOwnProperty.call(message, "fastDeath") && message.fastDeath !== false)
+                writer.uint32(/* id 4, wireType 0 =*/32).bool(message.fastDeath);
+            if (message.fenceDelayMs != null && $Object.hasOwnProperty.call(message, "fenceDelayMs"))
+                writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.fenceDelayMs);
+            if (message.asksPings != null && $Object.hasOwnProperty.call(message, "asksPings") && message.asksPings !== false)
+                writer.uint32(/* id 6, wireType 0 =*/48).bool(message.asksPings);
+            if (message.twoNode != null && $Object.hasOwnProperty.call(message, "twoNode") && message.twoNode !== false)
+                writer.uint32(/* id 7, wireType 0 =*/56).bool(message.twoNode);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a RaceTerms message from the specified reader or buffer.
+         * @function decode
+         * @memberof picket.RaceTerms
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {picket.RaceTerms & picket.RaceTerms.$Shape} RaceTerms
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        RaceTerms.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.picket.RaceTerms();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.keepaliveMs = value;
+                        else
+                            delete message.keepaliveMs;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.warntimeMs = value;
+                        else
+                            delete message.warntimeMs;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.deadtimeMs = value;
+                        else
+                            delete message.deadtimeMs;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.fastDeath = value;
+                        else
+                            delete message.fastDeath;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        message.fenceDelayMs = reader.uint32();
+                        message._fenceDelayMs = "fenceDelayMs";
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.asksPings = value;
+                        else
+                            delete message.asksPings;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.twoNode = value;
+                        else
+                            delete message.twoNode;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return RaceTerms;
     })();
 
     picket.BlockedLink = (function() {

@@ -79,7 +79,8 @@ export type HeartbeatState = 'joining' | 'member' | 'leaving' | 'left' | 'restar
 
 /**
  * An optional capability. `refuses-unknown`: unknown requests are refused without closing the session.
- * `short-first-turn`: see fencing/race.ts. `controls-guests`: guests can be paused and resumed on request.
+ * `short-first-turn`: earlier releases require it before they shorten their wait in the fence race.
+ * `controls-guests`: guests can be paused and resumed on request.
  */
 export type Ability =
   | 'refuses-unknown'
@@ -148,6 +149,20 @@ export interface Heartbeat {
   readonly blocked?: readonly BlockedLink[];
   /** The sender's firewall while there is a network fault; see Opening in conditions/firewall.ts. */
   readonly firewall?: string;
+  /** Present only in a cluster of two nodes. Absent in older versions. */
+  readonly race?: RaceTerms | undefined;
+}
+
+/** The sender's settings for the two-node fence race. See cluster/fencing/race-terms.ts. */
+export interface RaceTerms {
+  readonly keepalive: number;
+  readonly warntime: number;
+  readonly deadtime: number;
+  readonly fastDeath: boolean;
+  readonly fenceDelay: number | 'auto';
+  readonly asksPings: boolean;
+  /** Whether the sender may fence its peer without the vote of a witness. */
+  readonly twoNode: boolean;
 }
 
 export interface BlockedLink {

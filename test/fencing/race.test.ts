@@ -17,10 +17,10 @@ const PACE: Pace = {
   offMs: 500,
   asksPings: false,
 };
-/** Keepalives of 200 ms, and a BMC that is accessed without starting a process. */
-const QUICK: Partial<Pace> = { skew: 400, deadtime: 1_000, offMs: 30, peerIsQuick: true };
-/** A cluster as `picket init` creates it, before any fence has been measured. */
-const FRESH: Partial<Pace> = { skew: 1_000, offMs: 5_000, asksPings: true, peerIsQuick: true };
+/** Keepalives of 200 ms, and a deadtime that is shorter than a power-off. */
+const QUICK: Partial<Pace> = { skew: 400, deadtime: 1_000, offMs: 5_000 };
+/** A cluster as `picket init` creates it. */
+const FRESH: Partial<Pace> = { skew: 1_000, offMs: 5_000, asksPings: true };
 const AHEAD: Partial<Pace> = { ...FRESH, checksAhead: true, peerChecksAhead: true };
 const PLACES: readonly Place[] = ['first', 'second', 'unsure', 'last'];
 
@@ -60,17 +60,7 @@ describe('a node waits', () => {
     ['for three attempts if the position of the peer may be uncertain too', {}, 'last', false, 0, 10_500],
     ['for the configured delay', { configured: 7_000 }, 'second', false, 0, 7_000],
     ['not at all if the configured delay is 0', { configured: 0 }, 'second', false, 0, 0],
-    ['less than a second where all is quick', QUICK, 'second', false, 0, 830],
-    ["the power's time only once while that is short", { ...QUICK, offMs: 190 }, 'second', false, 0, 990],
-    ['with a whole margin where the power is slow', { ...QUICK, offMs: 2_000 }, 'second', false, 0, 3_400],
-    [
-      'as long as an older version needs to come to its turn',
-      { ...QUICK, peerIsQuick: false },
-      'second',
-      false,
-      0,
-      1_430,
-    ],
+    ['with the whole margin after short keepalives', QUICK, 'second', false, 0, 6_400],
     ['for no isolation check if the peer checks ahead', AHEAD, 'second', false, 0, 7_001],
     [
       'for the check of a peer without fast_failover',
@@ -89,7 +79,6 @@ describe('a node waits', () => {
       12_000,
     ],
     ['for the usual later turns with fast_failover', AHEAD, 'unsure', false, 0, 2 * 9_667],
-    ['for its next turn sooner where all is quick', QUICK, 'first', false, 600, 4 * 1_430 + 1_000 - 600],
     ['not at all when it comes late to a long turn', { configured: 30_000 }, 'first', false, 27_000, 0],
     [
       'for its next turn when a long one is nearly over',
@@ -186,7 +175,6 @@ test('for any positions and timing, one command takes effect before the other is
     { ...PACE, skew: 400, deadtime: 1_500, asksPings: true },
     { ...PACE, configured: 30_000 },
     { ...PACE, ...QUICK },
-    { ...PACE, ...QUICK, offMs: 700 },
     { ...PACE, ...AHEAD },
     { ...PACE, ...AHEAD, ...QUICK },
   ];

@@ -203,7 +203,7 @@ export const FENCING: readonly Sabotage[] = [
       },
       {
         file: 'fencing/race.ts',
-        find: 'return Math.max(0, second - savedMs(pace) - aheadMs(pace, pace.peerChecksAhead) - elapsed);',
+        find: 'return Math.max(0, second - aheadMs(pace, pace.peerChecksAhead) - elapsed);',
         replace: 'return 0;',
       },
     ],
@@ -240,14 +240,14 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'fence-dated-in-the-future',
   },
   {
-    name: 'dead-nodes-measure-devices',
-    what: 'The fence of a node that was already off is accepted as a measurement of its device.',
+    name: 'measurements-shorten-the-delay',
+    what: 'Quick fences shorten the fence delay.',
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/fencing/controller.ts',
-        find: 'wasOn(run) ?',
-        replace: 'wasOn(run) || run.orderedAt !== undefined ?',
+        file: 'cluster/fencing/off-times.ts',
+        find: 'Math.max(ASSUMED_OFF_MS, ...seen)',
+        replace: 'Math.max(...seen.filter((ms) => ms !== ASSUMED_OFF_MS))',
       },
     ],
     seeds: 1,

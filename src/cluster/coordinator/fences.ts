@@ -14,7 +14,6 @@ import { createRaceController, type RaceController } from '#src/cluster/fencing/
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { fenceId } from '#src/cluster/ledger/records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
@@ -86,15 +85,16 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
       : { delay: postFailDelay, why: 'post_fail_delay' };
   }
 
-  /** A fence race applies only to a two-node cluster without a third vote. */
+  const { quorate, reason, isContested } = deps.quorum.verdict(view);
+
+  /**
+   * Only one view has the witness's vote, so it needs no race. The exception is a peer that still runs without the
+   * witness, because a configuration change has not reached it.
+   */
   function raceOfTwo(): RaceController | undefined {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;
-    if (
-      !(votesOf(config()).twoNode || deps.quorum.isIndependent()) ||
-      config().nodes.length !== 2 ||
-      peer === undefined
-    )
-      return undefined;
+    if (config().nodes.length !== 2 || peer === undefined) return undefined;
+    if (isContested !== true && deps.membership.peer(peer)?.heartbeat?.race?.twoNode !== true) return undefined;
     return createRaceController({
       ...deps,
       peer,
@@ -129,7 +129,6 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   }
 
   const race = raceOfTwo();
-  const { quorate, reason } = deps.quorum.verdict(view);
   const fences = createFenceController({
     ...deps,
     epoch: view.epoch,

@@ -30,7 +30,6 @@ import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Epoch, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
 import { evidenceText, fenceEvent, fromWhom, lettingIn } from './messages.ts';
-import { supersededFences } from './off-times.ts';
 import { createPowerRestorer, type RestoringDeps } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
@@ -394,8 +393,6 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       { method, evidence, agentMs, ...took, ...measured, ...found, ...due },
       why,
     );
-    const superseded = measured && supersededFences(deps.ledger, node, method);
-    if (superseded?.size) void deps.submit(superseded);
     const { restore, ...record } = run.record;
     if (restore === undefined) return run.job?.cancel();
     await restorer.track(run.id, run.record, async () => {

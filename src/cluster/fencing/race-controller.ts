@@ -1,7 +1,7 @@
 /** Runs the two-node fence race during one view, and decides when this node may fence its peer. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
+import type { HeartbeatConfig } from '#src/config/model.ts';
 import { judgeTimer, type PeerSilence } from '#src/fencing/bmc-watchdog.ts';
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
@@ -24,9 +24,9 @@ import type { Heartbeat } from '#src/wire/types.ts';
 import type { Delay, Turns } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
 import { inSeconds } from './messages.ts';
+import { sharedPace, sharedTiming } from './race-terms.ts';
 import {
   type LossTimes,
-  paceOf,
   peerSilence,
   type RaceInput,
   raceTurn,
@@ -41,7 +41,7 @@ export interface RaceControllerDeps
   readonly times: () => LossTimes | undefined;
   /** See FenceRecord.refuted. */
   readonly isRefuted?: boolean;
-  readonly lastHeard: () => Pick<Heartbeat, 'abilities' | 'feedsBmc' | 'unfedLimit'> | undefined;
+  readonly lastHeard: () => Pick<Heartbeat, 'feedsBmc' | 'unfedLimit' | 'race'> | undefined;
   /** The evidence on which the peer was declared dead before the deadtime. See evidence-watch.ts. */
   readonly evidence?: () => Evidence | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
@@ -65,6 +65,8 @@ export interface RaceController extends Turns {
 
 const STALLED =
   'yielding to the peer, which may be fencing now because this node has not fed its BMC watchdog recently';
+
+const LONGER_DEADTIME = 'the peer runs with a longer deadtime, which applies to both nodes in the fence race';
 
 const CROSSING = 'the peer may have sent a power-off command before the contact returned';
 
@@ -99,6 +101,10 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   /** See Sender. */
   let permittedAt: Millis = -Infinity;
 
+  const timing = (): HeartbeatConfig => sharedTiming(config().heartbeat, deps.lastHeard()?.race);
+  /** How much sooner than its peer this node detects a loss. The turns begin at the later time. */
+  const headStart = (): Millis => silenceOf(timing()) - silenceOf(config().heartbeat);
+
   /** A delay that cluster.xml sets applies regardless of the evidence. */
   function earlyEvidence(kind: Evidence['kind']): Evidence | undefined {
     const evidence = deps.evidence?.();
@@ -107,7 +113,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 
   /** The time since the earliest moment at which the peer's first turn can have begun. Negative before then. */
   function peerElapsed(): Millis {
-    return (deps.times()?.unheardFor ?? Infinity) - silenceOf(config().heartbeat) - deps.grace();
+    return (deps.times()?.unheardFor ?? Infinity) - silenceOf(timing()) - deps.grace();
   }
 
   /** Whether the peer runs with fast_failover. */
@@ -115,13 +121,12 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 
   function elapsed(place: Place): Millis {
     const times = deps.times();
-    const since = times === undefined ? clock.now() - begun : sinceLoss(config().heartbeat, place, times);
-    return since - deps.grace();
+    if (times === undefined) return clock.now() - begun - deps.grace();
+    return sinceLoss(timing(), place, { ...times, knownFor: times.knownFor - headStart() }) - deps.grace();
   }
 
   function pace(): Pace {
-    const peerIsQuick = deps.lastHeard()?.abilities?.includes('short-first-turn') === true;
-    return { ...paceOf(config(), ledger), peerIsQuick, peerChecksAhead: peerMayActEarly() };
+    return { ...sharedPace(config(), ledger, deps.lastHeard()?.race), peerChecksAhead: peerMayActEarly() };
   }
 
   function left(place: Place): Millis {
@@ -154,7 +159,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
    */
   function isUnopposed(allowance: Millis = 0): boolean {
     // See peerSilence for the keepalive.
-    const landsInTime = peerElapsed() + config().heartbeat.keepalive + pace().offMs <= 0;
+    const landsInTime = peerElapsed() + timing().keepalive + pace().offMs <= 0;
     if (earlyEvidence('off') !== undefined && delayAfterStall() === 0 && landsInTime) return true;
     const earlyCommand = peerMayActEarly() ? stepOf(pace()) : 0;
     return (
@@ -170,7 +175,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   /** The maximum age of an acknowledged heartbeat while the nodes are in contact. */
-  const echoTimeout = (): Millis => (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive;
+  const echoTimeout = (): Millis => (MISSED_KEEPALIVES + 1) * timing().keepalive;
 
   /**
    * Whether a requested fence needs no turn. If the deadtime is shorter than a power-off, the best available evidence is
@@ -204,7 +209,6 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   async function shortcut(cancel: AbortSignal): Promise<string | undefined> {
     const grace = -elapsed(turn().place);
     if (deps.grace() > 0 && grace > 0) await pause(clock, grace, cancel);
-    const timing = (): ClusterConfig['heartbeat'] => config().heartbeat;
     const silence = (): PeerSilence | undefined => {
       const known = peerSilence(timing(), deps.lastHeard(), deps.times());
       // The shorter limit applies only to a peer that fell silent in the shared view.
@@ -220,6 +224,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 
   function whyWait({ place, why }: Turn, delay: Millis): string {
     if (sign !== undefined) return `yielding to the peer because ${sign}`;
+    if (place === 'first' && headStart() > 0 && elapsed(place) < 0) return LONGER_DEADTIME;
     const isLate = place === 'first' && delay > deps.grace();
     return isLate
       ? 'this node missed its slot in the fence race, and the peer may be fencing now if it is alive'
@@ -246,7 +251,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     },
     untilPowerOff,
     async waitsAtDeadtime(cancel) {
-      const early = silenceOf(config().heartbeat) - (deps.times()?.silentFor ?? Infinity);
+      const early = silenceOf(timing()) - (deps.times()?.silentFor ?? Infinity);
       if (deps.evidence?.() === undefined || deps.grace() > 0 || early <= 0) return false;
       await pause(clock, Math.ceil(early), cancel);
       return deps.evidence() !== undefined && Math.max(delayAfterStall(), left(turn().place)) > 0;
@@ -254,7 +259,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     feedBeforeFence: deps.feedBeforeFence,
     async isUncontested(cancel) {
       while (untilPowerOff(true) > 0 && clock.now() - begun < echoTimeout() && !cancel.aborted)
-        await pause(clock, config().heartbeat.keepalive / 4, cancel);
+        await pause(clock, timing().keepalive / 4, cancel);
       return needsNoTurn();
     },
     async permit(cancel) {

@@ -25,7 +25,7 @@ const DeviceFault = object({
 export type DevicesRecord = Infer<typeof DevicesRecord>;
 export const DevicesRecord = object({
   faults: list(DeviceFault),
-  /** How long a fence with the slowest device may take, in whole seconds. Set only if unusually long or unmeasured. */
+  /** How long a fence with the slowest device may take, in whole seconds. See cluster/fencing/off-times.ts. */
   slowMs: optional(number()),
 });
 

@@ -17,6 +17,7 @@ import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { createRefutation } from '#src/cluster/fencing/refutation.ts';
 import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
+import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
@@ -150,6 +151,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       resumes: () => watches.lifeSign.since() !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
+      raceTerms: () => raceTermsOf(config()),
       awaitsFence: () => drbd.waits().length > 0,
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),

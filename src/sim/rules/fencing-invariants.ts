@@ -7,7 +7,7 @@
  * - With `fast_failover`, evidence of a host's death is also sufficient, unless the host has rejoined since.
  * - So is a false report that the host was off, because its services may have been started elsewhere.
  * - A host that left cleanly is not fenced by a view in which a member still holds the proof.
- * - Two nodes do not power each other off, unless the first command took longer than a turn allows.
+ * - Two nodes do not power each other off, unless they race and the first command took longer than a turn allows.
  */
 
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -55,10 +55,8 @@ export interface FencingInvariantsDeps {
   readonly weakness: (node: number, target: number) => string | undefined;
 }
 
-/** The power-off time that `fence_delay="auto"` must allow for until it has measured the devices. */
-const UNMEASURED_MS = 5_000;
-/** The longest power-off time of a device without a fault. */
-const PROMPT_MS = 700;
+/** The power-off time that `fence_delay="auto"` must allow for, however quick the earlier fences were. */
+const PROMISED_MS = 5_000;
 /** How many deadtimes after a fault its fence may still be sent. A view change and a rejoin take that long. */
 const DEADTIMES_TO_RECOVER = 3;
 
@@ -87,17 +85,13 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
   /** For each node, when each peer last became a member of its active view. */
   const admittedAt = new Map(config.nodes.map(({ id }) => [id, new Map<number, Millis>()]));
   const lastHit = new Map<number, Hit>();
-  /** The longest time that each node's device has taken to power it off. */
-  const measured = new Map<number, Millis>();
 
   /** The longest power-off time for which the turns of the race are long enough. */
   function allowedTime(): Millis {
     const { fenceDelay } = config.fencing;
-    if (config.nodes.length > 2) return UNMEASURED_MS;
+    if (config.nodes.length > 2 || fenceDelay === 'auto') return PROMISED_MS;
     // The nodes may detect the loss two keepalives apart.
-    if (fenceDelay !== 'auto') return fenceDelay - 2 * keepalive;
-    const times = config.nodes.map(({ id }) => measured.get(id) ?? UNMEASURED_MS);
-    return Math.min(UNMEASURED_MS, Math.max(PROMPT_MS, ...times));
+    return fenceDelay - 2 * keepalive;
   }
 
   /** Returns a member whose proof that the target has left is still valid in a view of these members. */
@@ -253,16 +247,14 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       if (isRequested) deps.exempt('requested-fence');
       const isJudged = !isRequested && (!host(target).powered || judgeNeed(by, target));
       return () => {
-        const took = now() - firedAt;
-        const isSlow = took > allowedTime();
-        measured.set(target, Math.max(took, measured.get(target) ?? 0));
+        const isSlow = now() - firedAt > allowedTime();
         const hit = lastHit.get(by);
         lastHit.set(target, { by, losses: host(target).losses + 1, firedAt, isRequested, isSlow });
         // The node was fenced by its target after it had sent its own command.
         const crossed = hit?.by === target && hit.losses > losses && hit.losses === host(by).losses;
         if (crossed && !host(by).powered && !isRequested && !hit.isRequested) {
           const wasFirstSlow = hit.firedAt < firedAt ? hit.isSlow : isSlow;
-          if (wasFirstSlow) deps.exempt('mutual-fence');
+          if (wasFirstSlow && config.quorum.twoNode) deps.exempt('mutual-fence');
           else report('L2', `nodes ${by} and ${target} fenced each other, and both are off`);
         }
         return isJudged && !isSlow;

@@ -1,6 +1,6 @@
 /** The fencing priorities and delays of two nodes, computed from the ledger that both have. */
 import { describe, expect, test } from 'vitest';
-import { minimumOffTime, supersededFences } from '#src/cluster/fencing/off-times.ts';
+import { minimumOffTime } from '#src/cluster/fencing/off-times.ts';
 import {
   type LossTimes,
   paceOf,
@@ -80,12 +80,12 @@ describe('the assumed power-off time', () => {
     ['is a conservative estimate before any measurement', [], 5_000],
     ['is estimated for a node that was never fenced', [[1, { offMs: 400 }]], 5_000],
     [
-      'is that of the slower node',
+      'is not shortened by quick fences of both nodes',
       [
-        [1, { offMs: 400 }],
-        [2, { offMs: 900 }],
+        [1, { offMs: 400, wasOn: true }],
+        [2, { offMs: 900, wasOn: true }],
       ],
-      900,
+      5_000,
     ],
     [
       'is the longest measurement of each node',
@@ -100,18 +100,10 @@ describe('the assumed power-off time', () => {
     [
       'ignores confirmations and nodes that were already off',
       [
-        [1, { alreadyOff: true }],
+        [1, { alreadyOff: true, offMs: 9_000 }],
         [2, { offMs: 1 }],
       ],
       5_000,
-    ],
-    [
-      'is the whole fence duration if an older version recorded nothing else',
-      [
-        [1, { ended: 1_700 }],
-        [2, { offMs: 1 }],
-      ],
-      700,
     ],
     [
       'ignores a delayed fence if an older version recorded nothing else',
@@ -123,39 +115,11 @@ describe('the assumed power-off time', () => {
     ],
   ])('%s', (_, fences, offMs) => expect(seen(fences).offMs).toBe(offMs));
 
-  test('has a published minimum until every method of both nodes has fenced a node that was on', () => {
-    const devices = config.nodes[0]?.fence[0]?.devices ?? [];
-    const minimum = (methods: readonly string[], second: Partial<FenceRecord>) => {
-      const nodes = config.nodes.map((node) => ({
-        ...node,
-        fence: methods.map((name) => ({ name, devices })),
-      }));
-      const first = { offMs: 300, wasOn: true } as const;
-      return minimumOffTime(
-        { ...config, nodes },
-        history([
-          [1, first],
-          [2, { offMs: 300, ...second }],
-        ]),
-      );
-    };
-    expect(minimum(['ipmi'], { wasOn: true })).toBe(0);
-    expect(minimum(['ipmi'], {})).toBe(5_000);
-    expect(minimum(['ipmi'], { wasOn: true, method: 'pdu' })).toBe(5_000);
-    expect(minimum(['ipmi', 'pdu'], { wasOn: true })).toBe(5_000);
-  });
-
-  test('of a slow fence is superseded only by the second later measurement of its method', () => {
-    const lowered = (next: Partial<FenceRecord>) => {
-      const ledger = history([
-        [1, { offMs: 19_000 }],
-        [1, { offMs: 300, ...next }],
-      ]);
-      return supersededFences(ledger, 1, 'ipmi').get('fence:0-1')?.offMs;
-    };
-    expect(lowered({ wasOn: true })).toBe(5_000);
-    expect(lowered({})).toBeUndefined();
-    expect(lowered({ wasOn: true, method: 'pdu' })).toBeUndefined();
+  test('is published as soon as an earlier release on the peer could shorten it', () => {
+    const measured = (node: number) => [node, { offMs: 300, wasOn: true }] as const;
+    expect(minimumOffTime(config, history([measured(1), measured(1)]))).toBe(0);
+    expect(minimumOffTime(config, history([measured(1), measured(2)]))).toBe(5_000);
+    expect(minimumOffTime(config, history([measured(1), [2, { ended: 1_700 }]]))).toBe(5_000);
   });
 
   test('is at least the power_wait of the built-in agent', () => {

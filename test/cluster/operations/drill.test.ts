@@ -32,7 +32,7 @@ function resultOf(world: World, node: number): DrillStatus | null | undefined {
 
 const threeNodes = (): Promise<World> => runningCluster({ nodes: 3, services: [guest('a'), guest('b')] });
 
-test('drills measure the power-off time, and count neither as failovers nor toward a fence loop', async () => {
+test('drills do not shorten the fence delay, and count neither as failovers nor toward a fence loop', async () => {
   const world = await guestOnEachNode();
   const assumed = (): number =>
     offTime(world.config, toLedger(readLedger(world.host(1).disk)?.records ?? []));
@@ -45,7 +45,7 @@ test('drills measure the power-off time, and count neither as failovers nor towa
     expect(places(world)).toBe('1 2');
   }
   expect(powerLosses(world)).toEqual([3, 2]);
-  expect(assumed()).toBeLessThan(ASSUMED_OFF_MS);
+  expect(assumed()).toBe(ASSUMED_OFF_MS);
   expect(statusOf(world, 2).lastFailover).toBeUndefined();
   expect(drillNotes(statusOf(world, 1))).toEqual([]);
   expect(waitsOn(world, 2)).toBe('');

@@ -46,7 +46,7 @@ export function coordinatorOn(
     doubts: [],
     shutdownDeadline: { remaining: () => Infinity, isHalfOver: () => false },
     quorum: {
-      verdict: () => ({ quorate: true, reason: 'two-node rule' }),
+      verdict: () => ({ quorate: true, reason: 'two-node rule', isContested: true }),
       witness: () => undefined,
       isIndependent: () => false,
       dependsOnWitness: () => true,
