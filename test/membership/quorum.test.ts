@@ -51,7 +51,8 @@ test.each([
     '3 of 7 votes',
   ],
 ])('%s', (_, given, members, quorate, reason) => {
-  expect(judgeQuorum(given, members)).toEqual({ quorate, reason });
+  const contested = reason.startsWith('two-node rule') && { isContested: true };
+  expect(judgeQuorum(given, members)).toEqual({ quorate, reason, ...contested });
 });
 
 test.each([

@@ -13,6 +13,7 @@ import {
   namedStarts,
   validConfirmations,
 } from '#src/cluster/ledger/down-confirmations.ts';
+import { repeatedFence } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
@@ -83,7 +84,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
-    const renew = isInherited(node);
+    const renew = needsNewProof(node);
     coordinator.fences.leaveOff(node.id);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew)
       return recordedAsDown(node, recorded.why);
@@ -95,8 +96,9 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
   }
 
-  /** A lone node keeps the fence that its previous daemon recorded, but DRBD needs a newer proof. */
-  function isInherited({ id }: NodeConfig): boolean {
+  /** DRBD needs a newer proof if the fence is being repeated, or if a lone node has inherited it from its previous daemon. */
+  function needsNewProof({ id }: NodeConfig): boolean {
+    if (repeatedFence(deps.membership().agreement.ledger, id) !== undefined) return true;
     return votesOf(deps.config()).twoNode && deps.fenceTimes.of(id) === -Infinity;
   }
 
@@ -128,7 +130,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
     const record = nodeRecord(ledger, node.id);
-    const isGone = deps.coordinator() !== undefined && (mayBeConfirmed(record) || isInherited(node));
+    const isGone = deps.coordinator() !== undefined && (mayBeConfirmed(record) || needsNewProof(node));
     // Only the hosts of lost nodes are pinged continuously.
     const isUnwatched = isGone && record.standing !== 'lost';
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;

@@ -9,7 +9,7 @@ import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
-import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
@@ -26,7 +26,7 @@ import { type ConfirmDown, createConfirmDown, type NodeCommandsDeps, signOfLifeO
 export interface NodeCommands extends ConfirmDown {
   fence(command: FenceCommand): Promise<CommandResult>;
   /**
-   * As coordinator, forms a view in which a fenced node is lost again. `since` identifies the node record that is no
+   * As coordinator, forms a view in which a fenced node is fenced again. `since` identifies the node record that is no
    * longer sufficient proof. Does nothing if that record has been replaced.
    */
   fenceAgain(node: NodeId, since: Millis): void;
@@ -184,6 +184,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       const { agreement } = deps.membership();
       const record = nodeRecord(agreement.ledger, node);
       if (record.standing !== 'fenced' || record.since !== since || !quorumWithout(node).quorate) return;
+      if (repeatedFence(agreement.ledger, node) !== undefined) return;
       outdatedProofs.set(node, since);
       agreement.abandonView();
     },

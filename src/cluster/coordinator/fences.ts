@@ -94,7 +94,8 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   function raceOfTwo(): RaceController | undefined {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;
     if (config().nodes.length !== 2 || peer === undefined) return undefined;
-    if (isContested !== true && deps.membership.peer(peer)?.heartbeat?.race?.twoNode !== true) return undefined;
+    if (isContested !== true && deps.membership.peer(peer)?.heartbeat?.race?.twoNode !== true)
+      return undefined;
     return createRaceController({
       ...deps,
       peer,

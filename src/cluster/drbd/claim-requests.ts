@@ -37,7 +37,7 @@ export interface DrbdClaiming {
   claim(target: NodeConfig, ready: boolean): string;
   /** Withdraws this node's claim, because no I/O is waiting for it any longer. */
   withdraw(target: NodeId): void;
-  /** Requests that a fenced node be fenced again. Must be repeated until the node is lost. */
+  /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
   renew(target: NodeConfig): void;
   /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
   yield(): string;

@@ -34,6 +34,8 @@ export interface DrbdFacts {
     readonly proof: string | undefined;
     /** Whether the peer is recorded as fenced but its device reports on, so that another fence can provide the proof. */
     readonly isRenewable: boolean;
+    /** The fence that is in progress for that purpose, if any. `lastError` is empty until an attempt has failed. */
+    readonly renewal?: { readonly lastError: string } | undefined;
     /** Undefined if outdating the peer's copy is not an option. */
     readonly copy?: PeerCopy | undefined;
     /** The peer's power state, as read since DRBD asked; undefined before the first reading. */
@@ -152,8 +154,8 @@ function aboutMember(
 
 /**
  * Decides about a node that is not a member. What runs there outside Picket is unknown, so only its power state is
- * evidence. A node that has left is never fenced. A fenced node is fenced again only if its device responds, because a
- * fence that cannot complete would block the start of every service.
+ * evidence. A node that has left is never fenced. A fenced node is fenced again if its device reports on. Only the
+ * resources that have asked wait for that fence.
  */
 function aboutOutsider(
   { peer, graceOver }: DrbdFacts,
@@ -165,6 +167,14 @@ function aboutOutsider(
   // A node that sends heartbeats is alive, regardless of what its fence device reports.
   if (peer.heard) return decision('wait', `${peer.name} ${past} but is sending heartbeats`, ends);
   if (peer.power?.off !== undefined) return decision('fenced', `${peer.name} is off: ${peer.power.off}`, '');
+  const manualRemedy = `; if you have verified that it is off, run: picket confirm-down ${peer.name}`;
+  if (peer.renewal !== undefined) {
+    const { lastError } = peer.renewal;
+    const why = `${peer.name} has been powered on since it was fenced`;
+    const fenced = `${reconnected}, or ${peer.name} is fenced again`;
+    if (lastError === '') return decision('wait', why, fenced);
+    return decision('wait', `${why}, and fencing it again has failed (${lastError})`, fenced + manualRemedy);
+  }
   // A Primary gives the link time to recover. A promotion would fail before that.
   if (peer.isRenewable && (drbd.role !== 'Primary' || (isFrozen(drbd) && graceOver)))
     return decision(
@@ -174,7 +184,6 @@ function aboutOutsider(
     );
   if (peer.power === undefined)
     return decision('look', `${peer.name} ${past}; reading its power state`, ends);
-  const manualRemedy = `; if you have verified that it is off, run: picket confirm-down ${peer.name}`;
   return decision(
     'look',
     `${peer.name} ${past} and may be powered on`,

@@ -1,7 +1,7 @@
 /** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { peerGrace } from '#src/config/peer-grace.ts';
@@ -89,8 +89,10 @@ export function drbdFacts(
   const isSeen = drbd !== undefined && !('problem' in drbd);
   const { standing } = nodeRecord(committedLedger(membership.agreement), peer.id);
   const reading = power !== undefined && now - power.at < POWER_FRESH_MS ? power : undefined;
-  // A fence by timeout would prove nothing, because no watchdog is armed on a host that boots without its daemon.
-  const mayTimeOut = fencesItself(deps.config().nodes, peer.id);
+  // A coordinator of an earlier release would accept a fence by timeout. That would prove nothing, because no watchdog is
+  // armed on a host that boots without its daemon. Of two nodes, this one is the coordinator.
+  const mayTimeOut = deps.config().nodes.length > 2 && fencesItself(deps.config().nodes, peer.id);
+  const again = repeatedFence(committedLedger(membership.agreement), peer.id);
   // The link cannot recover while the peer is away, so a member's time counts from its return.
   const graceFrom = standing === 'member' ? Math.max(askedAt, liveSince ?? now) : askedAt;
   return {
@@ -105,6 +107,7 @@ export function drbdFacts(
       heard: heardAs(membership.peer(peer.id)) !== undefined,
       proof: drbdProof(deps, call)?.words,
       isRenewable: standing === 'fenced' && reading?.isOn === true && !mayTimeOut,
+      renewal: again && { lastError: again.attempts > 0 ? again.lastError : '' },
       copy,
       power: reading && { off: reading.off },
     },

@@ -41,7 +41,7 @@ export function lastFailover(
   inView = true,
 ): FailoverStatus | undefined {
   const last = fenceRecords(ledger)
-    .filter(({ record }) => record.drill !== true)
+    .filter(({ record }) => record.drill !== true && record.repeats === undefined)
     .findLast(({ record }) =>
       record.state === 'called-off' ? record.booted : inView || record.state === 'fenced',
     );

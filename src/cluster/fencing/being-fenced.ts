@@ -3,7 +3,7 @@
  * that cannot reach each other could form views with a third node in alternation, and each would fence the other.
  */
 
-import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -18,8 +18,8 @@ export function isAwaitingTimeout(ledger: Ledger, node: NodeId): boolean {
   return fence?.state === 'waiting' && fence.method === 'self';
 }
 
-/** The latest fence of a lost node. */
+/** The latest fence of a node that is lost, or is being fenced again. */
 export function currentFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
-  if (nodeRecord(ledger, node).standing !== 'lost') return undefined;
+  if (nodeRecord(ledger, node).standing !== 'lost') return repeatedFence(ledger, node);
   return lastFenceOf(ledger, node)?.record;
 }

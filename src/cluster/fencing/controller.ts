@@ -1,5 +1,5 @@
 /**
- * Fences the lost nodes of one view and records the results. Runs on the coordinator.
+ * Fences the lost nodes of one view, and those whose fence is repeated, and records the results. Runs on the coordinator.
  *
  * The attempt is part of the view's ledger, so every member has stored it before the first command is sent to a device.
  * A result is valid only in the view that started the fence. When that view ends, its jobs and results are discarded.
@@ -9,7 +9,14 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type FenceRecord, fenceId, fenceKey, isOpen, readFence } from '#src/cluster/ledger/records.ts';
+import {
+  type FenceRecord,
+  fenceId,
+  fenceKey,
+  isOpen,
+  readFence,
+  repeatedFence,
+} from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Evidence } from '#src/fencing/evidence.ts';
@@ -440,8 +447,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   return {
     begin() {
       if (deps.forbidden !== undefined) return;
-      for (const node of lost()) void begin(node);
-      restorer.resume((node) => recordOf(node).standing === 'fenced');
+      const again = recorded.filter((node) => repeatedFence(deps.ledger, node) !== undefined);
+      for (const node of [...lost(), ...again]) void begin(node);
+      restorer.resume((node) => recordOf(node).standing === 'fenced' && !again.includes(node));
     },
     lost,
     shooting(node) {

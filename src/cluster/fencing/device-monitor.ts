@@ -6,10 +6,10 @@ import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/
 import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
+import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { minimumOffTime } from './off-times.ts';
 
@@ -30,7 +30,7 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
   const devices = createDeviceWatch({
     ...deps,
     // Without a view, this node fences no other node, and a faulty device may be why it cannot power one on.
-    beingFenced: (node) => epoch() !== undefined && nodeRecord(ledger(), node).standing === 'lost',
+    beingFenced: (node) => epoch() !== undefined && awaitsFence(ledger(), node),
     alive(node) {
       const { state, incarnation } = membership().peer(node) ?? {};
       return state === 'up' ? incarnation && `${incarnation.boot}/${incarnation.count}` : undefined;
@@ -66,7 +66,7 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
     follow() {
       // A device that has just fenced a node works, so its recorded faults are out of date.
       for (const node of config().nodes) {
-        if (nodeRecord(ledger(), node.id).standing === 'lost') lost.add(node.id);
+        if (awaitsFence(ledger(), node.id)) lost.add(node.id);
         else if (lost.delete(node.id)) devices.tried(node.name, testsByFence(node, self, ledger()));
       }
       publisher.follow();

@@ -6,7 +6,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
-import { fenceKey, readFence } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, fenceKey, readFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
@@ -69,7 +69,8 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     const { standing } = nodeRecord(ledger, node);
     if (node === deps.self || record?.node !== node) return 'the ledger has no record of that fence';
     if (step === 'power-on') return standing === 'fenced' ? undefined : 'the node is not recorded as fenced';
-    if (standing !== 'lost' || record.state !== 'running') return 'the node is not recorded as being fenced';
+    if (!awaitsFence(ledger, node) || record.state !== 'running')
+      return 'the node is not recorded as being fenced';
     if ([...attempts].some((attempt) => attempt.node === node))
       return 'a fence attempt is already in progress';
     return undefined;
@@ -141,8 +142,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     },
     follow() {
       const { ledger } = deps.agreement();
-      for (const { node, cancel } of attempts)
-        if (nodeRecord(ledger, node).standing !== 'lost') cancel.abort();
+      for (const { node, cancel } of attempts) if (!awaitsFence(ledger, node)) cancel.abort();
       for (const [stop, id] of poweringOn)
         if (readFence(ledger.get(fenceKey(id))?.value)?.restore === undefined) stop.abort();
     },

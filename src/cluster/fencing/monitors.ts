@@ -8,6 +8,7 @@ import {
   type UnfenceController,
 } from '#src/cluster/fence-devices/unfence-controller.ts';
 import { createUnfenceNotes } from '#src/cluster/fence-devices/unfence-note.ts';
+import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import { bmcTimerReader } from '#src/fencing/bmc-watchdog.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -54,13 +55,13 @@ export function createFencingMonitors(deps: FencingMonitorsDeps): FencingMonitor
     ...deps,
     commands: ports.commands,
     // Nothing waits for the power state of a node that has left or was fenced.
-    isMissed: (id) => !isHeard(id) && (epoch() === undefined || nodeRecord(ledger(), id).standing === 'lost'),
+    isMissed: (id) => !isHeard(id) && (epoch() === undefined || awaitsFence(ledger(), id)),
   });
   const liveness = createLivenessChecks({
     ...deps,
     isSuspect: (id) =>
       (membership().peer(id)?.state !== 'up' || evidence.isInvestigating(id)) &&
-      ['member', 'lost'].includes(nodeRecord(ledger(), id).standing),
+      (nodeRecord(ledger(), id).standing === 'member' || awaitsFence(ledger(), id)),
     ping: hosts.ask,
     contradicted: devices.contradicted,
   });

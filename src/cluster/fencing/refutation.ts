@@ -4,8 +4,8 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
+import { fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';
@@ -71,7 +71,10 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     const { standing, byTime } = nodeRecord(ledger(), id);
     if (standing !== 'fenced' || byTime === true) return false;
     const node = config().nodes.find((one) => one.id === id);
-    const used = lastFenceOf(ledger(), id)?.record.method;
+    // A repeated fence is not the proof until it has succeeded.
+    const used = fenceRecords(ledger()).findLast(
+      ({ record }) => record.node === id && (record.state === 'fenced' || record.repeats === undefined),
+    )?.record.method;
     return node?.fence.some((method) => method.name === used && isStorageMethod(node, method)) === false;
   }
 

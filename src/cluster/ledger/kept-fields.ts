@@ -78,6 +78,7 @@ const FENCE: Fields<FenceRecord> = {
   alreadyOff: true,
   resumed: true,
   refuted: true,
+  repeats: true,
   restore: true,
   powerOnError: true,
   leftOff: true,

@@ -31,6 +31,7 @@ import { FROM_CONFIG } from './directive-versions.ts';
 import { withForeignFields } from './kept-fields.ts';
 import { mergeWithDirectives } from './merge-directives.ts';
 import {
+  awaitsFence,
   FENCE_HISTORY,
   type FenceRecord,
   fenceId,
@@ -40,6 +41,7 @@ import {
   isSilent,
   lastFenceOf,
   newFence,
+  repeatedFence,
   STOPPED_RESPONDING,
   serviceEntry,
 } from './records.ts';
@@ -92,6 +94,9 @@ interface Merge extends MergeInput {
   /** See keptDepartures. */
   readonly departed: readonly NodeId[];
 }
+
+const POWERED_ON_AGAIN =
+  'it has been powered on since it was fenced, and DRBD cannot continue until it is off';
 
 export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const isReplaced = !proposal.startUp && mayHaveBeenReplaced(proposal, given);
@@ -251,16 +256,26 @@ function lostNodes(input: Merge, context: MergeContext, base: Ledger): readonly 
   });
   const again = context.config.nodes
     .map(({ id }) => id)
-    .filter((id) => needsNewProof(id, input, context, base));
+    .filter((id) => isMissing(id, input) && context.mayFence && isFalselyFenced(id, context, base));
   return [...new Set([...lost, ...again])].sort((a, b) => a - b);
 }
 
-/** Whether a fenced node must be fenced again, because it is alive or its DRBD may have connected since. */
-function needsNewProof(id: NodeId, { members }: MergeInput, context: MergeContext, base: Ledger): boolean {
-  const { standing, since } = nodeRecord(base, id);
-  const isOutdated =
-    standing === 'fenced' && (context.outdatedProofs?.get(id) === since || context.refuted?.(id) === true);
-  return isOutdated && context.mayFence && !members.some((member) => member.id === id);
+function isMissing(id: NodeId, { members }: MergeInput): boolean {
+  return !members.some((member) => member.id === id);
+}
+
+function isFalselyFenced(id: NodeId, context: MergeContext, base: Ledger): boolean {
+  return nodeRecord(base, id).standing === 'fenced' && context.refuted?.(id) === true;
+}
+
+/** The fenced nodes whose fence is repeated in this view, because their DRBD may have connected since. */
+function fencedAgain(input: Merge, context: MergeContext, base: Ledger): readonly NodeId[] {
+  if (!context.mayFence || input.startUp) return [];
+  return context.config.nodes.flatMap(({ id }) => {
+    const { standing, since } = nodeRecord(base, id);
+    const isDue = context.outdatedProofs?.get(id) === since || repeatedFence(base, id) !== undefined;
+    return standing === 'fenced' && isDue && isMissing(id, input) ? id : [];
+  });
 }
 
 /**
@@ -271,7 +286,7 @@ function isRefuted(id: NodeId, { members }: MergeInput, context: MergeContext, b
   if (members.every((member) => hasBooted(member, base))) return false;
   const { standing } = nodeRecord(base, id);
   if (standing === 'lost') return lastFenceOf(base, id)?.record.refuted === true;
-  return standing === 'fenced' && context.refuted?.(id) === true;
+  return isFalselyFenced(id, context, base);
 }
 
 function nodeChanges(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<NodeId, NodeRecord> {
@@ -358,8 +373,6 @@ function isLostToSilence(id: NodeId, input: Merge, context: MergeContext, base: 
 function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string | undefined {
   const { startUp, whyVoid } = input;
   if (isRefuted(id, input, context, base)) return `it kept running after it was ${nodeRecord(base, id).why}`;
-  if (needsNewProof(id, input, context, base))
-    return 'it has been powered on since it was fenced, and DRBD cannot continue until it is off';
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
   if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
@@ -378,12 +391,13 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
   const { number, proposer } = input.epoch;
   const missing = context.mayFence ? lostNodes(input, context, base) : [];
   const lost = missing.filter((id) => isLost(id, input, context, base));
+  const again = fencedAgain(input, context, base).filter((id) => !missing.includes(id));
   const begun = lost.map((id) => {
     const silent = isLostToSilence(id, input, context, base);
     const refuted = isRefuted(id, input, context, base);
     const how = {
       ...askedFor(id, context, base),
-      lookFirst: !refuted && (input.startUp || needsNewProof(id, input, context, base)),
+      lookFirst: !refuted && input.startUp,
       ...(refuted && { refuted }),
       resumed: mayBePoweredOff(id, base),
       why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
@@ -392,7 +406,18 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
     };
     return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;
   });
-  return new Map([...fencesOver(input, lost, context, base), ...begun]);
+  const repeated = again.map((id) => {
+    const how = {
+      ...askedFor(id, context, base),
+      lookFirst: true,
+      repeats: nodeRecord(base, id).since,
+      resumed: mayBePoweredOff(id, base),
+      why: context.whyFenced(id)?.text ?? POWERED_ON_AGAIN,
+      silent: false,
+    };
+    return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;
+  });
+  return new Map([...fencesOver(input, [...lost, ...again], context, base), ...begun, ...repeated]);
 }
 
 /** The time since the node's last heartbeats when it was lost. A fence continued under a new ID inherits this. */
@@ -417,7 +442,7 @@ function askedFor(
     return now.wish === undefined
       ? { asked: false }
       : { asked: true, wish: now.wish, ...(now.drill && { drill: true }) };
-  if (nodeRecord(base, id).standing !== 'lost') return { asked: false };
+  if (!awaitsFence(base, id)) return { asked: false };
   const last = lastFenceOf(base, id)?.record;
   return {
     asked: last?.asked === true,
@@ -430,7 +455,7 @@ function askedFor(
 function mayBePoweredOff(id: NodeId, base: Ledger): boolean {
   const last = lastFenceOf(base, id)?.record;
   if (last?.restore !== undefined) return true;
-  if (nodeRecord(base, id).standing !== 'lost') return false;
+  if (!awaitsFence(base, id)) return false;
   return last !== undefined && isOpen(last) && (last.resumed === true || last.state !== 'waiting');
 }
 

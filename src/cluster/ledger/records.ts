@@ -54,6 +54,11 @@ export interface FenceRecord {
   readonly evidence: string;
   /** The node responded after an earlier proof that it was off, so it cannot avoid this fence by rejoining. */
   readonly refuted?: true;
+  /**
+   * The node is recorded as fenced, but DRBD needs a newer proof. The value is the `since` of that node record. The node
+   * runs no services, so it stays `fenced`, and this fence blocks no starts.
+   */
+  readonly repeats?: number;
   /** The node was already off, so no command was sent. */
   readonly alreadyOff?: true;
   /** A fence in an earlier view may have powered the node off without that being recorded. */
@@ -98,7 +103,16 @@ export function newFence(
   by: NodeId,
   how: Pick<
     FenceRecord,
-    'asked' | 'drill' | 'wish' | 'lookFirst' | 'resumed' | 'refuted' | 'why' | 'silent' | 'silence'
+    | 'asked'
+    | 'drill'
+    | 'wish'
+    | 'lookFirst'
+    | 'resumed'
+    | 'refuted'
+    | 'repeats'
+    | 'why'
+    | 'silent'
+    | 'silence'
   >,
   now: number,
 ): FenceRecord {
@@ -161,6 +175,18 @@ export function lastFenceOf(
   node: NodeId,
 ): ReturnType<typeof fenceRecords>[number] | undefined {
   return fenceRecords(ledger).findLast(({ record }) => record.node === node);
+}
+
+/** The open fence of a node that is still recorded as fenced. See FenceRecord.repeats. */
+export function repeatedFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
+  const { standing, since } = nodeRecord(ledger, node);
+  const last = standing === 'fenced' ? lastFenceOf(ledger, node)?.record : undefined;
+  return last?.repeats === since && isOpen(last) ? last : undefined;
+}
+
+/** Whether the node is lost, or is being fenced again. */
+export function awaitsFence(ledger: Ledger, node: NodeId): boolean {
+  return nodeRecord(ledger, node).standing === 'lost' || repeatedFence(ledger, node) !== undefined;
 }
 
 /** Whether a fenced node still has to be powered on, and whether Picket is doing that or an operator must. */
