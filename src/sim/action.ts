@@ -70,6 +70,8 @@ export type Action =
   | { readonly kind: 'stop-daemon'; readonly node: At; readonly ms: Millis }
   /** Whether the node's next daemon applies `fast_failover`. It does not yet during a rolling restart. */
   | { readonly kind: 'fast-failover'; readonly node: At; readonly on: boolean }
+  /** The deadtime of the node's next daemon, as during a rolling restart. */
+  | { readonly kind: 'deadtime'; readonly node: At; readonly ms: Millis }
   /** Cuts the cables between two nodes, on all links unless `link` names one. */
   | {
       readonly kind: 'cut';

@@ -47,6 +47,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'fast-failover':
       world.host(what.node).appliesFastFailover = what.on;
       return true;
+    case 'deadtime':
+      world.host(what.node).deadtime = what.ms;
+      return true;
     case 'flap':
       return flap(parts, what);
     case 'cut':

@@ -78,6 +78,7 @@ export interface DaemonParts extends WorldParts {
   readonly processes: Processes;
   readonly bootId: string;
   readonly appliesFastFailover: boolean;
+  readonly deadtime?: Millis | undefined;
   readonly wallAtStart: () => Millis;
   readonly log: Log;
   readonly watchdogs: Watchdogs;
@@ -204,7 +205,7 @@ async function openConfiguration(
   files: Files,
   log: Log,
   directory: string,
-  { config, configured, appliesFastFailover }: DaemonParts,
+  { config, configured, appliesFastFailover, deadtime }: DaemonParts,
   { records }: DurableState,
 ): Promise<ConfigurationSource> {
   const store = createConfigStore(files, directory, log);
@@ -224,9 +225,13 @@ async function openConfiguration(
   const kept = digest === undefined ? undefined : await store.get(digest);
   const file = await readFile();
   const first = (kept === undefined ? undefined : parse(kept).configuration) ?? file.configuration ?? given;
-  const { fastFailover: _, ...heartbeat } = first.config.heartbeat;
+  const { fastFailover: _, ...slow } = first.config.heartbeat;
+  const heartbeat = {
+    ...(appliesFastFailover ? first.config.heartbeat : slow),
+    ...(deadtime && { deadtime }),
+  };
   return {
-    first: appliesFastFailover ? first : { ...first, config: { ...first.config, heartbeat } },
+    first: { ...first, config: { ...first.config, heartbeat } },
     file,
     store,
     path: PATH,

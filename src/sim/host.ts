@@ -39,6 +39,8 @@ export interface SimHost extends Powered {
   /** Whether the next daemon applies `fast_failover` from cluster.xml. */
   appliesFastFailover: boolean;
   readonly bmcWatchdog: SimBmcTimer;
+  /** The deadtime that the next daemon uses instead of the one in cluster.xml. */
+  deadtime?: Millis;
   /** Whether the last daemon read the cluster's key. */
   readonly hasClusterKey: boolean;
   /** Installs the cluster's key file, and restarts a daemon that uses a different one. */
@@ -153,6 +155,7 @@ export function createHost(deps: HostDeps): SimHost {
       processes,
       bootId,
       appliesFastFailover: host.appliesFastFailover,
+      deadtime: host.deadtime,
       wallAtStart: () => wallAtStart,
       log: log.of(self.name),
       watchdogs: watchdog.port(mine),

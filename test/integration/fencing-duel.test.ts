@@ -41,8 +41,7 @@ const at = <T>(list: readonly T[], index: number): T => list[index % list.length
 
 /**
  * Runs at least `rounds` rounds, and asserts that each node survived one. A node that stalls misses its turn despite its
- * priority, so more rounds may be needed. `late` is the power-off delay of both BMCs, in seconds, in the first round, before
- * Picket has measured one.
+ * priority, so more rounds may be needed. `late` is the power-off delay of both BMCs, in seconds, in the first round.
  */
 async function runRounds(duel: Duel, rounds: number, late: number): Promise<void> {
   const survivors = new Set<string>();

@@ -66,6 +66,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'ipmi-latency': one('ipmi-latency', { node: NODE, ms: MS }),
   'watchdog-clock': one('watchdog-clock', { node: NODE, tick: MS, drift: SHARE, isFast: fc.boolean() }),
   'watchdog-lost': one('watchdog-lost', { node: NODE }),
+  deadtime: one('deadtime', { node: NODE, ms: MS }),
   'fast-failover': one('fast-failover', { node: NODE, on: fc.boolean() }),
   flap: one('flap', { node: NODE, down: MS, up: MS, times: fc.nat(100) }),
   'break-sessions': one('break-sessions', { node: NODE }),

@@ -38,6 +38,7 @@ const CLUSTERS = {
   three: cluster(FAST, { nodes: 3, more: WATCHDOG }),
   'three delayed': cluster(FAST, { nodes: 3, more: `${WATCHDOG}<fence_daemon post_fail_delay="4s"/>` }),
   witness: cluster(FAST, { more: `${WATCHDOG}<witness address="10.0.0.9"/>` }),
+  'witness without evidence': cluster(FAST, { more: '<witness address="10.0.0.9"/>' }),
   self: cluster(FAST, {
     nodes: 3,
     more: '<watchdog/>',
@@ -75,6 +76,8 @@ test.each<[keyof typeof CLUSTERS, FailureKind, number]>([
   ['three', 'kernel-crash', 1],
   ['witness', 'power-off', 1],
   ['witness', 'power-off', 2],
+  ['witness', 'kernel-crash', 1],
+  ['witness without evidence', 'kernel-crash', 1],
   ['witness', 'links-down', 1],
   ['self', 'power-loss', 1],
   ['pdu', 'power-loss', 2],

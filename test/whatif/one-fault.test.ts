@@ -17,6 +17,7 @@ const SWITCH = ['cut link lan', 'repair link lan of node1 at 100s', 'repair link
 const EVENTS: Readonly<Record<string, readonly string[]>> = {
   'a host is powered off': ['power off node1'],
   'a kernel crashes': ['node1 crashes'],
+  'a kernel crashes without evidence': ['node1 crashes'],
   'the replication cable fails': ['cut link cable'],
   "a host's LAN cable fails": ['cut link lan of node1'],
   'the switch restarts': SWITCH,

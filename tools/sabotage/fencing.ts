@@ -213,7 +213,7 @@ export const FENCING: readonly Sabotage[] = [
   },
   {
     name: 'power-taken-for-quick',
-    what: 'Until the delay has been measured, power is assumed to be cut as soon as the device reports success.',
+    what: 'Power is assumed to be cut as soon as the device reports success.',
     rules: ['L2'],
     patches: [
       {
@@ -224,6 +224,20 @@ export const FENCING: readonly Sabotage[] = [
     ],
     seeds: 1,
     scenario: 'bmcs-that-cut-the-power-late',
+  },
+  {
+    name: 'race-with-own-deadtime',
+    what: 'Each node counts the turns of the fence race from its own deadtime.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/fencing/race-terms.ts',
+        find: 'Math.max(own.deadtime, peer.deadtime)',
+        replace: 'own.deadtime',
+      },
+    ],
+    seeds: 0,
+    scenario: 'race-with-mixed-deadtimes',
   },
   {
     name: 'fences-ordered-by-clock',

@@ -15,7 +15,13 @@ import {
   restrictedNode,
 } from '#src/cluster/ledger/directive-records.ts';
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
-import { type FenceRecord, isOpen, isServiceKey, readFence } from '#src/cluster/ledger/records.ts';
+import {
+  type FenceRecord,
+  isOpen,
+  isServiceKey,
+  lastFenceOf,
+  readFence,
+} from '#src/cluster/ledger/records.ts';
 import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
@@ -119,11 +125,13 @@ const STANDING_TEXT: Readonly<Record<NodeRecord['standing'], string>> = {
 function nodeEvents(
   id: NodeId,
   old: NodeRecord | undefined,
-  { standing, why }: NodeRecord,
+  { standing, since, why }: NodeRecord,
   after: Ledger,
   nodeName: (id: NodeId) => string,
 ): readonly EventFields[] {
-  if (old?.standing === standing) return [];
+  const isRenewed = (): boolean =>
+    old?.since !== since && lastFenceOf(after, id)?.record.repeats === old?.since;
+  if (old?.standing === standing && !(standing === 'fenced' && isRenewed())) return [];
   // A missing node also becomes a member when a view without quorum voids the proof that it is down.
   if (standing === 'member' && why !== JOINED) return [];
   const node = nodeName(id);

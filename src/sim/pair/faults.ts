@@ -13,6 +13,7 @@ const COPY_MS: Millis = 4_000;
 const OUTAGE_MS: Millis = 100_000;
 const SPANNING_TREE_MS: Millis = 30_000;
 const RECONNECT_MS: Millis = 10_000;
+const DEADTIME_MS: Millis = 10_000;
 const STALL_MS: Millis = 8_000;
 const FOREVER: Millis = 3_600_000;
 
@@ -96,6 +97,14 @@ export const FAULTS: readonly Trial[] = [
     inject: applies((node) => ({ kind: 'pause', node, ms: FOREVER })),
     own: restartsWithin(3_000),
     others: { gap: 3_000 + HARDWARE_MS },
+    off: 'own',
+  },
+  {
+    name: 'a kernel crashes without evidence',
+    needs: { witness: true, watchdog: 'none' },
+    inject: applies((node) => ({ kind: 'pause', node, ms: FOREVER })),
+    own: restartsWithin(DEADTIME_MS + 500),
+    others: { gap: DEADTIME_MS + 500 + HARDWARE_MS },
     off: 'own',
   },
   {

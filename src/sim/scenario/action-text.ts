@@ -79,6 +79,7 @@ const FORMS: FormTable<Action['kind']> = {
   pause: [keyword('pause'), AT, keyword('for'), field('ms', duration)],
   'stop-daemon': [keyword('stop-daemon'), AT, keyword('for'), field('ms', duration)],
   'fast-failover': [keyword('fast-failover'), AT, field('on', either('on', 'off'))],
+  deadtime: [keyword('deadtime'), AT, field('ms', duration)],
   flap: [
     keyword('flap'),
     AT,
