@@ -89,7 +89,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
 
   /**
    * Only one view has the witness's vote, so it needs no race. The exception is a peer that still runs without the
-   * witness, because a configuration change has not reached it.
+   * witness, because a change has not reached it.
    */
   function raceOfTwo(): RaceController | undefined {
     const peer = config().nodes.find(({ id }) => id !== self)?.id;

@@ -11,7 +11,8 @@ import type { RaceTerms } from '#src/wire/types.ts';
 import { pingTargets } from './ping-watch.ts';
 import { paceOf } from './race-weights.ts';
 
-export function raceTermsOf(config: ClusterConfig): RaceTerms | undefined {
+/** See ledger/witness-role.ts for `isIndependent`. */
+export function raceTermsOf(config: ClusterConfig, isIndependent: boolean): RaceTerms | undefined {
   if (config.nodes.length !== 2) return undefined;
   const { keepalive, warntime, deadtime, fastDeath } = config.heartbeat;
   return {
@@ -21,7 +22,7 @@ export function raceTermsOf(config: ClusterConfig): RaceTerms | undefined {
     fastDeath: fastDeath === true,
     fenceDelay: config.fencing.fenceDelay,
     asksPings: pingTargets(config).length > 0,
-    twoNode: config.quorum.twoNode,
+    twoNode: config.quorum.twoNode || isIndependent,
   };
 }
 

@@ -4,8 +4,8 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';

@@ -9,6 +9,7 @@ import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-wei
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { countedOn, resetAfterLastWrite, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
+import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -127,7 +128,7 @@ function byDevice(
   if (isOff) return { detect, wait: 0, fence };
   const grace = fencing.postFailDelay;
   const peer = config.nodes.find(({ id }) => id !== node.id);
-  if (!config.quorum.twoNode || config.nodes.length !== 2 || peer === undefined)
+  if (!votesWithout(config, input.ledger, node.id).twoNode || config.nodes.length !== 2 || peer === undefined)
     return { detect, wait: grace, fence };
   if (detect < heartbeat.deadtime && grace === 0) return { detect, wait: 0, fence };
   // An expired timer provides no information.

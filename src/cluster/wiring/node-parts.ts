@@ -151,7 +151,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       resumes: () => watches.lifeSign.since() !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
-      raceTerms: () => raceTermsOf(config()),
+      raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
       awaitsFence: () => drbd.waits().length > 0,
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
