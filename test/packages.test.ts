@@ -103,6 +103,33 @@ test.skipIf(missing)(
   5 * MINUTES,
 );
 
+test(
+  'a package for another architecture contains its Node.js, and no native code of this machine',
+  async () => {
+    const [arch, name] = process.arch === 'arm64' ? ['x64', 'amd64'] : ['arm64', 'arm64'];
+    const [registry, cross] = [`${directory}/registry`, `${directory}/cross`];
+    for (const file of ['bin/node', 'LICENSE'])
+      addFile(`${registry}/package/${file}`, arch, 0o755, RELEASE.epoch);
+    const pack = `#!/bin/sh\ntar -C ${registry} -czf "$(echo "$3" | tr @ -).tgz" package\n`;
+    addFile(`${registry}/npm`, pack, 0o755, RELEASE.epoch);
+    vi.stubEnv('PATH', `${registry}:${process.env['PATH']}`);
+    layOutTree(cross, { ...RELEASE, arch }, `${tree}/usr/lib/picket/dist`);
+    vi.unstubAllEnvs();
+    expect(readFileSync(`${cross}/usr/lib/picket/bin/node`, 'utf8')).toBe(arch);
+    expect(filesOf(cross).filter((path) => path.endsWith('.node'))).toEqual([]);
+    const [deb = '', ...others] = buildAll({
+      ...RELEASE,
+      arch,
+      tree: cross,
+      output: registry,
+      quick: true,
+    }).built;
+    expect(await must(['dpkg-deb', '--field', deb, 'Architecture'])).toBe(`${name}\n`);
+    expect(others.at(-1)).toContain(`linux-${arch}.tar.gz`);
+  },
+  5 * MINUTES,
+);
+
 test('without dpkg-deb and rpmbuild, builds the archive and names the missing tools', () => {
   const bin = `${directory}/bin`;
   mkdirSync(bin);

@@ -37,6 +37,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'operations-released',
   'readiness-network',
   'replace-host',
+  'witness-add',
   'guest-stalls',
   'host-disks',
   'guest-operations',

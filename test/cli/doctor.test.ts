@@ -60,8 +60,8 @@ function shown(findings: readonly Finding[]): readonly string[] {
 }
 
 test.each([
-  ['no', '', /node1 or node2 loses all power.*stay down/, [/PDU/, /watchdog/]],
-  ['no', 'its own watchdog is not armed', /stay down/, [/^repair/, /PDU/, /watchdog/]],
+  ['no', '', /node1 or node2 loses all power.*stay down/, [/picket witness add/, /PDU/]],
+  ['no', 'its own watchdog is not armed', /stay down/, [/^repair/, /picket witness add/, /PDU/]],
   ['unknown', '', /only if the device of method "own" has its own power supply/, []],
   ['yes', '', /method "own" fences it/, []],
 ] as const)('a total power loss is never a finding (survives: %s) %s', (survives, why, text, remedies) => {

@@ -33,7 +33,7 @@ async function notesOf(options: InitOptions): Promise<string> {
 
 test('a remedy for a power loss is not silently ignored', async () => {
   expect(await notesOf({ watchdogFallback: true, witness: '10.0.0.9' })).toMatch(
-    /ignored.*--watchdog-fallback and --witness.*docs\/power-loss\.md/s,
+    /ignored.*--watchdog-fallback and --witness.*picket witness add 10\.0\.0\.9.*docs\/power-loss\.md/s,
   );
 });
 

@@ -36,6 +36,8 @@ const PDU: InitOptions = {
   pduPasswordFile: '/root/good',
 };
 
+const MANUAL_WITNESS = { address: '10.0.0.9', why: 'no SSH', remedy: '' };
+
 function host(number: number, shell?: Shell): SetupHost {
   const name = `n${number}`;
   const found = { bmc: `10.9.0.${number}`, hasWatchdog: true, picket: 'installed' } as const;
@@ -51,10 +53,15 @@ interface Outcome {
 
 async function init(options: InitOptions, devices: FakeDevices, peer?: Shell): Promise<Outcome> {
   const open = (): Shell => expect.unreachable();
-  const answers = await gatherAnswers({ ...OPTIONS, ...options }, [host(1), host(2, peer)], {
-    ...devices,
-    open,
-  });
+  const answers = await gatherAnswers(
+    { ...OPTIONS, ...options },
+    [host(1), host(2, peer)],
+    {
+      ...devices,
+      open,
+    },
+    options.witness === undefined ? undefined : MANUAL_WITNESS,
+  );
   const text = clusterText(answers);
   return { text, config: good(text), files: passwordFiles(answers.nodes).map(({ path }) => path) };
 }
@@ -258,7 +265,7 @@ describe('--bmc-option', () => {
 describe('a power loss', () => {
   test('is not survived with BMCs only, which the summary reports with its remedies', async () => {
     const { config } = await init({}, fakeDevices(BOTH));
-    expect(powerLossLines(config, ['n1', 'n2']).join('\n')).toMatch(/stay down.*--pdu.*--watchdog-fallback/s);
+    expect(powerLossLines(config, ['n1', 'n2']).join('\n')).toMatch(/stay down.*picket witness add.*--pdu/s);
   });
 
   test('two PDUs form one method with an outlet for each power supply', async () => {
@@ -309,7 +316,7 @@ describe('a power loss', () => {
     const gather = (options: InitOptions, bmc: string | undefined, asker?: Asker) => {
       const found = inventory('n2', ['eth0 10.0.0.2/24'], { bmc, hasWatchdog: true, watchdogs });
       const hosts = [host(1), { ...host(2), inventory: found }];
-      const surroundings = { witness: '10.0.0.9' };
+      const surroundings = { witness: MANUAL_WITNESS };
       return gatherFencing({ ...OPTIONS, ...options }, hosts, surroundings, fakeDevices({}, asker), []);
     };
     const refusal = /only watchdog of n2 is its BMC's.*Replace ipmi_watchdog/;
@@ -320,17 +327,13 @@ describe('a power loss', () => {
     expect((await gather({ yes: false }, '10.9.0.2', asker)).watchdog).toBe(false);
   });
 
-  test('the dialog sets up a watchdog with a witness', async () => {
-    const asker = dialog(
-      ['Fence method', 'yes'],
-      ['Fence method', 'watchdog'],
-      ['Address of a third', '10.0.0.9'],
-    );
-    const found = await init({ yes: false }, fakeDevices({}, asker));
-    expect([methods(found), found.config.quorum.witness?.host]).toEqual([
-      [`bmc:${IPMI}`, 'self:'],
-      '10.0.0.9',
-    ]);
+  test('the dialog sets up a watchdog only with a witness', async () => {
+    const accepted = dialog(['Fence method', 'yes'], ['Fence method', 'watchdog']);
+    const found = await init({ yes: false, witness: '10.0.0.9' }, fakeDevices({}, accepted));
+    expect(methods(found)).toEqual([`bmc:${IPMI}`, 'self:']);
+    const refused = dialog(['Fence method', 'watchdog'], ['Fence method', '']);
+    expect(methods(await init({ yes: false }, fakeDevices({}, refused)))).toEqual([`bmc:${IPMI}`]);
+    expect(refused.output.join('\n')).toContain('picket witness add');
   });
 
   test('the dialog sets up a PDU, and asks again after a failed test', async () => {

@@ -142,7 +142,9 @@ async function withoutRemedy(context: TestContext): Promise<Hosts> {
   const { n1 } = await bootBoth(hosts);
   const doctor = await hosts.picket('n1', 'doctor');
   context.expect(doctor.code).toBe(0);
-  context.expect(doctor.stdout).toMatch(/note +If n1 or n2 loses all power.*fix: .*PDU.*or: .*watchdog/s);
+  context
+    .expect(doctor.stdout)
+    .toMatch(/note +If n1 or n2 loses all power.*fix: .*picket witness add.*or: .*PDU/s);
   await hosts.lab.pullCords('n2');
   await failed(n1, 'n2');
   await hosts.statusShows('n1', /probably lost all power.*restore the power.*picket confirm-down n2/s);

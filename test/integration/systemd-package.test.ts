@@ -210,7 +210,10 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)('the witness starts and keeps running when installed as documented', async () => {
-  await hosts.shell('n2', `cd ${hosts.lab.shared}; ${await commandsOf('witness.md', 'The witness')}`);
+  await hosts.shell(
+    'n2',
+    `cd ${hosts.lab.shared}; ${await commandsOf('witness.md', 'Start the witness manually')}`,
+  );
   const unit = await hosts.unit('n2', 'picket-witness', 'ActiveState', 'NRestarts', 'MainPID');
   expect(unit).toMatchObject({ ActiveState: 'active', NRestarts: '0' });
   await expect

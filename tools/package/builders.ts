@@ -52,16 +52,16 @@ const DESCRIPTION = [
   'cluster.conf of rgmanager, and includes its own Node.js.',
 ];
 /** The deb and rpm names of each Node.js architecture. The bundled runtime determines the architecture. */
-const ARCHITECTURES: Readonly<Record<string, readonly [deb: string, rpm: string]>> = {
+export const ARCHITECTURES: Readonly<Record<string, readonly [deb: string, rpm: string]>> = {
   x64: ['amd64', 'x86_64'],
   arm64: ['arm64', 'aarch64'],
   ppc64: ['ppc64el', 'ppc64le'],
   s390x: ['s390x', 's390x'],
 };
 
-function architecture(): readonly [deb: string, rpm: string] {
-  const names = ARCHITECTURES[process.arch];
-  if (names === undefined) throw new Error(`tools/package does not support the architecture ${process.arch}`);
+function architecture({ arch = process.arch }: Release): readonly [deb: string, rpm: string] {
+  const names = ARCHITECTURES[arch];
+  if (names === undefined) throw new Error(`tools/package does not support the architecture ${arch}`);
   return names;
 }
 
@@ -83,7 +83,7 @@ function within<T>(options: BuildOptions, work: (directory: string) => T): T {
 }
 
 function buildDeb(options: BuildOptions): string {
-  const [arch] = architecture();
+  const [arch] = architecture(options);
   const { tree, version, epoch, output, quick } = options;
   const control = [
     'Package: picket',
@@ -123,7 +123,7 @@ function buildDeb(options: BuildOptions): string {
 }
 
 function buildRpm(options: BuildOptions): string {
-  const [, arch] = architecture();
+  const [, arch] = architecture(options);
   const { tree, version, output, quick } = options;
   return within(options, (directory) => {
     const values = {
@@ -164,7 +164,7 @@ function ownedPaths(tree: string): readonly string[] {
 
 function buildArchive(options: BuildOptions): string {
   const { tree, version, epoch, output, quick } = options;
-  const file = `${output}/picket-${version}-linux-${process.arch}.tar.gz`;
+  const file = `${output}/picket-${version}-linux-${options.arch ?? process.arch}.tar.gz`;
   const added = ['usr/lib/picket/setup', 'usr/lib/picket/files'].map((path) => `${tree}/${path}`);
   const [setup = '', files = ''] = added;
   try {

@@ -7,6 +7,8 @@ export interface Release {
   readonly version: string;
   /** The modification time of all files, in Unix seconds. */
   readonly epoch: number;
+  /** The architecture in the terms of `process.arch`. The default is that of this machine. */
+  readonly arch?: string;
 }
 
 export function releaseOf(root: string): Release {

@@ -2,10 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import {
   chmodSync,
-  constants,
-  copyFileSync,
   cpSync,
-  globSync,
   lutimesSync,
   mkdirSync,
   readdirSync,
@@ -18,6 +15,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { manualFiles } from '../manual/files.ts';
 import type { Release } from './release.ts';
+import { copyRuntime } from './runtime.ts';
 
 export const ROOT: string = resolve(import.meta.dirname, '../..');
 const HOME = 'usr/lib/picket';
@@ -45,24 +43,11 @@ function programs(): readonly string[] {
   return Object.keys(bin);
 }
 
-/** The Node.js that `npm ci` has installed. It requires no library that a distribution might lack. */
-function runtime(): { readonly program: string; readonly licence: string } {
-  const directory = `${ROOT}/node_modules/node`;
-  const [licence] = globSync(`${directory}/node_modules/node-linux-*/LICENSE`);
-  try {
-    execFileSync(`${directory}/bin/node`, ['--version'], { stdio: 'pipe' });
-  } catch {
-    throw new Error(`Cannot run ${directory}/bin/node. Install it with npm ci, and allow npm to run scripts.`);
-  }
-  if (licence === undefined) throw new Error(`The Node.js LICENSE file is missing from ${directory}`);
-  return { program: `${directory}/bin/node`, licence };
-}
-
 /**
  * Recreates the tree, with the file modes and modification time (Unix seconds) of an installation. Tests pass an
  * existing bundle as `dist`, in which case man pages and shell completion are omitted.
  */
-export function layOutTree(tree: string, { version, epoch }: Release, dist?: string): void {
+export function layOutTree(tree: string, { version, epoch, arch = process.arch }: Release, dist?: string): void {
   rmSync(tree, { recursive: true, force: true });
   for (const [from, to] of Object.entries(PLACES))
     cpSync(`${ROOT}/${from}`, `${tree}/${to}`, { recursive: true });
@@ -72,13 +57,14 @@ export function layOutTree(tree: string, { version, epoch }: Release, dist?: str
     for (const [path, text] of manualFiles(`${ROOT}/bin`, version))
       addFile(`${tree}/${path}`, text, 0o644, epoch);
   } else cpSync(dist, bundle, { recursive: true, filter: (path) => !path.endsWith('/.cache') });
-  const { program, licence } = runtime();
-  copyFileSync(program, `${tree}/${HOME}/bin/node`, constants.COPYFILE_FICLONE);
+  // The bundle's only native code is optional, and `npm ci` has installed it for this machine.
+  if (arch !== process.arch) rmSync(`${bundle}/koffi.node`, { force: true });
+  const license = copyRuntime(`${ROOT}/node_modules/node`, arch, `${tree}/${HOME}/bin/node`);
   mkdirSync(`${tree}/usr/bin`, { recursive: true });
   for (const name of programs()) symlinkSync(`../lib/picket/bin/${name}`, `${tree}/usr/bin/${name}`);
   // The pages in docs/ link to this path.
   symlinkSync('../../../lib/picket/packaging', `${tree}/${DOC}/packaging`);
-  writeFileSync(`${tree}/${DOC}/copyright`, copyrightOf(licence, `${bundle}/LICENSES.txt`));
+  writeFileSync(`${tree}/${DOC}/copyright`, copyrightOf(license, `${bundle}/LICENSES.txt`));
   normalize(tree, epoch);
 }
 
@@ -86,7 +72,7 @@ function copyrightOf(node: string, bundled: string): string {
   const parts = [
     ['Picket: see /usr/share/common-licenses/Apache-2.0, or LICENSE in this directory.', ''],
     ['Packages that are part of /usr/lib/picket/dist:', readFileSync(bundled, 'utf8')],
-    ['/usr/lib/picket/bin/node, which is Node.js:', readFileSync(node, 'utf8')],
+    ['/usr/lib/picket/bin/node, which is Node.js:', node],
   ];
   return parts.map((lines) => lines.join('\n\n').trimEnd()).join('\n\n');
 }

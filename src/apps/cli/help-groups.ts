@@ -7,7 +7,17 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
   'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
   'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'shutdown', 'restart-daemon', 'maintenance'],
-  'Configure the cluster': ['config', 'guest', 'disk', 'service', 'node', 'key', 'check', 'simulate'],
+  'Configure the cluster': [
+    'config',
+    'guest',
+    'disk',
+    'service',
+    'node',
+    'witness',
+    'key',
+    'check',
+    'simulate',
+  ],
   'Fence and recover': ['fence', 'fences', 'confirm-down', 'drbd'],
   'Specialized commands': [
     'explain',

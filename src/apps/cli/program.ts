@@ -16,7 +16,7 @@ import { declareReport } from './report/declare.ts';
 import { declareRestrict } from './restrict-command.ts';
 import { declareRolling } from './rolling/declare.ts';
 import { CliError, explain } from './run.ts';
-import { declareInit, declareNode, declareService } from './setup/declare.ts';
+import { declareInit, declareNode, declareService, declareWitness } from './setup/declare.ts';
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
@@ -99,6 +99,7 @@ function build(): Command {
   declareRestrict(program, end);
   declareService(program, end);
   declareNode(program, end);
+  declareWitness(program, end);
   declareGuest(program, end);
   declareDrbd(program, end);
   declareStorage(program, end);

@@ -30,7 +30,7 @@ export interface NodeAnswers extends NodeFencing {
 /** The attributes of `<heartbeat>` in a new cluster. */
 export const INIT_HEARTBEAT = { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` };
 /** A fence by watchdog takes three timeouts, so it needs a short one. */
-const SELF_FENCING_WATCHDOG = { timeout: '10s' };
+export const SELF_FENCING_WATCHDOG = { timeout: '10s' };
 
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.

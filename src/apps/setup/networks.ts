@@ -106,6 +106,21 @@ export function replicationNetwork(
   );
 }
 
+/** Returns a default gateway that responds to every inspected host, and is not one of the `taken` addresses. */
+export function commonRouter(
+  hosts: readonly {
+    readonly ips: readonly string[];
+    readonly inventory: Pick<HostInventory, 'gateways'> | undefined;
+  }[],
+  taken: readonly (string | undefined)[],
+): string | undefined {
+  const excluded = [...taken, ...hosts.flatMap(({ ips }) => ips)];
+  const [first, ...others] = hosts.flatMap(({ inventory }) =>
+    inventory === undefined ? [] : [inventory.gateways],
+  );
+  return first?.find((ip) => !excluded.includes(ip) && others.every((list) => list.includes(ip)));
+}
+
 function interfaceOf(inventory: PlacedHost['inventory'], ip: string | undefined): string | undefined {
   return inventory?.interfaces.find(({ addresses }) => addresses.some((address) => address.ip === ip))?.name;
 }

@@ -19,8 +19,9 @@ type Cluster = Pick<ClusterConfig, 'nodes' | 'quorum' | 'watchdog'>;
 
 /** Each remedy is sufficient on its own. */
 export const POWER_LOSS_REMEDIES = {
+  witness: 'set up a witness and self-fencing with picket witness add HOST',
   pdu: 'add a switched PDU as a second fence method',
-  watchdog: 'add <method name="self"/> with a watchdog (two nodes also need a witness)',
+  watchdog: 'add <method name="self"/> with a watchdog',
 } as const;
 
 /** Assesses the configuration only. Whether the devices respond and the watchdog is armed is checked at run time. */

@@ -11,7 +11,7 @@ import type { Problems } from '../problems.ts';
 
 const SECOND = 1000;
 const DEFAULT_TIMEOUT: Millis = 10 * SECOND;
-const DEFAULT_DEVICE = '/dev/watchdog';
+export const DEFAULT_DEVICE = '/dev/watchdog';
 
 export function readWatchdog(
   element: XmlElement | undefined,

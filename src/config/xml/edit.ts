@@ -83,6 +83,13 @@ export function insertion(
   return { at: slash, remove: parent.inside - slash, insert: `>${eol}${block}${eol}${outer}</${part}>` };
 }
 
+/** Adds lines after an element, with its indentation. */
+export function insertionAfter(text: string, { start, after }: ElementPlace, lines: readonly string[]): Edit {
+  const indent = indentAt(text, start);
+  const gap = indent === undefined ? '' : `${text.includes('\r\n') ? '\r\n' : '\n'}${indent}`;
+  return { at: afterComments(text, after), remove: 0, insert: lines.map((line) => gap + line).join('') };
+}
+
 /** Removes an element, along with its lines if they contain nothing else. */
 export function removal(text: string, { start, after }: ElementPlace): Edit {
   const line = text.lastIndexOf('\n', start - 1) + 1;

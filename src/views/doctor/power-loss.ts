@@ -7,14 +7,16 @@ import type { HealthyArea, Note } from './finding.ts';
 
 /** These are not findings, because a cluster that has only BMCs works as designed. */
 export function powerLossNotes(status: StatusDocument): readonly Note[] {
+  const { witness, pdu, watchdog } = POWER_LOSS_REMEDIES;
   return describePowerLoss(powerLosses(status))
     .filter(({ survives }) => survives !== 'yes')
     .map(({ survives, nodes, text }) => {
       const hasFault = status.nodes.some(({ name, fencing }) => nodes.includes(name) && fencing?.why !== '');
       const remedies = [
         ...(hasFault ? ['repair the fence method that is not working'] : []),
-        POWER_LOSS_REMEDIES.pdu,
-        POWER_LOSS_REMEDIES.watchdog,
+        ...(status.nodes.length === 2
+          ? [witness.replace('HOST', status.witness?.address ?? 'HOST'), pdu]
+          : [pdu, watchdog]),
       ];
       return { area: 'fencing', nodes, text, remedies: survives === 'no' ? remedies : [] };
     });

@@ -160,6 +160,11 @@ test('an address that the host does not have is refused', async () => {
 });
 
 const watchdog = { device: '/dev/watchdog', timeout: 2_000 };
+const selfFenced = (host: string): ClusterConfig => ({
+  ...withNodes(() => ({ fence: [{ name: 'self', self: true, devices: [] }] })),
+  watchdog,
+  quorum: { ...BASE.quorum, twoNode: false, expectedVotes: 3, witness: { host, port: 694, votes: 1 } },
+});
 
 test.each<[string, ClusterConfig, ClusterConfig]>([
   ['cluster name', BASE, { ...BASE, name: 'other' }],
@@ -183,6 +188,7 @@ test.each<[string, ClusterConfig, ClusterConfig]>([
   ['restart_hold', BASE, changed({ heartbeat: { restartHold: 0, fastDeath: true } })],
   ['2 of 5 votes', BASE, changed({ quorum: { twoNode: false, expectedVotes: 5 } })],
   ['remove that method', withNodes(() => ({ fence: [{ name: 'self', self: true, devices: [] }] })), BASE],
+  ['different witnesses', selfFenced('10.0.0.8'), selfFenced('10.0.0.9')],
   ['armed watchdog', { ...BASE, watchdog }, changed({ heartbeat: { keepalive: 1_500 } })],
 ])('an unsafe combination of old and new settings is refused: %s', (text, running, next) => {
   expect(mixedObjections(running, next, [0, 1])).toEqual([expect.stringContaining(text)]);

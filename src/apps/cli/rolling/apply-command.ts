@@ -1,7 +1,7 @@
 /** `picket config apply`: shows what a text would change, asks for confirmation, and applies it. */
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument } from '#src/api/types/commands.ts';
-import type { StepResult } from '#src/api/types/rolling.ts';
+import type { ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -27,6 +27,16 @@ export interface Applied {
   readonly details: object;
 }
 
+type ChangePlan = NonNullable<ConfigApplyResult['plan']>;
+
+export interface Change {
+  /** The result of the check. */
+  readonly result: StepResult;
+  /** Undefined if the change was refused or is already active. */
+  readonly plan: ChangePlan | undefined;
+  apply(): Promise<StepResult>;
+}
+
 export async function applyCommand(
   client: ControlClient,
   file: string,
@@ -45,40 +55,57 @@ export async function applyFile(
   options: ApplyOptions,
   asker: Asker | undefined,
 ): Promise<Applied> {
-  const { force = false, message: why = '' } = options;
   const text = await readConfig(createFiles(), file);
   if (text.trim() === '')
     return { result: { state: 'refused', message: `${file} is empty`, problems: [] }, details: {} };
-  const { node } = await client.status();
-  const command = { text, name: file, base: active.digest, who: `${user()} on ${node}`, why };
-  const planned = await runSteps(client, options, () =>
-    client.rolling.applyConfig({ ...command, force, dryRun: true }),
-  );
-  if (planned.plan === undefined) return { result: planned, details: { changed: false } };
+  const change = await planChange(client, { text, name: file, command: 'config apply' }, active, options);
+  const { result: planned, plan } = change;
+  if (plan === undefined) return { result: planned, details: { changed: false } };
 
-  const { effects, restarts, preview } = planned.plan;
-  const diff = await compareTexts(active.text, planned.plan.text);
+  const { effects, restarts, preview } = plan;
+  const diff = await compareTexts(active.text, plan.text);
   const details = { diff, effects, restarts, preview };
   const predicted = options.json === true ? [] : previewLines(preview);
-  if (options.json !== true) {
-    const hasEffects = effects.services.length + effects.others.length > 0;
-    for (const line of [...diff, ...(hasEffects ? diffLines(effects) : [])]) print(line);
-    if (restarts.length > 0)
-      print(`picketd will be restarted on ${listed(restarts)}. This does not stop any service.`);
-    for (const line of predicted) print(line);
-  }
+  if (options.json !== true) for (const line of [...diff, ...planLines(plan), ...predicted]) print(line);
   if (options.dryRun === true) return { result: planned, details: { ...details, changed: false } };
   const shown = options.json === true ? [] : planned.problems;
   for (const warning of shown) printError(oneLine(warning));
   await confirmChange(options, asker);
-  // Only the first step may replace another change. Otherwise two operators could overwrite each other indefinitely.
-  const apply = ({ fields }: Pick<Operation, 'fields'>): Promise<StepResult> =>
-    runSteps(client, options, (started) =>
-      client.rolling.applyConfig({ ...command, ...fields, force: force && !started }),
-    );
-  const result = await (restarts.length === 0
-    ? apply({ fields: {} })
-    : withOperation(client, { kind: 'config-apply', command: 'config apply' }, options, apply));
+  const result = await change.apply();
   const problems = result.problems.filter((problem) => ![...shown, ...predicted].includes(problem));
   return { result: { ...result, problems }, details: { ...details, changed: result.state === 'done' } };
+}
+
+/** Checks a text without applying it. `command` is shown in the status while the daemons restart. */
+export async function planChange(
+  client: ControlClient,
+  { text, name, command }: { readonly text: string; readonly name: string; readonly command: string },
+  active: ConfigDocument,
+  options: ApplyOptions,
+): Promise<Change> {
+  const { force = false, message: why = '' } = options;
+  const { node } = await client.status();
+  const request = { text, name, base: active.digest, who: `${user()} on ${node}`, why };
+  const result = await runSteps(client, options, () =>
+    client.rolling.applyConfig({ ...request, force, dryRun: true }),
+  );
+  const { plan } = result;
+  // Only the first step may replace another change. Otherwise two operators could overwrite each other indefinitely.
+  const steps = ({ fields }: Pick<Operation, 'fields'>): Promise<StepResult> =>
+    runSteps(client, options, (started) =>
+      client.rolling.applyConfig({ ...request, ...fields, force: force && !started }),
+    );
+  async function apply(): Promise<StepResult> {
+    if (plan === undefined) return result;
+    if (plan.restarts.length === 0) return steps({ fields: {} });
+    return withOperation(client, { kind: 'config-apply', command }, options, steps);
+  }
+  return { result, plan, apply };
+}
+
+/** Describes the effects of a change on the services and the daemons. */
+export function planLines({ effects, restarts }: ChangePlan): readonly string[] {
+  const hasEffects = effects.services.length + effects.others.length > 0;
+  const restart = `picketd will be restarted on ${listed(restarts)}. This does not stop any service.`;
+  return [...(hasEffects ? diffLines(effects) : []), ...(restarts.length > 0 ? [restart] : [])];
 }

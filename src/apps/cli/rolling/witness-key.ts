@@ -3,7 +3,8 @@ import type { StepResult } from '#src/api/types/rolling.ts';
 import { KEY_FILE } from '#src/apps/setup/cluster-files.ts';
 import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { fetchFiles, placeFiles } from '#src/apps/setup/place-files.ts';
-import { formatKeys, loadKey, parseKeys } from '#src/config/key-file.ts';
+import { sharesKey, witnessKeyFile } from '#src/apps/setup/witness-host.ts';
+import { loadKey } from '#src/config/key-file.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 
@@ -32,16 +33,12 @@ export async function updateWitness(shell: Shell, address: string, file: string)
 /** Returns the cause of a failure, or rejects with HostError. */
 async function install(shell: Shell, file: string): Promise<string | undefined> {
   const [old] = await fetchFiles(shell, [KEY_FILE]);
-  const theirs = parseKeys(old?.text ?? '', KEY_FILE);
   const ours = await loadKey(createFiles(), file, process.getuid?.() ?? 0);
   if (!ours.ok) return ours.summary;
   // The host may run the witnesses of several clusters.
-  const isOurs =
-    theirs.ok &&
-    theirs.keys.some(({ secret }) => ours.keys.some((key) => Buffer.compare(key.secret, secret) === 0));
-  if (old === undefined || !isOurs) return `its ${KEY_FILE} does not contain the key of this cluster`;
-  const text = formatKeys(ours.keys.slice(0, 1).map(({ id, secret }) => ({ id, secret })));
-  const placed = await placeFiles(shell, [{ path: KEY_FILE, text, mode: '600', instead: old.text }]);
+  if (old === undefined || !sharesKey(old.text, ours.keys))
+    return `its ${KEY_FILE} does not contain the key of this cluster`;
+  const placed = await placeFiles(shell, [{ ...witnessKeyFile(ours.keys), instead: old.text }]);
   if (placed.get(KEY_FILE) === 'other') return `its ${KEY_FILE} was changed concurrently`;
   const { code, stdout } = await shell.run(`${PATH_LINE}${RESTART} 2>&1`, RESTART_MS);
   return code === 0 ? undefined : `${RESTART} failed (${stdout.trim()})`;

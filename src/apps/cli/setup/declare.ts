@@ -1,6 +1,6 @@
-/** Declares `picket init`, `picket node add|remove` and `picket service list|add|remove`. */
+/** Declares `picket init`, `picket node add|remove`, `picket witness add|remove` and `picket service list|add|remove`. */
 import type { Command } from 'commander';
-import type { End } from '#src/apps/cli/subcommand.ts';
+import { type End, subcommand } from '#src/apps/cli/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
 import type { NodeOptions } from './node-command.ts';
 import type { InitOptions } from './options.ts';
@@ -45,9 +45,13 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
     .option('--no-fencing', 'allow nodes without a fence device')
     .option('--watchdog', 'use watchdog self-fencing for nodes without a BMC')
-    .option('--watchdog-fallback', 'use watchdog self-fencing as the last method of every node')
+    .option(
+      '--watchdog-fallback',
+      'use watchdog self-fencing as the last method of every node (default with a witness and hardware watchdogs)',
+    )
+    .option('--no-watchdog-fallback', 'do not set up self-fencing together with the witness')
     .option('--no-bmc-watchdog', "do not use the BMCs' timers, which speed up the failover after a crash")
-    .option('--witness <address>', 'address of a third host that runs picket-witness')
+    .option('--witness <host>', 'set up a witness on this third host over SSH (recommended for two nodes)')
     .option(
       '--ping <address>',
       'router that both nodes of a two-node cluster can reach (default: their gateway)',
@@ -61,7 +65,7 @@ export function declareInit(program: Command, done: (code: number) => void): voi
     .option('--json', 'print JSON')
     .addHelpText(
       'after',
-      '\nExamples:\n  picket init\n  picket init --node 10.20.0.2 --bmc-user admin --bmc-password-file /root/bmc --start --yes',
+      '\nExamples:\n  picket init\n  picket init --node 10.20.0.2 --witness 10.20.0.9 --bmc-user admin --bmc-password-file /root/bmc --start --yes',
     )
     .action(async (options: InitOptions) => {
       const { initCommand } = await import('./init-command.ts');
@@ -184,4 +188,35 @@ export function declareNode(program: Command, end: End): void {
       const { nodeRemoveCommand } = await import('./node-command.ts');
       await end(command, (client) => nodeRemoveCommand(client, name, options));
     });
+}
+
+export function declareWitness(program: Command, end: End): void {
+  const witness = program
+    .command('witness')
+    .description('add or remove the witness, which gives a two-node cluster its third vote')
+    .addHelpText('after', '\nExample:\n  picket witness add 10.20.0.9');
+  const change = (usage: string, summary: string, example: string): Command =>
+    subcommand(witness, usage, summary, example)
+      .option('--dry-run', 'show the change without applying it')
+      .option('-y, --yes', 'do not ask for confirmation')
+      .option('--force', 'replace an unfinished change');
+  change(
+    'add <host>',
+    'set up and test a witness over SSH, and add self-fencing; the services keep running',
+    'witness add 10.20.0.9',
+  )
+    .option('--watchdog-fallback', 'require self-fencing, even with a virtual or software watchdog')
+    .option('--no-watchdog-fallback', 'do not set up self-fencing')
+    .action(async (host: string, _options: unknown, command: Command) => {
+      const { witnessAddCommand } = await import('./witness-command.ts');
+      await end(command, (client) => witnessAddCommand(client, host, command.opts()));
+    });
+  change(
+    'remove',
+    'remove the witness, even if it has failed; the services keep running',
+    'witness remove',
+  ).action(async (_options: unknown, command: Command) => {
+    const { witnessRemoveCommand } = await import('./witness-command.ts');
+    await end(command, (client) => witnessRemoveCommand(client, command.opts()));
+  });
 }

@@ -7,8 +7,12 @@ import { maskSecrets } from '#src/config/secrets/secrets.ts';
 /** Reports whether the services of the given nodes fail over after a pulled power cord. */
 export function powerLossLines(config: ClusterConfig, nodes: readonly string[]): readonly string[] {
   const results = assessPowerLoss(config).filter(({ node }) => nodes.includes(node));
+  const { witness } = config.quorum;
+  const command = `picket witness add ${witness?.host ?? 'HOST'}`;
   const remedy =
-    'For an automatic failover, use a switched PDU (--pdu) or a watchdog (--watchdog-fallback). To add one later, see docs/power-loss.md.';
+    config.nodes.length === 2
+      ? `For an automatic failover, set up ${witness === undefined ? 'a witness' : 'self-fencing'} (${command}) or a switched PDU (--pdu).`
+      : 'For an automatic failover, use a switched PDU (--pdu) or a watchdog (--watchdog-fallback). To add one later, see docs/power-loss.md.';
   return [
     ...describePowerLoss(results).map(({ text }) => `${text}.`),
     ...(results.some(({ survives }) => survives === 'no') ? [remedy] : []),

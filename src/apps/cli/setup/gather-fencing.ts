@@ -1,18 +1,21 @@
 /** Determines all fence methods of each node: its BMC, and a PDU or watchdog for the case that the BMC loses power. */
-import { type Problem, readIp } from '#src/apps/setup/answers.ts';
+
+import type { Problem } from '#src/apps/setup/answers.ts';
 import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
+import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherBmcs } from './gather-bmcs.ts';
 import { askForPdus, gatherPdus, givenWiring, hasNewPdu, type Outlets } from './gather-pdus.ts';
-import type { SetupHost } from './hosts.ts';
+import type { SetupHost, Witness } from './hosts.ts';
 import type { FencingOptions } from './options.ts';
+import { chooseSelfFencing } from './self-fencing.ts';
 
 interface Surroundings {
   /** The witness of a new cluster. */
-  readonly witness?: string | undefined;
+  readonly witness?: Witness | undefined;
   /** The cluster to which the hosts are added. */
   readonly existing?: ClusterConfig;
 }
@@ -20,24 +23,24 @@ interface Surroundings {
 interface Fencing {
   readonly of: (node: string) => NodeFencing;
   readonly watchdog: boolean;
-  readonly witness: string | undefined;
 }
+
+const NEEDS_WITNESS = 'two nodes need a witness for this. Enter none, and later run picket witness add HOST';
 
 /** In non-interactive mode, required options that were not given are added to `missing`. */
 export async function gatherFencing(
   options: FencingOptions,
   hosts: readonly SetupHost[],
-  { witness: givenWitness, existing }: Surroundings,
+  { witness, existing }: Surroundings,
   deps: FencingDeps,
   missing: string[],
 ): Promise<Fencing> {
   const { asker } = deps;
   const names = hosts.map(({ name }) => name);
   const context = { ...deps, options, existing };
-  const needsWitness = hosts.length === 2 && givenWitness === undefined;
+  const needsWitness = hosts.length === 2 && witness === undefined;
   const obstacle = watchdogObstacle(hosts, existing);
   const fallbackObstacle = obstacle ?? bmcWatchdogObstacle(hosts);
-  let witness = givenWitness;
   let isFallback = options.watchdogFallback === true;
   if (isFallback || options.watchdog === true) {
     const flag = isFallback ? '--watchdog-fallback' : '--watchdog';
@@ -58,24 +61,27 @@ export async function gatherFencing(
     if (why !== undefined) throw new CliError(`--watchdog: ${why}`);
   }
   let outlets: Outlets = missing.length > 0 ? new Map() : await gatherPdus(wiring, context);
+  // Without a running witness, self-fencing would stop the services of the last node.
+  const isRecommended = witness !== undefined && 'shell' in witness && options.watchdog !== true;
+  if (isRecommended && options.watchdogFallback === undefined && missing.length === 0) {
+    const isFenced = (node: string): boolean => bmcs.has(node) || outlets.has(node);
+    isFallback = await chooseSelfFencing(
+      hosts,
+      { device: DEFAULT_DEVICE, isRequested: false, isFenced },
+      deps.report,
+    );
+  }
   if (asker !== undefined && options.yes !== true && bmcs.size > 0 && wiring.size === 0 && !isFallback) {
-    const remedy = await askForRemedy(asker, fallbackObstacle);
+    const remedy = await askForRemedy(asker, needsWitness ? NEEDS_WITNESS : fallbackObstacle);
     if (remedy === 'pdu') outlets = await askForPdus(names, { ...context, asker });
     isFallback = remedy === 'watchdog';
-    if (isFallback && needsWitness)
-      witness = await askFor(
-        asker,
-        '  Address of a third host that will run picket-witness',
-        undefined,
-        readIp,
-      );
   }
   const of = (node: string): NodeFencing => ({
     bmc: bmcs.get(node),
     outlets: outlets.get(node) ?? [],
     self: isFallback || (options.watchdog === true && !bmcs.has(node)),
   });
-  return { of, watchdog: isFallback || options.watchdog === true, witness };
+  return { of, watchdog: isFallback || options.watchdog === true };
 }
 
 function watchdogObstacle(
@@ -98,7 +104,7 @@ function bmcWatchdogObstacle(hosts: readonly SetupHost[]): string | undefined {
 
 function askForRemedy(asker: Asker, obstacle: string | undefined): Promise<string> {
   asker.print(
-    'A BMC loses power together with its host. After a pulled power cord, a failover requires a switched PDU, or a watchdog and a third vote.',
+    'A BMC loses power together with its host. After a pulled power cord, a failover requires a switched PDU, or a watchdog and a witness or third node.',
   );
   return askFor(
     asker,

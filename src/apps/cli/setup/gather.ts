@@ -1,13 +1,18 @@
 /** Collects the settings for the first cluster.xml from the options, the hosts and interactive prompts. */
 import { type GivenHost, type Problem, readHost, readIp, readName } from '#src/apps/setup/answers.ts';
 import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.ts';
-import { heartbeatNetworks, replicationNetwork, type SharedNetwork } from '#src/apps/setup/networks.ts';
+import {
+  commonRouter,
+  heartbeatNetworks,
+  replicationNetwork,
+  type SharedNetwork,
+} from '#src/apps/setup/networks.ts';
 import { listed } from '#src/conditions/format.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherFencing } from './gather-fencing.ts';
-import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
+import { type OpenShell, reachHost, type SetupHost, type Witness } from './hosts.ts';
 import type { InitOptions } from './options.ts';
 
 export interface GatherDeps extends FencingDeps {
@@ -87,6 +92,7 @@ export async function gatherAnswers(
   options: InitOptions,
   hosts: readonly SetupHost[],
   deps: GatherDeps,
+  witness?: Witness,
 ): Promise<ClusterAnswers> {
   const { asker } = deps;
   const missing = asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
@@ -102,9 +108,7 @@ export async function gatherAnswers(
       `--replication-link: unknown network ${options.replicationLink}. Choose from: ${names.join(' ')}`,
       2,
     );
-  const given = options.witness === undefined ? undefined : must(readIp(options.witness), '--witness');
-  const fencing = await gatherFencing(options, hosts, { witness: given }, deps, missing);
-  const { witness, watchdog } = fencing;
+  const fencing = await gatherFencing(options, hosts, { witness }, deps, missing);
   if (missing.length > 0) {
     const sorted = missing.toSorted((a, b) => Number(a === '--yes') - Number(b === '--yes'));
     throw new CliError(`cannot prompt without a terminal. Missing options: ${sorted.join(', ')}`, 2);
@@ -120,7 +124,15 @@ export async function gatherAnswers(
     options.name !== undefined || asker === undefined
       ? must(readName(options.name ?? DEFAULT_NAME), '--name')
       : await askFor(asker, 'Cluster name', DEFAULT_NAME, readName);
-  return { name, links: names, replicationLink, nodes, ping, witness, watchdog };
+  return {
+    name,
+    links: names,
+    replicationLink,
+    nodes,
+    ping,
+    witness: witness?.address,
+    watchdog: fencing.watchdog,
+  };
 }
 
 /** A single link needs no role. */
@@ -178,11 +190,10 @@ async function gatherPing(
 ): Promise<string | undefined> {
   if (ping === false) return undefined;
   if (typeof ping === 'string') return must(readIp(ping), '--ping');
-  const taken = new Set(nodes.flatMap(({ ips, bmc }) => [...ips, bmc?.ip]));
-  const [first, ...others] = hosts.flatMap(({ inventory }) =>
-    inventory === undefined ? [] : [inventory.gateways],
+  const router = commonRouter(
+    hosts,
+    nodes.flatMap(({ ips, bmc }) => [...ips, bmc?.ip]),
   );
-  const router = first?.find((ip) => !taken.has(ip) && others.every((list) => list.includes(ip)));
   if (asker === undefined) return router;
   const question = 'Router that both nodes can ping to detect isolation (see docs/witness.md; - for none)';
   const answer = await askFor(asker, question, router ?? '-', (text) => (text === '-' ? text : readIp(text)));

@@ -1,7 +1,8 @@
-/** The future cluster nodes, each with a root shell that is local or connected over SSH. */
+/** The future cluster nodes and their witness, each with a root shell that is local or connected over SSH. */
 
-import type { GivenHost } from '#src/apps/setup/answers.ts';
 import { type HostInventory, readInventory } from '#src/apps/setup/inventory.ts';
+import type { WitnessFacts } from '#src/apps/setup/witness-host.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 
 export interface SetupHost {
@@ -15,6 +16,22 @@ export interface SetupHost {
   readonly shell: Shell | undefined;
 }
 
+/** A host on which the witness can be set up. */
+export interface ReadyWitness {
+  readonly address: string;
+  readonly name: string;
+  readonly shell: Shell;
+  readonly facts: WitnessFacts;
+}
+
+/** What prevents the setup over SSH. An operator may still run the witness manually. */
+export interface WitnessObstacle {
+  readonly why: string;
+  readonly remedy: string;
+}
+
+export type Witness = ReadyWitness | (WitnessObstacle & { readonly address: string });
+
 export type Reached =
   | { readonly inventory: HostInventory; readonly shell: Shell }
   /** The error message from ssh. */
@@ -27,7 +44,7 @@ export type OpenShell = (reach?: string) => Shell;
 const LOGIN: Millis = 180_000;
 
 /** Logs in and inspects the host. */
-export async function reachHost(open: OpenShell, { reach }: Pick<GivenHost, 'reach'>): Promise<Reached> {
+export async function reachHost(open: OpenShell, { reach }: Pick<SetupHost, 'reach'>): Promise<Reached> {
   const shell = open(reach);
   try {
     const inventory = await readInventory(shell, LOGIN);
@@ -39,6 +56,17 @@ export async function reachHost(open: OpenShell, { reach }: Pick<GivenHost, 'rea
     shell.close();
     return { why: error.message.replace(/\.$/, '') };
   }
+}
+
+/** Logs in to a node of an existing cluster. If that fails, the result has no shell. */
+export async function reachNode(
+  open: OpenShell,
+  { name, addresses }: NodeConfig,
+  isHere = false,
+): Promise<SetupHost> {
+  const ips = addresses.map(({ ip }) => ip);
+  const reach = isHere ? undefined : (ips[0] ?? name);
+  return { name, ips, reach, inventory: undefined, shell: undefined, ...(await reachHost(open, { reach })) };
 }
 
 /** Runs `work`, and then closes all shells that it opened. */

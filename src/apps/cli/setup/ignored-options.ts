@@ -24,16 +24,19 @@ const NEW_CLUSTER_ONLY = [
 
 /** These options are not an error, because repeating the original command resumes an interrupted setup. */
 export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfig): readonly string[] {
-  const flags = NEW_CLUSTER_ONLY.filter((name) => options[name] !== undefined).map(
+  const flags = NEW_CLUSTER_ONLY.filter((name) => options[name] !== undefined && options[name] !== false).map(
     (name) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   );
   if (typeof options.ping === 'string') flags.push('--ping');
   if (flags.length === 0) return [];
   const hasPassword = (options.bmcPasswordFile ?? options.pduPasswordFile) !== undefined;
-  const hasFallback = (options.pdu ?? options.watchdogFallback) !== undefined;
+  const hasFallback = options.pdu !== undefined || options.watchdogFallback === true;
   const remedies = [
     `to change a setting, run picket config edit`,
     ...(hasPassword ? correctPassword(nodes.flatMap(({ fence }) => fence)).map(({ text }) => text) : []),
+    ...(options.witness === undefined
+      ? []
+      : [`to set up the witness, run picket witness add ${options.witness}`]),
     ...(hasFallback ? ['to add a PDU or a watchdog method, see docs/power-loss.md'] : []),
   ];
   return [

@@ -19,11 +19,13 @@ import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summar
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
+import { gatherWitness } from './gather-witness.ts';
 import { type SetupHost, withShells } from './hosts.ts';
 import { ignoredOptionLines } from './ignored-options.ts';
 import type { InitOptions } from './options.ts';
 import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
+import { equipWitness, witnessPlan } from './start-witness.ts';
 
 /** The time allowed for the cluster to form. The daemons diagnose a network fault within this time. */
 const JOIN_TIMEOUT_MS: Millis = 40_000;
@@ -66,6 +68,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     for (const problem of outcome.problems) output(`  ${problem.replaceAll('\n', '\n  ')}`);
   }
   for (const path of plan.missing) output(`cluster.xml refers to ${path}, but no host has that file`);
+  const witness = await equipWitness(plan, outcomes);
   const fences = await testFences(plan, picket);
   if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
   const started = await startAll(options, plan, ports);
@@ -76,8 +79,10 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   // Only a running cluster records a fence test, so the test is repeated. Otherwise `picket status` would ask for one.
   const isNew = isTogether && apart.length === 0 && (started.areNew || hasWaited);
   if (isNew && fences.every(({ ok }) => ok)) await testFences(plan, picket);
+  const witnessProblem = witness?.failure ?? (isNew ? await witness?.test() : undefined);
+  const errors = [...apart, ...(witnessProblem === undefined ? [] : [witnessProblem])];
   const succeeded =
-    apart.length === 0 &&
+    errors.length === 0 &&
     plan.missing.length === 0 &&
     started.problems.length === 0 &&
     outcomes.every(({ files }) => Object.values(files).some((how) => how === 'written' || how === 'same')) &&
@@ -92,7 +97,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
         fences,
         started: started.nodes,
         ...summary,
-        ...(apart.length > 0 && { error: stripVTControlCharacters(apart.join('\n')) }),
+        ...(errors.length > 0 && { error: stripVTControlCharacters(errors.join('\n')) }),
       }),
     );
   for (const problem of started.problems) output(oneLine(problem));
@@ -101,7 +106,13 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     return 1;
   }
   if (started.nodes.length > 0) output(`Picket is running on ${listed(started.nodes)}.`);
-  for (const line of nextSteps(plan, started.nodes)) output(line);
+  const hasWitness = witness !== undefined && witnessProblem === undefined;
+  if (witness !== undefined)
+    output(
+      witnessProblem ??
+        `The witness is running on ${witness.name}${isNew ? ', and responds to every node' : ''}.`,
+    );
+  for (const line of nextSteps(plan, started.nodes, hasWitness)) output(line);
   return succeeded ? 0 : 1;
 }
 
@@ -131,12 +142,17 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     throw new CliError(
       `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
     );
-  const answers = await gatherAnswers(options, hosts, ports);
-  const plain = await firstPlan(answers, hosts, random);
+  const witness = await gatherWitness(options, hosts, ports);
+  const answers = await gatherAnswers(options, hosts, ports, witness);
+  if (witness !== undefined && 'shell' in witness) ports.report(witnessPlan(witness));
+  const plain = { ...(await firstPlan(answers, hosts, random)), witness };
   const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
   const wantsTimer = hasBmc && options.bmcWatchdog !== false;
   const changes = wantsTimer ? planBmcWatchdogs('ipmi_devintf', plain.config, plain.hosts, ports.report) : [];
-  const plan = changes.length > 0 ? await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random) : plain;
+  const plan =
+    changes.length > 0
+      ? { ...(await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random)), witness }
+      : plain;
   if (options.json !== true) printFile(withoutSecrets(plan.files.at(-1)?.text ?? ''));
   for (const node of answers.nodes)
     if (!hasFencing(node) && asker === undefined) printError(WITHOUT_FENCING(node.name));
@@ -228,6 +244,7 @@ async function waitForMembers(
 function nextSteps(
   { config, hosts }: Pick<Plan, 'config' | 'hosts'>,
   running: readonly string[],
+  hasWitness: boolean,
 ): readonly string[] {
   const idle = hosts.filter(({ name }) => !running.includes(name)).map(({ name }) => name);
   const { witness } = config.quorum;
@@ -238,9 +255,9 @@ function nextSteps(
   const [resource] = hosts.flatMap(({ inventory }) => inventory?.drbd ?? []);
   const steps: (readonly [command: string, why: string])[] = [
     ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
-    ...(witness === undefined
+    ...(witness === undefined || hasWitness
       ? []
-      : [['picket-witness', `on ${witness.host}, with the same key (see docs/witness.md)`] as const]),
+      : [[`picket witness add ${witness.host}`, 'set up and test the witness'] as const]),
     ['picket status', 'show problems and how to fix them'],
     ...[...guests]
       .slice(0, MOST_GUESTS)

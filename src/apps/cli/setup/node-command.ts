@@ -287,7 +287,7 @@ async function place({ name, shell }: DaemonHost, files: readonly HostFile[]): P
   const other = [...placed].find(([, how]) => how === 'other');
   if (other !== undefined)
     throw new CliError(
-      `${name} has a different ${other[0]}. If it is obsolete, remove it there and run the command again`,
+      `${name} has a different ${other[0]}. The host may belong to another cluster, which needs that file. If you have verified that it does not, remove the file there and run the command again`,
     );
 }
 

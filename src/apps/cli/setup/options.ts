@@ -15,6 +15,7 @@ export interface FencingOptions {
   /** False with --no-fencing. */
   readonly fencing?: boolean;
   readonly watchdog?: boolean;
+  /** False with --no-watchdog-fallback. */
   readonly watchdogFallback?: boolean;
   /** False with --no-bmc-watchdog. */
   readonly bmcWatchdog?: boolean;

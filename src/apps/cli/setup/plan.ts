@@ -11,7 +11,7 @@ import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblems } from '#src/config/report.ts';
 import type { Random, Shell } from '#src/host/ports.ts';
 import { CliError } from '../run.ts';
-import { type OpenShell, reachHost, type SetupHost } from './hosts.ts';
+import { type OpenShell, reachNode, type SetupHost, type Witness } from './hosts.ts';
 
 export interface Plan {
   readonly config: ClusterConfig;
@@ -21,10 +21,12 @@ export interface Plan {
   readonly hosts: readonly SetupHost[];
   /** Files that cluster.xml refers to but no host has. */
   readonly missing: readonly string[];
+  /** The witness of a new cluster. */
+  readonly witness?: Witness | undefined;
 }
 
 /** Whether the host already has the file, in which case it must not be replaced. */
-export function has({ inventory }: SetupHost, path: string): boolean {
+export function has({ inventory }: Pick<SetupHost, 'inventory'>, path: string): boolean {
   return inventory?.files.some((name) => path.endsWith(`/${name}`)) === true;
 }
 
@@ -40,10 +42,8 @@ export async function existingClusterPlan(
   const text = file?.text ?? '';
   const config = goodConfig(text, `${CLUSTER_FILE} on ${source.name}`);
   const hosts: SetupHost[] = [];
-  for (const { name, addresses } of config.nodes) {
-    const found = known.find((host) => isSameHost(host.name, name));
-    hosts.push(found ?? (await joinNode(name, addresses[0]?.ip ?? name, open)));
-  }
+  for (const node of config.nodes)
+    hosts.push(known.find((host) => isSameHost(host.name, node.name)) ?? (await reachNode(open, node)));
   if (!hosts.some(({ reach }) => reach === undefined))
     throw new CliError(
       `this host is not listed in ${CLUSTER_FILE}${source.reach === undefined ? '' : ` on ${source.name}`}`,
@@ -91,11 +91,6 @@ function goodConfig(text: string, name: string): ClusterConfig {
   const { config, problems } = loadConfig(text, name, agents);
   if (config !== undefined) return config;
   throw new CliError(`${name} has errors, so nothing was changed:\n${formatProblems(problems).join('\n')}`);
-}
-
-async function joinNode(name: string, ip: string, open: OpenShell): Promise<SetupHost> {
-  const found = await reachHost(open, { reach: ip });
-  return { name, ips: [ip], reach: ip, inventory: undefined, shell: undefined, ...found };
 }
 
 function must(shell: Shell | undefined): Shell {

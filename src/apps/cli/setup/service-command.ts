@@ -7,12 +7,14 @@ import { problemsHere } from '#src/apps/cli/check-host.ts';
 import { guestAddCommand } from '#src/apps/cli/guest-commands.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
+import { refusalText, runSteps } from '#src/apps/cli/rolling/steps.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
 import { user } from '#src/apps/cli/user.ts';
 import { PATH_LINE } from '#src/apps/setup/inventory.ts';
 import { offersOf } from '#src/apps/setup/offers.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
+import { listed } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { addToRm } from '#src/config/add-guest.ts';
@@ -51,8 +53,9 @@ export function serviceAddCommand(
   client: ControlClient,
   given: { readonly kind: string | undefined; readonly name: string | undefined },
   options: ServiceOptions,
+  ports: SetupPorts = createSetupPorts(options.json !== true),
 ): Promise<number> {
-  return withShells(createSetupPorts(options.json !== true), (ports) => add(client, given, options, ports));
+  return withShells(ports, (all) => add(client, given, options, all));
 }
 
 async function add(
@@ -90,9 +93,9 @@ async function add(
     parts.unit === undefined
       ? undefined
       : await surveyUnit(parts.unit, standing.config, await readHostname(createFiles()), open);
+  const preview = await previewOf(standing, edited.text, name, options);
   if (survey !== undefined && parts.unit !== undefined)
     for (const line of surveyLines(survey, parts.unit)) output(line);
-  const preview = await previewOf(standing, edited.text, name);
   for (const line of previewLines(preview)) output(line);
   if (!(await isAgreed(edited, options, ports, { preview }))) return 0;
   for (const there of survey?.there ?? []) {
@@ -137,11 +140,17 @@ function surveyLines({ there, unknown }: UnitSurvey, unit: string): readonly str
   ];
 }
 
-/** Predicts the state of the new service. Without a daemon that can do so, only the hosts are checked. */
-async function previewOf({ client }: Standing, text: string, name: string): Promise<Partial<ConfigPreview>> {
+/** Predicts the state of the new service. Without a daemon, only the hosts are checked. Throws CliError for a refused change. */
+async function previewOf(
+  { client }: Standing,
+  text: string,
+  name: string,
+  options: ServiceOptions,
+): Promise<Partial<ConfigPreview>> {
   const file = 'cluster.xml';
   const request = { text, name: file, who: user(), why: '', dryRun: true, force: true };
-  const preview = (await client?.rolling.applyConfig(request))?.plan?.preview;
+  const planned = client && (await runSteps(client, options, () => client.rolling.applyConfig(request)));
+  const preview = planned?.plan?.preview;
   const checked = preview?.hosts ?? [
     ...(await checkThisHost(text, file)),
     ...((await client?.config.check(text, file))?.nodes ?? []),
@@ -162,6 +171,12 @@ async function previewOf({ client }: Standing, text: string, name: string): Prom
         `${name} cannot run on ${node} with these settings: ${oneLine(formatProblem(error))}`,
       );
   }
+  if (planned?.state === 'refused') throw new CliError(refusalText(planned));
+  const restarts = planned?.plan?.restarts ?? [];
+  if (restarts.length > 0)
+    throw new CliError(
+      `an earlier change is unfinished, so picketd on ${listed(restarts)} does not use the active settings. To see how to finish it, run: picket status`,
+    );
   return { ...preview, hosts };
 }
 

@@ -35,7 +35,7 @@ export async function rotateStep(
   if (witness !== undefined && fingerprint === undefined && members.every((one) => one.witness === undefined))
     return step(
       'refused',
-      `the witness (${witness}) does not respond. Start it, or remove it with picket config edit`,
+      `the witness (${witness}) does not respond. Start it, or remove it with picket witness remove`,
     );
   if (dryRun === true) {
     const nodes = members.map(({ name }) => name);

@@ -94,6 +94,10 @@ function watchdogObjection(running: ClusterConfig, next: ClusterConfig): string 
   const fencesItself = running.nodes.some(({ fence }) => fence.some(({ self }) => self === true));
   if (fencesItself && (next.watchdog === undefined || next.quorum.twoNode))
     return 'the active <method name="self"> depends on the watchdog and on a majority. First remove that method in a separate change';
+  const [before, after] = [running.quorum.witness, next.quorum.witness];
+  // Each witness could give a majority to one side, and both sides would then fence by timeout.
+  if (fencesItself && before && after && (before.host !== after.host || before.port !== after.port))
+    return `the active <method name="self"> is unsafe while the nodes use different witnesses. Use picket witness remove and picket witness add, or ${WHILE_STOPPED}`;
   const { keepalive } = next.heartbeat;
   const timeout = running.watchdog?.timeout ?? Infinity;
   if (keepalive <= running.heartbeat.keepalive || 2 * keepalive <= timeout) return undefined;

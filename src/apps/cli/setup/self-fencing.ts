@@ -1,0 +1,75 @@
+/** Decides whether a cluster with a witness also gets `<method name="self">`, and verifies the result. */
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
+import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { createClock } from '#src/host/clock.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { CliError } from '../run.ts';
+import type { SetupHost } from './hosts.ts';
+
+const ARMED_WITHIN: Millis = 15_000;
+
+/** Reports the result. `isFenced` returns whether a node has another method. Throws CliError if `isRequested` cannot be met. */
+export async function chooseSelfFencing(
+  nodes: readonly SetupHost[],
+  {
+    device,
+    isRequested,
+    isFenced,
+  }: {
+    readonly device: string;
+    readonly isRequested: boolean;
+    readonly isFenced: (node: string) => boolean;
+  },
+  report: (text: string) => void,
+): Promise<boolean> {
+  const checks = nodes.map(async ({ name, shell }) => {
+    const found = isFenced(name)
+      ? await checkSelfWatchdog(shell, device)
+      : {
+          why: 'it has no other fence method. To rely on its watchdog alone, see docs/watchdog.md',
+          mayOverride: false,
+        };
+    return found === undefined || (isRequested && found.mayOverride) ? [] : [{ name, ...found }];
+  });
+  const unsuitable = (await Promise.all(checks)).flat();
+  const causes = [...Map.groupBy(unsuitable, ({ why }) => why)].map(
+    ([why, all]) => `  ${all.map(({ name }) => name).join(', ')}: ${why}`,
+  );
+  if (causes.length === 0) {
+    const cost =
+      'With self-fencing, the watchdog resets a host that hangs, or that loses contact with the majority.';
+    report(isRequested ? cost : `${cost} To decline, use --no-watchdog-fallback.`);
+    return true;
+  }
+  if (isRequested) throw new CliError(['--watchdog-fallback is not possible:', ...causes].join('\n'));
+  const override = unsuitable.every(({ mayOverride }) => mayOverride)
+    ? ' To accept the risk instead, add --watchdog-fallback.'
+    : '';
+  for (const line of [
+    'Self-fencing is not set up:',
+    ...causes,
+    `  After a fix, run picket witness add to complete the setup.${override}`,
+  ])
+    report(line);
+  return false;
+}
+
+/** Waits until every node with the method has reported an armed watchdog. Returns a message for each that has not. */
+export async function unarmedWatchdogs(
+  config: ClusterConfig,
+  readStatus: () => Promise<StatusDocument>,
+): Promise<readonly string[]> {
+  const names = config.nodes.filter(hasSelfMethod).map(({ name }) => name);
+  const clock = createClock();
+  for (const until = clock.now() + ARMED_WITHIN; names.length > 0; await pause(clock, 300)) {
+    const { nodes } = await readStatus();
+    const unarmed = nodes.filter(({ name, watchdog }) => names.includes(name) && watchdog?.armed !== true);
+    if (unarmed.length === 0 || clock.now() > until)
+      return unarmed.map(
+        ({ name }) => `the watchdog of ${name} is not armed. For the cause, run there: picket status`,
+      );
+  }
+  return [];
+}
