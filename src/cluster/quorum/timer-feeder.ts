@@ -49,8 +49,18 @@ interface TimerNote {
   readonly timeout: Millis;
 }
 
+interface Failure {
+  readonly problem: Condition;
+  /** The number of consecutive failed feedings, and when the first and the last of them began. */
+  readonly count: number;
+  readonly since: Millis;
+  readonly at: Millis;
+}
+
 /** A single failure or lost setting is normal for a BMC that is busy or restarts. */
 const TOLERATED = 2;
+/** The kernel takes seconds to report each failure of a BMC that hangs. */
+const TOLERATED_MS: Millis = 3_000;
 const RETRY_MS: Millis = 2_000;
 /** The time that another program has to set its timer again after the BMC has restarted. */
 const HANDOVER_MS: Millis = 60_000;
@@ -69,7 +79,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
   /** Unlike `fedAt`, this includes the feedings that had no effect. */
   let restartedAt: Millis = -Infinity;
   let pending: { readonly began: Millis; readonly done: Promise<void> } | undefined;
-  let failure: { readonly problem: Condition; readonly count: number; readonly at: Millis } | undefined;
+  let failure: Failure | undefined;
   /** The number of consecutive feedings that the timer did not show. */
   let misses = 0;
   /** The timer belongs to another program until then. */
@@ -136,14 +146,20 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
 
   function finish(began: Millis, problem: Condition | undefined): void {
     pending = undefined;
-    failure = problem && { problem, count: (failure?.count ?? 0) + 1, at: began };
+    failure = problem && {
+      problem,
+      count: (failure?.count ?? 0) + 1,
+      since: failure?.since ?? began,
+      at: began,
+    };
     if (!isStopped) report();
   }
 
   function currentProblem(): Condition | undefined {
     // A cluster can include a host without a BMC.
     if (deps.isWatchdog() || (isMissing && !deps.isReadable())) return undefined;
-    if (failure !== undefined && failure.count > TOLERATED) return failure.problem;
+    if (failure !== undefined && (failure.count > TOLERATED || clock.now() - failure.since >= TOLERATED_MS))
+      return failure.problem;
     const isHung = clock.now() - (pending?.began ?? Infinity) >= unfedLimit(deps.config().heartbeat);
     if (!isHung || gaps.warnings().length > 0) return reported === 'fed' ? undefined : failure?.problem;
     return condition('watchdog.timer-not-fed', { cause: 'the BMC does not respond', isMissing: false });

@@ -156,6 +156,21 @@ test.each<[string, Partial<State>]>([
   expect(events).toEqual(['watchdog.timer-fed', 'watchdog.timer-failed']);
 });
 
+test('one failure is reported only if it took seconds', async () => {
+  const { state, start, pass, problems } = host();
+  await start({ config: () => ({ ...CONFIG, heartbeat: { ...HEARTBEAT, keepalive: 2_000 } }) });
+  state.error = new HostError('EIO', 'it is busy');
+  await pass(2);
+  expect(problems()).toEqual([]);
+  state.error = undefined;
+  await pass(2);
+  const timedOut = Promise.withResolvers<void>();
+  Object.assign(state, { hang: timedOut.promise, error: new HostError('EIO', 'it does not respond') });
+  await pass(5.5);
+  await turn(timedOut.resolve());
+  expect(problems()).toEqual(['watchdog.timer-not-fed']);
+});
+
 test('a node whose peer missed the withdrawal yields until no timer can still be counting', async () => {
   const { clock, state, start, pass } = host();
   const feeder = await start();
