@@ -13,6 +13,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'planned-reboots',
   'accepts-disks-down',
   'optional-witness',
+  'bmc-timer',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -24,6 +25,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'planned-reboots',
   'accepts-disks-down',
   'optional-witness',
+  'bmc-timer',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

@@ -1100,7 +1100,10 @@ export namespace picket {
         ACCEPTS_DISKS_DOWN = 8,
 
         /** OPTIONAL_WITNESS value */
-        OPTIONAL_WITNESS = 9
+        OPTIONAL_WITNESS = 9,
+
+        /** BMC_TIMER value */
+        BMC_TIMER = 10
     }
 
     /**

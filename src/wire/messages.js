@@ -2935,6 +2935,7 @@ export const picket = $root.picket = (() => {
      * @property {number} PLANNED_REBOOTS=7 PLANNED_REBOOTS value
      * @property {number} ACCEPTS_DISKS_DOWN=8 ACCEPTS_DISKS_DOWN value
      * @property {number} OPTIONAL_WITNESS=9 OPTIONAL_WITNESS value
+     * @property {number} BMC_TIMER=10 BMC_TIMER value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2947,6 +2948,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[7] = "PLANNED_REBOOTS"] = 7;
         values[valuesById[8] = "ACCEPTS_DISKS_DOWN"] = 8;
         values[valuesById[9] = "OPTIONAL_WITNESS"] = 9;
+        values[valuesById[10] = "BMC_TIMER"] = 10;
         return values;
     })();
 

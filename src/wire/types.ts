@@ -90,7 +90,8 @@ export type Ability =
   | 'shutdown'
   | 'planned-reboots'
   | 'accepts-disks-down'
-  | 'optional-witness';
+  | 'optional-witness'
+  | 'bmc-timer';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

@@ -150,6 +150,16 @@ test('doctor shows the conversion only for a BMC timer that is the watchdog', ()
   expect(notes(CLUSTERS.timer, true)).toEqual([]);
 });
 
+test('doctor names the node to upgrade before <bmc_timer> is added', () => {
+  const input = { config: CLUSTERS.fast, ledger: new Map(), feedsBmc: () => false };
+  const [note] = failoverTimeNotes({
+    timing: { speedups: speedups(input, [], ['node2']) },
+  } as StatusDocument);
+  expect(note?.remedies).toEqual([
+    expect.stringMatching(/^first upgrade Picket on node2, .* Then add <bmc_timer/),
+  ]);
+});
+
 test('doctor says which node to upgrade before fast failover is enabled', () => {
   const input = { config: cluster(''), ledger: new Map(), feedsBmc: () => false };
   const [note] = failoverTimeNotes({ timing: { speedups: speedups(input, ['node2']) } } as StatusDocument);

@@ -29,7 +29,7 @@ export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   /** Whether this node is a member, so that versions can be applied. */
   readonly inView: () => boolean;
   /** The nodes whose version of Picket rejects fast_failover. */
-  readonly outdated: () => readonly string[];
+  readonly outdated: (next: ClusterConfig) => readonly string[];
   /** Fetches the text with that digest from another member; undefined if no member has it. Never rejects. */
   readonly fetch: (digest: string) => Promise<string | undefined>;
   /** Returns the reasons why this host cannot use that version, one per line. Never rejects. */
@@ -203,7 +203,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
           `${deps.nodeName}: masked values (${MASK}) would replace the real ones: put the real values in the file`,
         ];
       const objections = [
-        ...restartObjections(running, configuration.config, deps.outdated()),
+        ...restartObjections(running, configuration.config, deps.outdated(configuration.config)),
         ...(await deps.hostObjections(configuration.config)),
       ];
       if (objections.length > 0) return objections.map((message) => `${deps.nodeName}: ${message}`);

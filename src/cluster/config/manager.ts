@@ -97,8 +97,12 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
   let managed:
     | { readonly config: ClusterConfig; readonly ledger: Ledger; readonly all: ClusterConfig }
     | undefined;
-  const outdated = (): readonly string[] =>
-    nodesWithout('fast-failover', localConfig.config.nodes, deps.membership());
+  const outdated = (next: ClusterConfig | undefined): readonly string[] =>
+    nodesWithout(
+      next?.bmcTimer === undefined ? 'fast-failover' : 'bmc-timer',
+      localConfig.config.nodes,
+      deps.membership(),
+    );
   const localConfig = createLocalConfig({
     outdated,
     source,
@@ -327,7 +331,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
         next,
         ledger: agreement.ledger,
         agents,
-        outdated: outdated(),
+        outdated: outdated(next.configuration?.config),
       });
     },
     checkHost,

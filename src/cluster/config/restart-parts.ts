@@ -9,7 +9,7 @@ import { sameJson } from '#src/host/json.ts';
 
 /**
  * Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy.
- * `outdated` names the nodes whose version of Picket rejects fast_failover.
+ * `outdated` names the nodes whose version of Picket rejects fast_failover or `<bmc_timer>`, whichever the version needs.
  */
 export function restartObjections(
   running: ClusterConfig,
@@ -18,7 +18,9 @@ export function restartObjections(
 ): readonly string[] {
   const objections: string[] = [];
   const upgrade =
-    next.heartbeat.fastFailover && outdated.length > 0 ? `${upgradeFirst(outdated)}. Then ` : '';
+    (next.heartbeat.fastFailover || next.bmcTimer !== undefined) && outdated.length > 0
+      ? `${upgradeFirst(outdated)}. Then `
+      : '';
   const restart = `${upgrade}use picket config apply, which restarts the daemons one at a time`;
   if (running.name !== next.name) {
     objections.push(

@@ -88,6 +88,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
   let reported: string | undefined;
   let isMissing = false;
   let isStopped = false;
+  let tickedAt: Millis = -Infinity;
   let timer: Cancel = () => {};
   const gaps = createGapTracker(deps, {
     state: () => ({
@@ -105,9 +106,12 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
   function tick(): void {
     timer();
     if (device === undefined || isStopped) return;
-    timer = clock.after(deps.config().heartbeat.keepalive, tick);
-    report();
+    const { heartbeat } = deps.config();
+    timer = clock.after(heartbeat.keepalive, tick);
     const began = clock.now();
+    // After a stall of this daemon, the response of the BMC may be waiting to be read.
+    if (began - tickedAt < unfedLimit(heartbeat)) report();
+    tickedAt = began;
     const isResting = failure !== undefined && failure.count > TOLERATED && began < failure.at + RETRY_MS;
     if (pending !== undefined || isResting || deps.isWatchdog()) return;
     const done = feed(device, began)

@@ -15,9 +15,13 @@ const LEAST_GAIN_MS: Millis = 500;
 
 /**
  * Each estimate assumes that the settings before it in the list have been changed too. `outdated` names the nodes whose
- * version of Picket rejects fast_failover.
+ * version of Picket rejects fast_failover, and `withoutTimer` those whose version rejects `<bmc_timer>`.
  */
-export function speedups(now: FailoverInput, outdated: readonly string[] = []): readonly Speedup[] {
+export function speedups(
+  now: FailoverInput,
+  outdated: readonly string[] = [],
+  withoutTimer: readonly string[] = [],
+): readonly Speedup[] {
   const { config } = now;
   const edit = (base: FailoverInput, changes: Partial<ClusterConfig>): FailoverInput => ({
     ...base,
@@ -40,7 +44,7 @@ export function speedups(now: FailoverInput, outdated: readonly string[] = []): 
   );
   return [
     ...gain('fast-failover', 'power-off', config.heartbeat.fastFailover ? [] : config.nodes, now, fast).map(
-      (one) => (outdated.length === 0 ? one : { ...one, outdated }),
+      afterUpgradeOf(outdated),
     ),
     ...gain(
       'keepalive',
@@ -50,8 +54,12 @@ export function speedups(now: FailoverInput, outdated: readonly string[] = []): 
       frequent,
     ),
     ...gain('built-in-agent', 'kernel-crash', external, now, fed),
-    ...gain('bmc-watchdog', 'kernel-crash', unfed, now, fed),
+    ...gain('bmc-watchdog', 'kernel-crash', unfed, now, fed).map(afterUpgradeOf(withoutTimer)),
   ];
+}
+
+function afterUpgradeOf(outdated: readonly string[]): (speedup: Speedup) => Speedup {
+  return (speedup) => (outdated.length === 0 ? speedup : { ...speedup, outdated });
 }
 
 function withBuiltInAgent(node: NodeConfig): NodeConfig {

@@ -124,7 +124,11 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       return {
         ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
         failover: expectedFailovers(input),
-        speedups: speedups(input, nodesWithout('fast-failover', config.nodes, membership)),
+        speedups: speedups(
+          input,
+          nodesWithout('fast-failover', config.nodes, membership),
+          nodesWithout('bmc-timer', config.nodes, membership),
+        ),
       };
     },
     get readiness() {

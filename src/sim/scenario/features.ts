@@ -7,6 +7,7 @@ const SHARES = {
   parts: 0.2,
   storage: 0.15,
   watchdogs: 0.15,
+  bmcTimer: 0.3,
   restrictions: 0.25,
   reboots: 0.25,
   drills: 0.1,

@@ -27,7 +27,7 @@ import { restricts } from './restricts.ts';
 import { shutdowns } from './shutdowns.ts';
 import { withFailedStop } from './stop-failures.ts';
 import { withdrawals, withStorage } from './storage.ts';
-import { withWatchdogs } from './watchdogs.ts';
+import { withBmcTimer, withWatchdogs } from './watchdogs.ts';
 
 const SHORTEST_MS = 200_000;
 const LONGEST_MS = 320_000;
@@ -45,7 +45,7 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   const dice = createDice(seed);
   const size = nodes ?? (fastFailover ? dice.pick(FAST_SIZES) : undefined);
   const plain = withOptionalWitness(seed, withParts(seed, randomCluster(dice.fork(), size)));
-  const usual = withStorage(seed, withGuests(seed, withWatchdogs(seed, plain)));
+  const usual = withStorage(seed, withGuests(seed, withBmcTimer(seed, withWatchdogs(seed, plain))));
   const cluster = fastFailover ? fastCluster(dice.fork(), usual) : usual;
   const length = Math.round(dice.between(SHORTEST_MS, LONGEST_MS) / 1_000) * 1_000;
   const plan: Planned[] = [...(fastFailover ? hardware(dice, cluster) : []), ...boots(dice, cluster)];

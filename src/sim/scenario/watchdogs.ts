@@ -24,6 +24,13 @@ export function withWatchdogs(seed: number, cluster: RandomCluster): RandomClust
   return { ...cluster, xml: isMajority ? withSelf(dice, xml) : xml };
 }
 
+/** Lets the nodes of a pair feed the timers of their BMCs, which shortens their fence race. */
+export function withBmcTimer(seed: number, cluster: RandomCluster): RandomCluster {
+  if (!hasFeature(seed, 'bmcTimer') || cluster.nodes.length !== 2 || cluster.xml.includes(BMC_WATCHDOG))
+    return cluster;
+  return { ...cluster, xml: cluster.xml.replace('  <clusternodes>', '  <bmc_timer/>\n$&') };
+}
+
 function withSelf(dice: Dice, xml: string): string {
   const mixed = dice.chance(0.3);
   const policy = dice.chance(0.3) ? 'self-fence' : 'stop';

@@ -103,6 +103,9 @@ test('a node that would reject fast_failover must be upgraded before the restart
       /^<heartbeat> changed: first upgrade Picket on node2, .* Then use picket config apply/,
     ),
   ]);
+  expect(restartObjections(OLD, { ...OLD, bmcTimer: { device: '/dev/ipmi0' } }, outdated)).toEqual([
+    expect.stringMatching(/^<bmc_timer> changed: first upgrade Picket/),
+  ]);
   expect(restartObjections(OLD, slow, outdated).join()).not.toContain('upgrade');
   expect(restartObjections(OLD, fast, outdatedWith(OWN_ABILITIES)).join()).not.toContain('upgrade');
 });

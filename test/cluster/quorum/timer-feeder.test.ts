@@ -156,6 +156,20 @@ test.each<[string, Partial<State>]>([
   expect(events).toEqual(['watchdog.timer-fed', 'watchdog.timer-failed']);
 });
 
+test('a stall of the daemon during a feeding is a gap, but is not reported as a failure of the BMC', async () => {
+  const { clock, state, events, start, pass } = host();
+  let stalledFor = 0;
+  const stalling = { ...clock, now: () => clock.now() + stalledFor };
+  const feeder = await start({ clock: stalling });
+  const response = Promise.withResolvers<void>();
+  state.hang = response.promise;
+  await pass(0.5);
+  stalledFor = 8_000;
+  await pass(0.5);
+  await turn(response.resolve());
+  expect([events, feeder.stalledUntil()]).toEqual([['watchdog.timer-fed'], stalling.now()]);
+});
+
 test('one failure is reported only if it took seconds', async () => {
   const { state, start, pass, problems } = host();
   await start({ config: () => ({ ...CONFIG, heartbeat: { ...HEARTBEAT, keepalive: 2_000 } }) });
