@@ -109,3 +109,21 @@ test.each([
     for (const { fencing } of statusOf(pair.world, 1).nodes) expect(fencing?.powerLoss?.survives).toBe('yes');
   },
 );
+
+test.each([1, 2, 3, 4])(
+  'a split while only one daemon uses the witness leaves one host with all guests (seed %i)',
+  async (seed) => {
+    const pair = seed % 2 === 0 ? await withoutWitness(seed) : await started(seed);
+    if (seed % 2 === 1) await apply(pair, WITHOUT_SELF);
+    await apply(pair, seed % 2 === 0 ? witnessed(PLAIN) : TWO_NODE, 2);
+    await pair.run(20_000);
+    const { world } = pair;
+    const before = world.hosts.map(({ losses }) => losses);
+    for (const node of NODES) pair.setBootTime(node, 300_000);
+    world.apply({ kind: 'split', groups: [[1], [2]] });
+    await pair.run(60_000);
+    const survivors = world.hosts.filter(({ losses }, index) => losses === before[index]);
+    expect(survivors).toHaveLength(1);
+    await guestsRunOn(pair, survivors[0]?.id ?? 0);
+  },
+);
