@@ -49,6 +49,9 @@ interface Session {
   readonly show: (...lines: readonly string[]) => void;
 }
 
+const SLOW_WATCHDOG =
+  'The existing <watchdog> is kept. It has no lease, so a failover after a power loss takes longer than with the settings in docs/power-loss.md.';
+
 /** Returns exit code 0 once the witness responds to every node, the new file is active, and the watchdogs are armed. */
 export function witnessAddCommand(
   client: ControlClient,
@@ -63,6 +66,8 @@ export function witnessAddCommand(
     refuseSecond(config, address);
     const notes: string[] = [];
     const isSelfFencing = await wantsSelfFencing(session, options, (text) => notes.push(text));
+    if (isSelfFencing && config.watchdog !== undefined && config.watchdog.lease === undefined)
+      notes.push(SLOW_WATCHDOG);
     const edited = valid(addWitness(active.text, config, address, isSelfFencing));
     const next = good(edited.text);
     const plan = (): Promise<Change> =>
