@@ -51,7 +51,8 @@ export async function findEvidence(
     const devices = plan.off.map(({ device }) => device);
     if (devices.some((device) => mayLockAccount(query, device))) return NONE;
     const askedAt = ports.clock.now();
-    const reading = await readAll(attemptPorts(ports, node.name, undefined), plan.off, cancel);
+    const early = { ...ports, isLate: () => true };
+    const reading = await readAll(attemptPorts(early, node.name, undefined), plan.off, cancel);
     if (reading.kind === 'off')
       return (await findFeeding(query, cancel)) ?? { kind: 'off', askedAt, devices };
     if (reading.kind === 'unreadable') return NONE;

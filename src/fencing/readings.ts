@@ -32,7 +32,7 @@ export function attemptPorts(
     clock: ports.clock,
     call: (device, action, cancel, isInTurn) =>
       callAgent(isInTurn ? { ...ports, isInTurn } : ports, device, action, node, cancel),
-    trust: (device) => outagesOf(ports.clock, device, node).trust(),
+    trust: (device) => outagesOf(ports.clock, device, node).trust(ports.isLate?.(node)),
     liveness,
     report,
   };

@@ -61,6 +61,8 @@ export interface PowerWitness {
   lies(target: number): void;
   /** An agent on `by` has read a false "off", and that daemon has no reason to distrust the device. */
   readFalseOff(by: number, target: number, isFence: boolean): void;
+  /** Whether the target is in the view of `by`, but its heartbeats are not being received there. */
+  isLate(by: number, target: number): boolean;
 }
 
 export const FENCE_PROGRAM = 'fence_sim';
@@ -83,6 +85,9 @@ const WRONG_MS = 25_000;
 /** For this long after a power-off command, an unresponsive BMC may have lost its network port with the host. */
 const AFTER_COMMAND_MS = 65_000;
 
+/** A BMC on a shared network port can lose its link for this long when its host fails. */
+const LINK_LOSS_MS = 15_000;
+
 /** The modes in which a device returns no result. */
 const MUTE: readonly DeviceMode[] = ['hangs', 'fails', 'wrong-password'];
 
@@ -96,6 +101,8 @@ interface AgentCall {
   readonly by: number;
   readonly action: string;
   readonly isQuery: boolean;
+  /** Whether the target was late when the call began. */
+  readonly isEarly: boolean;
   /** Called right before the command cuts the power. */
   readonly landed: (() => void) | undefined;
 }
@@ -205,9 +212,10 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
     const restart = restarts.get(target.id);
     const isRestarting = restart !== undefined && timeline.now < restart.backAt;
     if (isRestarting || isSilent(by, target)) {
-      const daemon = daemonOf(by);
+      const [daemon, beganAt] = [daemonOf(by), timeline.now];
       run.after(TIMEOUT_MS, () => {
-        if (isRestarting && !wasCommanded(by, target.id))
+        const resemblesLinkLoss = call.isEarly && isRestarting && restart.backAt - beganAt < LINK_LOSS_MS;
+        if (isRestarting && !resemblesLinkLoss && !wasCommanded(by, target.id))
           restart.seenBy.set(daemon, [...(restart.seenBy.get(daemon) ?? []), deviceOf(run)]);
         run.exit(1, '', 'Connection timed out\n');
       });
@@ -317,7 +325,8 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
       const isQuery = action === 'status' || action === 'monitor';
       if (!isQuery) commands.push(`${action} ${target.name}`);
       const landed = action === 'off' || action === 'reboot' ? witness.fired(by, target.id) : undefined;
-      const call = { run, target, by, action, isQuery, landed };
+      const isEarly = isQuery && witness.isLate(by, target.id);
+      const call = { run, target, by, action, isQuery, isEarly, landed };
       const outlet = given.get('outlet');
       if (isQuery && outlet === undefined) countQuery(target.id);
       const path = `${by}>${target.id}`;

@@ -256,6 +256,9 @@ export function createWorldFrom(
       },
       readOff: (target) => invariants.nodeProven(target),
       lies: falseReadings.watch,
+      isLate: (by, target) =>
+        host(by).daemon?.activeView?.members.some(({ id }) => id === target) === true &&
+        now() - contact.lastHeard(target, by) > config.heartbeat.keepalive,
       readFalseOff(by, target, isFence) {
         early.readFalseOff(by, target);
         falseReadings.read(by, target, isFence);

@@ -158,6 +158,26 @@ describe('after an outage of the device', () => {
     }
     expect(outages.trust()).toBe(trust);
   });
+
+  test.each<[string, readonly (keyof typeof STEPS | 'gap' | 'error' | number)[], string, string]>([
+    ['a short gap counts only against early readings', ['on', 45_000, 'gap', 4_000, 'gap', 'off'], 'failed', 'trusted'],
+    ['"on" clears a gap', ['on', 'gap', 'on', 'off'], 'trusted', 'trusted'],
+    ['a gap that lasts until the fence is an outage', ['on', 'gap', 9_000, 'silent', 'off'], 'settling', 'settling'],
+    ['a long gap is an outage', ['on', 'gap', 16_000, 'gap', 'off'], 'settling', 'settling'],
+    ['a gap is an outage without a recent check', ['on', 61_000, 'gap', 'off'], 'settling', 'settling'],
+    ['a gap does not excuse an earlier outage', ['on', 'silent', 'gap', 'off'], 'settling', 'settling'],
+    ['an error is no gap', ['on', 'error', 'off'], 'settling', 'settling'],
+  ])('while the node is late, %s', async (_, steps, early, forFence) => {
+    const { timeline, life } = testDisk();
+    const outages = outagesOf(createClock(timeline, 0, life), BMC, 'node2');
+    for (const step of steps) {
+      if (typeof step === 'number') await timeline.run(step, () => {});
+      else if (step === 'gap') outages.record('status', STEPS.silent[1], true);
+      else if (step === 'error') outages.record('status', { ...STEPS.silent[1], failure: 'refused' }, true);
+      else outages.record(STEPS[step][0], STEPS[step][1]);
+    }
+    expect([outages.trust(true), outages.trust()]).toEqual([early, forFence]);
+  });
 });
 
 test('a device that rejects the login is called once per step', async () => {

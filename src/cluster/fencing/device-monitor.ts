@@ -3,6 +3,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
 import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
@@ -29,6 +30,7 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
   const lost = new Set<NodeId>();
   const devices = createDeviceWatch({
     ...deps,
+    ports: markingLatePeers(deps, deps.ports),
     // Without a view, this node fences no other node, and a faulty device may be why it cannot power one on.
     beingFenced: (node) => epoch() !== undefined && awaitsFence(ledger(), node),
     alive(node) {

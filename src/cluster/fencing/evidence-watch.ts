@@ -7,6 +7,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
+import { OVERDUE } from '#src/cluster/fence-devices/late-peers.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Evidence, type EvidenceQuery, findEvidence } from '#src/fencing/evidence.ts';
@@ -36,8 +37,6 @@ export interface EvidenceWatchDeps
   readonly devices: Pick<DeviceMonitor, 'wouldFence' | 'logIn' | 'checkOpen'>;
 }
 
-/** A heartbeat is overdue after this many keepalives. */
-export const OVERDUE = 1.5;
 /** The pause between two rounds of an investigation, unless the watchdog may provide evidence sooner. */
 const ROUND_PAUSE: Millis = 750;
 const MAX_ROUNDS = 10;

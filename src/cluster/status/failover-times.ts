@@ -4,7 +4,7 @@
  */
 
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
-import { OVERDUE } from '#src/cluster/fencing/evidence-watch.ts';
+import { OVERDUE } from '#src/cluster/fence-devices/late-peers.ts';
 import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';

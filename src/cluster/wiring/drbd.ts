@@ -8,6 +8,7 @@ import {
   type DrbdControllerDeps,
 } from '#src/cluster/drbd/controller.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
+import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
@@ -31,7 +32,8 @@ export interface DrbdWiring
 }
 
 export function wireDrbd(parts: DrbdWiring): DrbdController {
-  const { node, ports, ledger } = parts;
+  const { node, ledger } = parts;
+  const ports = markingLatePeers(parts, parts.ports);
   const { catalog, runDirectory } = node;
   return createDrbdController({
     ...parts,

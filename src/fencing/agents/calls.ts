@@ -24,11 +24,12 @@ export async function callAgent(
 ): Promise<AgentAnswer> {
   const began = ports.clock.now();
   const outages = outagesOf(ports.clock, device, nodeName);
+  const isEarly = ports.isLate?.(nodeName);
   outages.begin();
   const result = await driverOf(device.agent).call(ports, device, action, nodeName, cancel);
   const answer = { ...result, ms: Math.max(0, Math.round(ports.clock.now() - began)) };
   logAnswer(ports.log, device, action, nodeName, answer);
-  outages.record(action, answer);
+  outages.record(action, answer, isEarly);
   return answer;
 }
 

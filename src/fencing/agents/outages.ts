@@ -1,6 +1,10 @@
 /**
  * Tracks fence devices that have failed since they last reported "on". A BMC that has just restarted can report "off"
  * for a running host and discard power commands, so its "off" is trusted only once it has been stable for some time.
+ *
+ * A BMC that shares the host's network port also loses its link for some seconds when the host fails. The calls that are
+ * made while a node is only late would fall into that gap, and delay the fence that they are meant to speed up. Such a
+ * gap therefore counts only against other early calls, and the fence judges the device by its own calls.
  */
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentAction, type AgentAnswer, isUnreachable } from '#src/fencing/drivers/driver.ts';
@@ -20,6 +24,11 @@ const CAUSED_WITHIN: Millis = 60_000;
  */
 const PROMPT: Millis = 2_000;
 
+/** A longer silence could be a restart, so it is an outage even if only early calls have noticed it. */
+const LONGEST_GAP: Millis = 15_000;
+/** Unless the device has responded this recently, a gap could be the end of a restart that no periodic check noticed. */
+const CHECKED_WITHIN: Millis = 60_000;
+
 /** A device that has left a query unanswered for this long is treated as silent before its agent times out. */
 const OVERDUE: Millis = 5_000;
 
@@ -34,9 +43,9 @@ type CallResult = 'ok' | 'silent' | 'failed';
 export interface Outages {
   /** Records the start of a call. */
   begin(): void;
-  /** Records the result of a call. */
-  record(action: AgentAction, answer: AgentAnswer): void;
-  trust(): Trust;
+  /** Records the result of a call. `isEarly` means that the node was late, but not lost, when the call began. */
+  record(action: AgentAction, answer: AgentAnswer, isEarly?: boolean): void;
+  trust(isEarly?: boolean): Trust;
   /** The result of the last call. It is also `silent` if the response to a call in progress is overdue. */
   lastResult(): CallResult;
 }
@@ -45,6 +54,8 @@ interface NodeOutages {
   readonly devices: Map<string, Outages>;
   /** When the last outage of each of the node's devices began. */
   readonly began: Map<string, { readonly device: FenceDevice; readonly at: Millis }>;
+  /** The devices that early calls have found unreachable since they last reported "on". */
+  readonly gaps: Set<FenceDevice>;
 }
 
 /** Outages per daemon. The key is the daemon's clock, because the simulator runs many daemons in one process. */
@@ -52,15 +63,15 @@ const daemons = new WeakMap<Clock, Map<string, NodeOutages>>();
 
 export function outagesOf(clock: Clock, device: FenceDevice, node: string): Outages {
   const nodes = daemons.get(clock) ?? new Map<string, NodeOutages>();
-  const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map() };
+  const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map(), gaps: new Set() };
   daemons.set(clock, nodes.set(node, known));
   const key = JSON.stringify([device.agent, device.attributes]);
-  const outages = known.devices.get(key) ?? createOutages(clock, device, known.began);
+  const outages = known.devices.get(key) ?? createOutages(clock, device, known);
   known.devices.set(key, outages);
   return outages;
 }
 
-function createOutages(clock: Clock, device: FenceDevice, began: NodeOutages['began']): Outages {
+function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeOutages): Outages {
   let hasFailed = false;
   /** Times of the first and the last reading in the current unbroken series of "off". */
   let off: { readonly first: Millis; readonly last: Millis } | undefined;
@@ -71,6 +82,9 @@ function createOutages(clock: Clock, device: FenceDevice, began: NodeOutages['be
   let askedAt: Millis | undefined;
   /** Whether the device has not responded since its last outage began. */
   let isDown = false;
+  let respondedAt: Millis = -Infinity;
+  /** When the first failed call since the last response began. */
+  let failingSince: Millis | undefined;
   const applied = new WeakSet<object>();
   const isTrusted = (): boolean => !hasFailed || (off !== undefined && off.last - off.first >= STABLE_FOR);
 
@@ -93,16 +107,23 @@ function createOutages(clock: Clock, device: FenceDevice, began: NodeOutages['be
     }
   }
 
+  const isSame = (other: FenceDevice): boolean => other === device || sharesBmc(other, device);
+
+  function isGap(answer: AgentAnswer, since: Millis): boolean {
+    return isUnreachable(answer) && since - respondedAt < CHECKED_WITHIN && clock.now() - since < LONGEST_GAP;
+  }
+
   return {
-    trust() {
+    trust(isEarly = false) {
       applySharedOutages();
+      if (isEarly && !hasFailed && [...gaps].some(isSame)) return 'failed';
       return isTrusted() ? 'trusted' : off === undefined ? 'failed' : 'settling';
     },
     lastResult: () => (clock.now() - (askedAt ?? Infinity) >= OVERDUE ? 'silent' : lastResult),
     begin() {
       askedAt ??= clock.now();
     },
-    record(action, answer) {
+    record(action, answer, isEarly = false) {
       const now = clock.now();
       applySharedOutages();
       askedAt = undefined;
@@ -111,13 +132,16 @@ function createOutages(clock: Clock, device: FenceDevice, began: NodeOutages['be
       if (answer.kind === 'failed') {
         if (['cancelled', 'missing', 'postponed'].includes(answer.failure)) return;
         if (action === 'off' && answer.failure === 'refused' && answer.ms < PROMPT) return;
+        failingSince ??= now - answer.ms;
+        if (isEarly && !hasFailed && isGap(answer, failingSince)) return void gaps.add(device);
         if (!fail(now) || isDown) return;
         isDown = true;
         began.set(device.name, { device, at: now });
         return;
       }
-      isDown = false;
+      [isDown, respondedAt, failingSince] = [false, now, undefined];
       if (answer.kind === 'power') {
+        if (answer.on) for (const other of gaps) if (isSame(other)) gaps.delete(other);
         hasFailed &&= !answer.on;
         off = answer.on ? undefined : { first: off?.first ?? now, last: now - answer.ms };
         if (!answer.on) acceptedAt = -Infinity;

@@ -143,6 +143,8 @@ export interface AgentPorts extends ProgramPorts {
   readonly confirmed?: () => Promise<void> | undefined;
   /** A built-in driver must check this after its login, and fail with `postponed` instead of sending a command. */
   readonly isInTurn?: () => boolean;
+  /** Whether the node's heartbeats are overdue, although it is not lost yet. A fence never sets this; see outages.ts. */
+  readonly isLate?: (node: string) => boolean;
 }
 
 export type AgentFailure =
