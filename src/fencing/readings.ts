@@ -103,5 +103,7 @@ export async function readAll(
 export function agentMessage(reading: AgentAnswer, known: string): string {
   if (reading.kind === 'failed')
     return reading.reason === known ? 'cannot be read either' : `cannot be read: ${reading.reason}`;
-  return 'still reads on';
+  return reading.kind === 'power' && reading.doubt !== undefined
+    ? `still reads on: ${reading.doubt}`
+    : 'still reads on';
 }

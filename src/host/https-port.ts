@@ -22,7 +22,7 @@ export type CertificateTrust =
   | { readonly kind: 'ca'; readonly file?: string }
   | { readonly kind: 'any' };
 
-/** A connection carries a single request. */
+/** A connection carries one request at a time. */
 export interface HttpsConnection {
   readonly kind: 'connected';
   /** The IP address of the server. */
@@ -31,8 +31,8 @@ export interface HttpsConnection {
   readonly fingerprint: string;
   isOpen(): boolean;
   /**
-   * Sends the request immediately and closes the connection after the response. Does not follow redirects. Never
-   * rejects, and settles within `timeout` ms.
+   * Sends the request immediately, and closes the connection if it fails. Does not follow redirects. Never rejects,
+   * and settles within `timeout` ms.
    */
   request(request: HttpRequest, timeout: number, cancel?: AbortSignal): Promise<HttpResponse | HttpsFailure>;
   close(): void;
@@ -60,6 +60,8 @@ export interface HttpsFailure {
    */
   readonly kind: 'unreachable' | 'stalled' | 'broken' | 'unusable' | 'cancelled';
   readonly reason: string;
+  /** The server closed the connection before any response, as it may at any time with an idle connection. */
+  readonly wasClosed?: true;
 }
 
 export interface Untrusted {

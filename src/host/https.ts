@@ -169,6 +169,8 @@ async function exchange(
 ): Promise<HttpResponse | HttpsFailure> {
   const { result, settle, limit } = operation<HttpResponse>(cancel);
   const fail = (reason: string): void => settle({ kind: 'broken', reason });
+  const closed = (reason: string): void => settle({ kind: 'broken', reason, wasClosed: true });
+  socket.off('data', rejectData);
   limit(timeout, { kind: 'stalled', reason: `no complete response within ${timeout / 1_000} s` });
 
   function receive(response: IncomingMessage): void {
@@ -193,17 +195,15 @@ async function exchange(
   }
 
   const length = body === undefined ? {} : { 'Content-Length': Buffer.byteLength(body) };
-  const all = { Host: authority, Connection: 'close', ...headers, ...length };
+  const all = { Host: authority, Connection: 'keep-alive', ...headers, ...length };
   try {
-    if (socket.readyState !== 'open') fail('the connection was closed before the request');
+    if (socket.readyState !== 'open') closed('the connection was closed before the request');
     else if (cancel?.aborted !== true)
       httpRequest({ method, path, headers: all, createConnection: () => socket }, receive)
         .on('error', (error) =>
-          fail(
-            errorCode(error).startsWith('HPE_')
-              ? 'the response is not valid HTTP'
-              : 'the connection was closed without a complete response',
-          ),
+          errorCode(error).startsWith('HPE_')
+            ? fail('the response is not valid HTTP')
+            : closed('the connection was closed without a complete response'),
         )
         .end(body);
   } catch (error) {
@@ -216,6 +216,12 @@ async function exchange(
     // After a normal close, the kernel keeps retransmitting, and could deliver an abandoned power command much later.
     if (socket.readyState === 'open') tcp.resetAndDestroy();
   }
-  socket.destroy();
+  if (outcome.kind === 'response') socket.on('data', rejectData);
+  else socket.destroy();
   return outcome;
+}
+
+/** Data that arrives between two requests would otherwise be taken for the next response. */
+function rejectData(this: TLSSocket): void {
+  this.destroy();
 }

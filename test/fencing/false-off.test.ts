@@ -160,9 +160,19 @@ describe('after an outage of the device', () => {
   });
 
   test.each<[string, readonly (keyof typeof STEPS | 'gap' | 'error' | number)[], string, string]>([
-    ['a short gap counts only against early readings', ['on', 45_000, 'gap', 4_000, 'gap', 'off'], 'failed', 'trusted'],
+    [
+      'a short gap counts only against early readings',
+      ['on', 45_000, 'gap', 4_000, 'gap', 'off'],
+      'failed',
+      'trusted',
+    ],
     ['"on" clears a gap', ['on', 'gap', 'on', 'off'], 'trusted', 'trusted'],
-    ['a gap that lasts until the fence is an outage', ['on', 'gap', 9_000, 'silent', 'off'], 'settling', 'settling'],
+    [
+      'a gap that lasts until the fence is an outage',
+      ['on', 'gap', 9_000, 'silent', 'off'],
+      'settling',
+      'settling',
+    ],
     ['a long gap is an outage', ['on', 'gap', 16_000, 'gap', 'off'], 'settling', 'settling'],
     ['a gap is an outage without a recent check', ['on', 61_000, 'gap', 'off'], 'settling', 'settling'],
     ['a gap does not excuse an earlier outage', ['on', 'silent', 'gap', 'off'], 'settling', 'settling'],

@@ -43,7 +43,7 @@ test('a damaged resource of a running system is not off, and yields only plain t
 test('a link resolves only to a printable path on the same server', () => {
   const settings = readSettings({ ip: '192.0.2.1' });
   if (settings.kind === 'unfit') throw new Error(settings.reason);
-  const channel = { settings, learned: { slashed: new Set<string>(), handshakeMs: 0 } };
+  const channel = { settings, learned: {} };
   forAll(
     damaged('/redfish/v1/Systems/1', 'https://192.0.2.1:443/redfish/v1', '//192.0.2.2/redfish'),
     (link) => {

@@ -71,7 +71,7 @@ export function reportKinds(
     kind(healthKey(node), HealthRecord, (record) => facts.health(node, record)),
     kind(prerequisitesKey(node), PrerequisiteRecord, (record) => facts.prerequisites(node, record)),
     kind(memoryKey(node), nodeMemory, (record) => facts.memory(node, record)),
-    stored(devicesKey(node), DevicesRecord, ({ faults, slowMs }) => devicesRecord(faults, slowMs)),
+    stored(devicesKey(node), DevicesRecord, (one) => devicesRecord(one.faults, one.slowMs, one.latencies)),
     stored(watchdogKey(node), WatchdogTerms),
     stored(drbdKey(node), CopyRecords),
     stored(warningsKey(node), WarningsRecord, ({ warnings }) => warningsRecord(warnings)),

@@ -1,21 +1,24 @@
 /** Periodically checks whether other nodes' fence devices respond, and how quickly, to detect a broken one early. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
+import type { DeviceFault, DeviceLatency } from '#src/cluster/ledger/device-records.ts';
 import type { FenceDevice, NodeConfig } from '#src/config/model.ts';
-import { checkDevice, type DeviceCheck } from '#src/fencing/agents/calls.ts';
+import { checkDevice, type DeviceCheck, pingDevice } from '#src/fencing/agents/calls.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import {
   deviceMethods,
   fenceDevices,
   type ListedDevice,
   sameDevice,
+  sharesBmc,
 } from '#src/fencing/agents/device-list.ts';
+import { outagesOf } from '#src/fencing/agents/outages.ts';
 import type { AgentPorts, KeptSessions } from '#src/fencing/drivers/driver.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
 import { ASSUMED_OFF_MS, CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { createLatencies } from './latencies.ts';
 import type { Tried } from './tests-by-fence.ts';
 
 export interface DeviceWatch {
@@ -26,6 +29,8 @@ export interface DeviceWatch {
    * node would do the fencing. It then logs in to the devices now and keeps the sessions until the node is back.
    */
   checkNow(node: string, ahead: boolean): void;
+  /** Connects to the node's first working device without a login, in case `logIn` follows. */
+  connect(node: string): void;
   /** Opens sessions with the node's first working device as `checkNow` does, but reads nothing. */
   logIn(node: string): Promise<void>;
   /**
@@ -50,6 +55,7 @@ export interface DeviceWatch {
   wasChecked(node: string, label: string): boolean;
   /** See DevicesRecord. */
   slowMs(): Millis;
+  latencies(): readonly DeviceLatency[];
   stop(): void;
 }
 
@@ -70,6 +76,8 @@ const FRESH_MS = 10_000;
 /** How long beyond the deadtime sessions are kept open, to allow for a fence delay. */
 const KEPT_MS = 20_000;
 const MAX_CONCURRENT = 8;
+/** BMCs log every login, so the periodic checks of all nodes together log in to a working BMC only this often. */
+const LOGIN_EVERY: Millis = 8 * 60_000;
 
 interface Due extends ListedDevice {
   readonly node: NodeConfig;
@@ -94,6 +102,9 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const running = new Map<string, Promise<void>>();
   const concluded = new Set<string>();
   const kept = new Map<string, KeptSessions>();
+  /** When the periodic check of each device has to log in again. Until then, it only pings the device. */
+  const loginAt = new Map<string, Millis>();
+  const latencies = createLatencies();
   let slowest: Millis = 0;
   let timer: Cancel = () => {};
   /** Counts the calls of start() and stop(), so that the checks of an earlier start() can be abandoned. */
@@ -152,8 +163,35 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   async function runCheck(due: Due): Promise<void> {
     const { key, device } = due;
     checked.set(key, clock.now());
+    loginAt.set(key, clock.now() + loginInterval(due));
     await deps.catalog.metadata(device.agent); // Warms the catalog for the failover.
-    conclude(due, await probe(due));
+    const result = await probe(due);
+    const isChanged = result.ok && isFirst(due) && latencies.measured(due.node.id, result);
+    conclude(due, result);
+    if (isChanged) deps.changed();
+  }
+
+  function isFirst({ node, device }: Due): boolean {
+    return deviceMethods(node)[0]?.devices[0] === device;
+  }
+
+  /** The first interval differs between the nodes, so that their logins alternate. */
+  function loginInterval({ key, node, device }: Due): Millis {
+    const { nodes } = deps.config();
+    const turns = loginAt.has(key) ? nodes.length - 1 : 1 + turnAt(nodes, node.id, deps.self) / TURN_MS;
+    const protocols = 1 + fenceDevices(node).filter((other) => sharesBmc(other.device, device)).length;
+    return turns * protocols * LOGIN_EVERY;
+  }
+
+  /** Only a reading of on clears a fault or an outage, so a ping is enough only for a device that has neither. */
+  async function checkPeriodically(due: Due): Promise<void> {
+    const { key, device, node } = due;
+    const mayPing =
+      driverOf(device.agent).ping !== undefined &&
+      clock.now() < (loginAt.get(key) ?? -Infinity) &&
+      !failing.has(key) &&
+      outagesOf(clock, device, node.name).trust(true) === 'trusted';
+    if (!mayPing || !(await pingDevice(deps.ports, device, node.name))) await check(due);
   }
 
   /**
@@ -216,7 +254,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
       const wait = turnAt(deps.config().nodes, due.node.id, deps.self);
       if (wait > 0) await pause(clock, wait);
       if (runId !== run) return;
-      if (!deps.beingFenced(due.node.id)) await check(due);
+      if (!deps.beingFenced(due.node.id)) await checkPeriodically(due);
     }
   }
 
@@ -266,10 +304,15 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   return {
     start() {
       timer();
+      loginAt.clear();
       void checkAll(++run);
     },
     checkNow(node, ahead) {
       for (const due of named(node)) void getReady(due, ahead);
+    },
+    connect(node) {
+      const due = named(node).find(({ key }) => !failing.has(key));
+      if (due !== undefined) driverOf(due.device.agent).connectAhead?.(deps.ports, due.device);
     },
     async logIn(node) {
       const due = named(node).find(({ key }) => !failing.has(key));
@@ -313,6 +356,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     faults: () => (complete ? [...failing.values()] : undefined),
     knownFaults: () => [...failing.values()],
     wasChecked: (node, label) => concluded.has(`${node}/${label}`),
+    latencies: latencies.all,
     slowMs() {
       const fenceMs = slowest * CALLS_PER_POWER_OFF;
       return fenceMs > ASSUMED_OFF_MS ? 1_000 * Math.ceil(fenceMs / 1_000) : 0;

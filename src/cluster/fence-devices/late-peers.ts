@@ -14,7 +14,9 @@ export function markingLatePeers<Ports extends AgentPorts>(
     const { nodes, heartbeat } = config();
     const node = nodes.find((one) => one.name === name);
     const member = membership().agreement.activeView?.members.find(({ id }) => id === node?.id);
-    return member !== undefined && (membership().peer(member.id)?.silentFor ?? 0) >= OVERDUE * heartbeat.keepalive;
+    return (
+      member !== undefined && (membership().peer(member.id)?.silentFor ?? 0) >= OVERDUE * heartbeat.keepalive
+    );
   }
   return { ...ports, isLate };
 }

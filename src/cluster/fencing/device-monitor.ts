@@ -5,7 +5,13 @@ import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { createDeviceWatch, type DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import { testsByFence } from '#src/cluster/fence-devices/tests-by-fence.ts';
-import { deviceFaults, devicesKey, devicesRecord, slowDevice } from '#src/cluster/ledger/device-records.ts';
+import {
+  deviceFaults,
+  deviceLatencies,
+  devicesKey,
+  devicesRecord,
+  slowDevice,
+} from '#src/cluster/ledger/device-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
@@ -40,15 +46,27 @@ export function createDeviceMonitor(deps: NodeContext & { readonly catalog: Agen
     recordedFaults: () => deviceFaults(ledger(), self),
     changed: () => publisher.follow(),
   });
+  /** An older coordinator discards the latencies, so the same ones are reported only once in each view. */
+  let reported = '';
+  const measurements = (): string => JSON.stringify([epoch(), devices.latencies()]);
   const publisher = createPublisher({
     ...deps,
+    async sendReport(report) {
+      const sent = measurements();
+      const isAccepted = await deps.sendReport(report);
+      if (isAccepted) reported = sent;
+      return isAccepted;
+    },
     key: devicesKey(self),
     fact() {
       const faults = devices.faults();
-      return faults && devicesRecord(faults, Math.max(devices.slowMs(), minimumOffTime(config(), ledger())));
+      const slowMs = Math.max(devices.slowMs(), minimumOffTime(config(), ledger()));
+      return faults && devicesRecord(faults, slowMs, devices.latencies());
     },
-    isStored: ({ faults, slowMs = 0 }) =>
-      slowDevice(ledger(), self) === slowMs && sameJson(faults, deviceFaults(ledger(), self)),
+    isStored: ({ faults, slowMs = 0, latencies = [] }) =>
+      slowDevice(ledger(), self) === slowMs &&
+      sameJson(faults, deviceFaults(ledger(), self)) &&
+      (reported === measurements() || sameJson(latencies, deviceLatencies(ledger(), self))),
   });
 
   function suspect(peer: NodeId): void {

@@ -34,7 +34,7 @@ export interface EvidenceWatchDeps
   /** Whether the witness responds and grants its vote to this node's view, or is not needed. */
   readonly hasWitnessVote: () => boolean;
   readonly liveness: Pick<LivenessChecks, 'watch' | 'signOfLife' | 'of'>;
-  readonly devices: Pick<DeviceMonitor, 'wouldFence' | 'logIn' | 'checkOpen'>;
+  readonly devices: Pick<DeviceMonitor, 'wouldFence' | 'connect' | 'logIn' | 'checkOpen'>;
 }
 
 /** The pause between two rounds of an investigation, unless the watchdog may provide evidence sooner. */
@@ -148,6 +148,8 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     began.set(node.id, since);
     const isOpen = (): boolean => !stopped.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
     let hasSessions = false;
+    // A TLS handshake takes longer than the probe of the kernel.
+    devices.connect(node.name);
     for (let round = 0; round < MAX_ROUNDS && isOpen(); round += 1) {
       let wait = ROUND_PAUSE;
       if (!(await responds(node)) && isOpen()) {

@@ -7,9 +7,9 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import type { FenceRequest } from '#src/fencing/fence-types.ts';
-import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
 import { findIsolation } from '#src/fencing/isolation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
@@ -55,7 +55,12 @@ export function createIsolationCheck(deps: IsolationCheckDeps, ports: AgentPorts
   async function check(node: NodeId, cancel: AbortSignal): Promise<string | undefined> {
     const target = config().nodes.find(({ id }) => id === node);
     if (target === undefined) return undefined;
-    const input = { ports: markingLatePeers(deps, ports), targets: pingTargets(config()), node: target.name, methods: target.fence };
+    const input = {
+      ports: markingLatePeers(deps, ports),
+      targets: pingTargets(config()),
+      node: target.name,
+      methods: target.fence,
+    };
     const isolation = await findIsolation(input, cancel);
     if (!cancel.aborted) setIsolated(isolation !== undefined);
     return isolation;

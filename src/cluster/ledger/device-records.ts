@@ -21,12 +21,18 @@ const DeviceFault = object({
   notPassword: optional(onlyTrue()),
 });
 
+/** See `Latency`. It applies to the node's first fence device. */
+export type DeviceLatency = Infer<typeof DeviceLatency>;
+const DeviceLatency = object({ node: number(), readingMs: number(), fenceMs: number() });
+
 /** The value of the record. A node without a record has no faults. */
 export type DevicesRecord = Infer<typeof DevicesRecord>;
 export const DevicesRecord = object({
   faults: list(DeviceFault),
   /** How long a fence with the slowest device may take, in whole seconds. See cluster/fencing/off-times.ts. */
   slowMs: optional(number()),
+  /** Only for devices that are noticeably slow. */
+  latencies: optional(list(DeviceLatency)),
 });
 
 const DEVICES = 'devices:';
@@ -49,12 +55,27 @@ export function slowDevice(ledger: Ledger, node: NodeId): Millis {
   return typeof record?.slowMs === 'number' ? record.slowMs : 0;
 }
 
+/** The latencies that this node has measured. */
+export function deviceLatencies(ledger: Ledger, node: NodeId): readonly DeviceLatency[] {
+  const record = ledger.get(devicesKey(node))?.value as { readonly latencies?: unknown } | null | undefined;
+  return Array.isArray(record?.latencies)
+    ? record.latencies.filter((one) => conforms(DeviceLatency, one))
+    : [];
+}
+
 /** Sorts the faults, so that equal records serialize identically. */
-export function devicesRecord(faults: Iterable<DeviceFault>, slowMs: Millis = 0): DevicesRecord {
+export function devicesRecord(
+  faults: Iterable<DeviceFault>,
+  slowMs: Millis = 0,
+  latencies: readonly DeviceLatency[] = [],
+): DevicesRecord {
   const key = ({ node, device }: DeviceFault): string => `${node}/${device}`;
   const sorted = [...faults].sort((a, b) => (key(a) < key(b) ? -1 : 1));
   const places = MAX_FAULTS - sorted.filter(({ saysOff }) => saysOff).length;
   const kept = sorted.filter(({ saysOff }) => !saysOff).slice(0, Math.max(0, places));
-  const slow = slowMs > 0 ? { slowMs } : {};
+  const slow = {
+    ...(slowMs > 0 && { slowMs }),
+    ...(latencies.length > 0 && { latencies: latencies.slice(0, MAX_FAULTS) }),
+  };
   return { faults: sorted.filter((fault) => fault.saysOff === true || kept.includes(fault)), ...slow };
 }

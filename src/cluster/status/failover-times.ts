@@ -6,6 +6,7 @@
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
 import { OVERDUE } from '#src/cluster/fence-devices/late-peers.ts';
 import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
+import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { countedOn, resetAfterLastWrite, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -15,6 +16,7 @@ import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { canReadTimer, deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { evidenceTimeout, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -34,11 +36,11 @@ interface Phases {
   readonly fence: Millis;
 }
 
-/** The probe of the kernel and the first reading of the BMC. */
+/** The probe of the kernel and the first reading of a fast BMC. */
 const INVESTIGATION_MS: Millis = 300;
 /** A timer must show this much more than the limit, because the BMC's clock is not exact. */
 const TIMER_MARGIN_MS: Millis = 400;
-/** The command and the readings for a host that is already off. */
+/** The command and the readings for a host that is already off, with a fast BMC. */
 const ALREADY_OFF_MS: Millis = 1_000;
 /** A host that was still responding must be silent for this long after it reads off. */
 const SILENCE_CHECK_MS: Millis = 1_000;
@@ -56,7 +58,7 @@ export function expectedFailovers(input: FailoverInput): readonly ExpectedFailov
     const measured = measuredFence(input.ledger, node.id);
     const failures = KINDS.map((kind) => ({
       kind,
-      time: failoverTime(input, node, kind, measured ?? ASSUMED_OFF_MS),
+      time: failoverTime(input, node, kind),
     }));
     const isFed = input.feedsBmc(node.id);
     const bmcWatchdog = !isFed ? 'no' : canReadTimer(node) ? 'yes' : 'unreadable';
@@ -76,9 +78,8 @@ export function failoverTime(
   input: FailoverInput,
   node: NodeConfig,
   kind: FailureKind,
-  powerOffMs: Millis = measuredFence(input.ledger, node.id) ?? ASSUMED_OFF_MS,
 ): (Phases & { readonly total: Millis }) | null {
-  const options = [byDevice(input, node, kind, powerOffMs), byWatchdog(input, node)];
+  const options = [byDevice(input, node, kind), byWatchdog(input, node)];
   const [best] = options.flatMap((one) => one ?? []).toSorted((a, b) => totalOf(a) - totalOf(b));
   return best === undefined ? null : { ...best, total: totalOf(best) };
 }
@@ -93,12 +94,15 @@ function measuredFence(ledger: Ledger, node: NodeId): Millis | undefined {
     .agentMs;
 }
 
-function byDevice(
-  input: FailoverInput,
-  node: NodeConfig,
-  kind: FailureKind,
-  powerOffMs: Millis,
-): Phases | undefined {
+/** The slowest measurement of the node's first fence device by any other node, if that device is noticeably slow. */
+function measuredLatency({ config, ledger }: FailoverInput, node: NodeId): Latency | undefined {
+  return config.nodes
+    .flatMap(({ id }) => deviceLatencies(ledger, id))
+    .filter((latency) => latency.node === node)
+    .toSorted((a, b) => b.readingMs - a.readingMs)[0];
+}
+
+function byDevice(input: FailoverInput, node: NodeConfig, kind: FailureKind): Phases | undefined {
   const { config } = input;
   const { heartbeat, fencing, watchdog } = config;
   // A BMC without power adds no time, because it is checked when its node is late and is then tried last.
@@ -106,15 +110,19 @@ function byDevice(
     (method) => kind !== 'power-loss' || powerLossOf({ ...node, fence: [method] }, config).survives !== 'no',
   )?.devices;
   if (devices === undefined) return undefined;
+  const latency = devices === deviceMethods(node)[0]?.devices ? measuredLatency(input, node.id) : undefined;
+  const powerOffMs = measuredFence(input.ledger, node.id) ?? ASSUMED_OFF_MS + (latency?.fenceMs ?? 0);
   const silenceCheck = kind === 'daemon-hang' ? SILENCE_CHECK_MS + 2 * heartbeat.keepalive : 0;
   const fence = Math.max(
     powerWait(devices),
-    kind === 'power-off' ? Math.min(powerOffMs, ALREADY_OFF_MS) : powerOffMs + silenceCheck,
+    kind === 'power-off'
+      ? (latency?.fenceMs ?? Math.min(powerOffMs, ALREADY_OFF_MS))
+      : powerOffMs + silenceCheck,
   );
   const isUnfed =
     (kind === 'kernel-crash' || kind === 'daemon-hang') && input.feedsBmc(node.id) && canReadTimer(node);
   const isOff = kind === 'power-off' && !devices.some(({ agent }) => leavesRunning(agent));
-  const investigated = OVERDUE * heartbeat.keepalive + INVESTIGATION_MS;
+  const investigated = OVERDUE * heartbeat.keepalive + INVESTIGATION_MS + (latency?.readingMs ?? 0);
   const evidenceAt = isOff
     ? investigated
     : isUnfed && kind === 'kernel-crash'

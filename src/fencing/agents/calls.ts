@@ -5,7 +5,9 @@ import {
   type AgentAction,
   type AgentAnswer,
   type AgentPorts,
+  type Answer,
   type DeviceDetails,
+  type Latency,
   logAnswer,
 } from '#src/fencing/drivers/driver.ts';
 import { compatibleDriver, driverOf, rulesOutPassword } from '#src/fencing/drivers/select.ts';
@@ -15,18 +17,38 @@ import type { ListedDevice } from './device-list.ts';
 import { outagesOf } from './outages.ts';
 
 /** Calls the device's driver (see `FenceDriver.call`) and records outages. */
-export async function callAgent(
+export function callAgent(
   ports: AgentPorts,
   device: FenceDevice,
   action: AgentAction,
   nodeName: string,
   cancel?: AbortSignal,
 ): Promise<AgentAnswer> {
+  return recorded(ports, device, action, nodeName, () =>
+    driverOf(device.agent).call(ports, device, action, nodeName, cancel),
+  );
+}
+
+/** Whether the device responds without a login. A device that cannot be tested in this way yields false. */
+export async function pingDevice(ports: AgentPorts, device: FenceDevice, nodeName: string): Promise<boolean> {
+  const answer = driverOf(device.agent).ping?.(ports, device);
+  return (
+    answer !== undefined && (await recorded(ports, device, 'monitor', nodeName, () => answer)).kind === 'ok'
+  );
+}
+
+async function recorded(
+  ports: AgentPorts,
+  device: FenceDevice,
+  action: AgentAction,
+  nodeName: string,
+  call: () => Promise<Answer>,
+): Promise<AgentAnswer> {
   const began = ports.clock.now();
   const outages = outagesOf(ports.clock, device, nodeName);
   const isEarly = ports.isLate?.(nodeName);
   outages.begin();
-  const result = await driverOf(device.agent).call(ports, device, action, nodeName, cancel);
+  const result = await call();
   const answer = { ...result, ms: Math.max(0, Math.round(ports.clock.now() - began)) };
   logAnswer(ports.log, device, action, nodeName, answer);
   outages.record(action, answer, isEarly);
@@ -40,6 +62,7 @@ export type DeviceCheck =
       readonly power: 'on' | 'off' | undefined;
       /** The response time, without one-time discovery. The fence delay is estimated from it. */
       readonly ms: Millis;
+      readonly latency?: Latency;
     }
   /** `reason` is one line for an administrator, without secrets. */
   | { readonly ok: false; readonly reason: string; readonly ms: Millis; readonly notPassword?: true };
@@ -66,6 +89,7 @@ export async function checkDevice(
         ok: true,
         power: answer.on ? 'on' : 'off',
         ms: Math.max(0, answer.ms - (answer.discoveryMs ?? 0)),
+        ...(answer.latency && { latency: answer.latency }),
       };
     case 'failed':
       return {

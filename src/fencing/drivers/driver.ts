@@ -39,6 +39,10 @@ export interface FenceDriver {
     device: FenceDevice,
     duration: Millis,
   ) => KeptSessions | undefined;
+  /** Opens a connection that the calls of the next few seconds can use. Sends no credentials. */
+  readonly connectAhead?: (ports: AgentPorts, device: FenceDevice) => void;
+  /** Tests without a login whether the device responds. Returns undefined if that is impossible. Never rejects. */
+  readonly ping?: (ports: AgentPorts, device: FenceDevice) => Promise<Answer> | undefined;
   /** Returns the BMC's watchdog timer, or the reason why it is unusable. Never rejects. */
   readonly readWatchdog?: (
     ports: AgentPorts,
@@ -80,7 +84,7 @@ export interface KeptSessions {
   release(): void;
 }
 
-/** Reads the power supply, fan and temperature sensors of a host. It must yield to every other call to the device. */
+/** Reads the power supply, fan and temperature sensors of a host. It must never delay a fence. */
 export interface SensorReader {
   /**
    * Returns the current faults, or undefined if they are unknown. Never rejects. The caller repeats an inconclusive
@@ -168,11 +172,27 @@ export type AgentFailure =
   | 'signal'
   | 'cancelled';
 
+/** The time that a device needs for a host that is already off. */
+export interface Latency {
+  /** The first reading, including the connection and the login. */
+  readonly readingMs: Millis;
+  /** The power-off command and the two readings that follow. */
+  readonly fenceMs: Millis;
+}
+
 export type Answer =
   /** An action other than status succeeded. `text` is its output. `readOff` is set if the device then read "off". */
   | { readonly kind: 'ok'; readonly text: string; readonly readOff?: boolean }
-  /** The power state that status returned. `discoveryMs` is the part of the call that later calls do not repeat. */
-  | { readonly kind: 'power'; readonly on: boolean; readonly discoveryMs?: Millis }
+  | {
+      readonly kind: 'power';
+      readonly on: boolean;
+      /** The part of the call that later calls do not repeat. */
+      readonly discoveryMs?: Millis;
+      /** Set by a driver whose calls in a fence cost less than this one. */
+      readonly latency?: Latency;
+      /** Why the power is treated as on although the device partly reports off, and the remedy. */
+      readonly doubt?: string;
+    }
   /**
    * `reason` is one line for an administrator, without secrets. `unreachable`: the agent reports that it cannot reach
    * the device.

@@ -24,6 +24,8 @@ export interface Access {
   /** The maximum number of sessions, including those that are being opened. */
   readonly slots: number;
   readonly guid: Buffer;
+  /** The clock on which sessions expire. */
+  readonly now?: () => number;
 }
 
 const SUITES = {
@@ -59,11 +61,12 @@ function datagram(type: number, payload: Buffer, id: Buffer = Buffer.alloc(4), s
 }
 
 export function createSessions(access: Access) {
+  const { now = () => performance.now() } = access;
   const all = new Map<string, Session>();
   const end = (id: Buffer): boolean => all.delete(id.toString('hex'));
 
   function find(id: Buffer): Session | undefined {
-    for (const one of all.values()) if (performance.now() - one.usedAt > IDLE_MS) end(one.id);
+    for (const one of all.values()) if (now() - one.usedAt > IDLE_MS) end(one.id);
     return all.get(id.toString('hex'));
   }
 
@@ -82,7 +85,7 @@ export function createSessions(access: Access) {
       id,
       consoleId,
       suite,
-      usedAt: performance.now(),
+      usedAt: now(),
       level: 2,
       sent: 0,
       heard: new Set(),
@@ -152,7 +155,7 @@ export function createSessions(access: Access) {
       const sequence = packet.readUInt32LE(10);
       if (!code.equals(packet.subarray(-short)) || session.heard.has(sequence)) return undefined;
       session.heard.add(sequence);
-      session.usedAt = performance.now();
+      session.usedAt = now();
       const aes = createDecipheriv('aes-128-cbc', session.keys.aes, packet.subarray(16, 32)).setAutoPadding(
         false,
       );

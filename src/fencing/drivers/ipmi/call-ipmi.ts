@@ -58,8 +58,14 @@ export async function callIpmi(
   cancel?: AbortSignal,
 ): Promise<Answer> {
   if (action === 'metadata' || action === 'validate-all') return askIpmi(device, action);
-  const answer = await withCall(ports, device, cancel, (call) =>
-    execute({ ...call, order: COMMANDS[action] }),
+  const order = COMMANDS[action];
+  // The sensors leave enough sessions free for a reading, and would otherwise log in again after each device check.
+  const answer = await withCall(
+    ports,
+    device,
+    cancel,
+    (call) => execute({ ...call, order }),
+    order === 'status',
   );
   return action === 'monitor' && answer.kind === 'power' ? { kind: 'ok', text: '' } : answer;
 }

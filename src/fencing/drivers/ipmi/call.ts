@@ -37,11 +37,13 @@ export type Run =
     }
   | Failed;
 
+/** Closes the session of the sensors first, unless `sparesSensors` is set. */
 export async function withCall<T>(
   ports: AgentPorts,
   device: FenceDevice,
   cancel: AbortSignal | undefined,
   work: (call: Call) => Promise<T>,
+  sparesSensors = false,
 ): Promise<T | Failed> {
   const { clock, datagrams } = ports;
   const settings = readSettings(device.attributes);
@@ -52,7 +54,7 @@ export async function withCall<T>(
   const disarm = clock.after(device.timeout, () => late.abort());
   let password: ReturnType<Call['password']> | undefined;
   const activity = activityOf(datagrams, settings);
-  activity.interrupt?.();
+  if (!sparesSensors) activity.interrupt?.();
   activity.calls += 1;
   try {
     return await work({

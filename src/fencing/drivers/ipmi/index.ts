@@ -11,7 +11,7 @@ import { respondsToIpmi } from './lan/login.ts';
 import { denial, stalled } from './messages.ts';
 import { anySession, keepSessions, stopped } from './obtain.ts';
 import { sensorReader } from './sensor-reader.ts';
-import { IPMI_PORT, needsIpmitool } from './settings.ts';
+import { IPMI_PORT, needsIpmitool, readSettings } from './settings.ts';
 
 /** Agents for which setup selects IPMI 2.0 explicitly. The built-in driver negotiates the version. */
 const NEEDS_LANPLUS = /^fence_(ipmilan|idrac|ilo[345]|imm)$/;
@@ -35,6 +35,13 @@ export const ipmiDriver: BuiltInDriver = {
   waitsForPower: false,
   needsPrograms: ({ attributes }) => needsIpmitool(attributes),
   keepSessions,
+  ping(ports, { attributes }) {
+    const settings = readSettings(attributes);
+    if (settings.kind === 'unfit' || settings.address === undefined) return undefined;
+    return respondsToIpmi(ports, { host: settings.address, port: settings.port }).then((responds) =>
+      responds ? { kind: 'ok', text: '' } : failed('silent', `the BMC ${settings.host} does not respond`),
+    );
+  },
   async readWatchdog(ports, device, cancel) {
     const reading = await readBmcWatchdog(ports, device, cancel);
     if (reading.kind === 'failed') return reading.reason;

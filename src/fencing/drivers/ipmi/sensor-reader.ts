@@ -1,13 +1,15 @@
 /**
  * Reads the sensors of a BMC without getting in the way of a fence. One session stays open between readings, because a
- * login is expensive and many BMCs log each one. Any other call to the BMC closes that session before it starts.
+ * login is expensive and many BMCs log each one. A fence closes that session before it logs in.
  */
 
 import type { FenceDevice } from '#src/config/model.ts';
 import type { AgentPorts, SensorFault, SensorReader } from '#src/fencing/drivers/driver.ts';
+import { LONG_PAUSE, sensorPauses } from '#src/fencing/drivers/sensor-pauses.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { usesIpmitool, withCall } from './call.ts';
 import type { BmcSession } from './lan/bmc-session.ts';
+import { GET_CHASSIS_STATUS, readPowerState } from './lan/commands.ts';
 import { type Ask, readSessionSlots } from './lan/inventory.ts';
 import {
   faultOf,
@@ -24,10 +26,6 @@ import { readSettings } from './settings.ts';
 const RESPONSE_TIMEOUT: Millis = 4_000;
 /** The number of sessions that must remain available for a fence. */
 const RESERVED_SESSIONS = 2;
-/** The delay after a failure. Any session that the failure left open in the BMC expires within this time. */
-const AFTER_FAILURE: Millis = 2 * 60_000;
-/** The delay before a BMC without sensors is queried again. */
-const WITHOUT_SENSORS: Millis = 60 * 60_000;
 
 /** Returns undefined for a device that is invalid or goes through ipmitool. */
 export function sensorReader(ports: AgentPorts, device: FenceDevice): SensorReader | undefined {
@@ -37,7 +35,9 @@ export function sensorReader(ports: AgentPorts, device: FenceDevice): SensorRead
   let session: BmcSession | undefined;
   let reading = new AbortController();
   let repository: { readonly version: string; readonly sensors: readonly Sensor[] } | undefined;
-  let notBefore: Millis = -Infinity;
+  /** Whether the session has outlasted an interval between two readings. */
+  let wasReused = false;
+  const pauses = sensorPauses(ports.clock);
 
   function close(): void {
     reading.abort();
@@ -45,9 +45,9 @@ export function sensorReader(ports: AgentPorts, device: FenceDevice): SensorRead
     session = undefined;
   }
 
-  function suspend(duration: Millis): undefined {
+  function suspend(duration?: Millis): undefined {
     // An interrupted reading is not a failure of the BMC.
-    if (!reading.signal.aborted) notBefore = ports.clock.now() + duration;
+    if (!reading.signal.aborted) pauses.pause(duration);
     close();
     return undefined;
   }
@@ -79,24 +79,29 @@ export function sensorReader(ports: AgentPorts, device: FenceDevice): SensorRead
   }
 
   async function read(): Promise<readonly SensorFault[] | undefined> {
-    if (activity.calls > 0 || ports.clock.now() < notBefore) return undefined;
+    if (activity.calls > 0 || pauses.isPaused()) return undefined;
     const isNew = session === undefined;
     if (isNew) await logIn();
     const slots = await readSessionSlots(ask);
     // The BMC may have discarded a kept session, in which case the next reading logs in again.
-    if (slots === undefined) return suspend(isNew ? AFTER_FAILURE : 0);
+    if (slots === undefined) return suspend(isNew || !wasReused ? undefined : 0);
     if (slots.total <= RESERVED_SESSIONS) return suspend(Infinity);
-    if (slots.total - slots.active < RESERVED_SESSIONS) return suspend(AFTER_FAILURE);
+    if (slots.total - slots.active < RESERVED_SESSIONS) return suspend();
     const sensors = isNew ? await loadSensors() : repository?.sensors;
-    if (sensors === undefined) return suspend(AFTER_FAILURE);
-    if (sensors.length === 0) return suspend(WITHOUT_SENSORS);
+    if (sensors === undefined) return suspend();
+    if (sensors.length === 0) return suspend(LONG_PAUSE);
+    // An unknown result makes the caller check the device, which detects a false "off".
+    const status = await ask(GET_CHASSIS_STATUS);
+    if (status === undefined || readPowerState(status) === false) return suspend();
     const faults: SensorFault[] = [];
     for (const sensor of sensors) {
       const response = await ask(getSensorReading(sensor));
-      if (response === undefined) return suspend(AFTER_FAILURE);
+      if (response === undefined) return suspend();
       const fault = faultOf(sensor, response);
       if (fault !== undefined) faults.push(fault);
     }
+    wasReused = !isNew;
+    if (wasReused) pauses.succeeded();
     return faults;
   }
 

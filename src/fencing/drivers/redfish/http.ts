@@ -2,7 +2,7 @@
 
 import { type AgentPorts, CALLED_OFF, failed, OUT_OF_TURN } from '#src/fencing/drivers/driver.ts';
 import { parseJson } from '#src/host/json.ts';
-import type { HttpRequest, HttpsConnection, HttpsFailure } from '#src/host/ports.ts';
+import type { HttpRequest, HttpsConnection, HttpsFailure, Millis } from '#src/host/ports.ts';
 import type { Held, Learned } from './memory.ts';
 import { bmc, CallFailure, invalid, type Reply, showPath, untrusted } from './messages.ts';
 import type { RedfishSettings } from './settings.ts';
@@ -23,6 +23,10 @@ export interface Request extends Pick<HttpRequest, 'method' | 'path'> {
 
 const HEADERS = { Accept: 'application/json', 'OData-Version': '4.0', 'User-Agent': 'picket' };
 const MAX_REDIRECTS = 3;
+/** A connection that has been idle for this long may have been dropped without notice. */
+const IDLE_AFTER: Millis = 500;
+/** The least time to wait on an idle connection before a request is repeated on a new one. */
+const PATIENCE = { query: 1_000, change: 3_000 } as const;
 
 /** Ensures that the channel holds a verified connection for its next request. */
 export async function connect({ ports, settings, learned, held, stop }: Channel): Promise<HttpsConnection> {
@@ -34,7 +38,7 @@ export async function connect({ ports, settings, learned, held, stop }: Channel)
   if (result.kind !== 'connected') throw notConnected(settings, result);
   learned.handshakeMs = ports.clock.now() - began;
   learned.address = result.address;
-  held.connection = result;
+  [held.connection, held.usedAt] = [result, undefined];
   return result;
 }
 
@@ -88,19 +92,33 @@ async function exchange(
   request: Request,
   credentials: HttpRequest['headers'],
 ): Promise<Reply> {
-  const { ports, settings, held, stop } = channel;
+  const { ports, settings, learned, held, stop } = channel;
   const { method, path, body, isCommand } = request;
   const connection = await connect(channel);
   if (isCommand) {
     await ports.confirmed?.();
     if (ports.isInTurn?.() === false) throw new CallFailure(OUT_OF_TURN);
   }
-  held.connection = undefined;
   const headers = { ...HEADERS, ...credentials, ...(body && { 'Content-Type': 'application/json' }) };
   const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
-  const result = await connection.request(sent, settings.responseTimeout, stop);
-  if (result.kind === 'response') return { ...result, path, body: parseJson(result.body) };
+  const began = ports.clock.now();
+  const isIdle = began - (held.usedAt ?? began) >= IDLE_AFTER;
+  const patience = Math.max(method === 'GET' ? PATIENCE.query : PATIENCE.change, 3 * learned.responseMs);
+  const timeout = Math.min(settings.responseTimeout, isIdle ? patience : Infinity);
+  // A canceled call must neither keep this connection nor close it normally, which would still deliver the request.
+  held.connection = undefined;
+  const result = await connection.request(sent, timeout, stop);
+  if (result.kind === 'response') {
+    if (stop?.aborted === true) connection.close();
+    [held.connection, held.usedAt] = [connection, ports.clock.now()];
+    if (method === 'GET') learned.responseMs = held.usedAt - began;
+    learned.closesConnections = !connection.isOpen();
+    return { ...result, path, body: parseJson(result.body) };
+  }
   if (result.kind === 'cancelled') throw new CallFailure(CALLED_OFF);
+  // Only a new connection shows whether the BMC has failed. The commands are idempotent, so they can be repeated too.
+  if (result.kind === 'stalled' ? isIdle : result.wasClosed && held.usedAt !== undefined)
+    return exchange(channel, request, credentials);
   const what = `did not complete ${method} ${showPath(path)}: ${result.reason}`;
   if (result.kind !== 'stalled') throw invalid(settings, what);
   const remedy = 'reset the BMC or, if it is only slow, increase shell_timeout';
@@ -109,7 +127,7 @@ async function exchange(
 
 /** Resolves a link or a redirect to a path on the BMC. Returns undefined if it leads elsewhere. */
 export function resolveLink(
-  { settings, learned }: Pick<Channel, 'settings' | 'learned'>,
+  { settings, learned }: Pick<Channel, 'settings'> & { readonly learned: Pick<Learned, 'address'> },
   reference: string,
   base = '/',
 ): string | undefined {

@@ -2,10 +2,11 @@
 
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentQuestion, type Answer, type BuiltInDriver, failed } from '#src/fencing/drivers/driver.ts';
-import { keepSessions, withCall } from './call.ts';
-import { detect, inspect } from './inspect.ts';
+import { withCall } from './call.ts';
+import { detect, inspect, ping } from './inspect.ts';
 import { REDFISH_METADATA } from './metadata.ts';
 import { powerCycle, powerOff, powerOn, readPower } from './power.ts';
+import { connectAhead, keepSessions } from './prepare.ts';
 import { sensorReader } from './sensor-reader.ts';
 import { REDFISH_AGENT, readSettings } from './settings.ts';
 
@@ -18,9 +19,9 @@ export const redfishDriver: BuiltInDriver = {
       if (action === 'off') return powerOff(call);
       if (action === 'on') return powerOn(call);
       if (action === 'reboot') return powerCycle(call);
-      const on = await readPower(call);
+      const power = await readPower(call);
       if (action !== 'status') return { kind: 'ok', text: '' };
-      return { kind: 'power', on, ...(call.discoveryMs > 0 && { discoveryMs: call.discoveryMs }) };
+      return { ...power, ...(call.discoveryMs > 0 && { discoveryMs: call.discoveryMs }) };
     });
   },
   ask: async (_, device, question) => ask(device, question),
@@ -29,6 +30,8 @@ export const redfishDriver: BuiltInDriver = {
   powerTimeout: 60_000,
   needsPrograms: () => false,
   keepSessions,
+  connectAhead,
+  ping,
   sensors: sensorReader,
   inspect,
   detect,

@@ -1,16 +1,24 @@
-/** Detects a Redfish service, and queries the identity of its system and the role of its account. */
+/** Detects and pings a Redfish service, and queries the identity of its system and the role of its account. */
 
 import type { FenceDevice } from '#src/config/model.ts';
 import { asLibraryReads, readsByLibrary } from '#src/fencing/drivers/attributes.ts';
-import type { AgentPorts, Detected, DeviceDetails } from '#src/fencing/drivers/driver.ts';
+import {
+  type AgentPorts,
+  type Answer,
+  type Detected,
+  type DeviceDetails,
+  failed,
+} from '#src/fencing/drivers/driver.ts';
 import { identityOf } from '#src/fencing/drivers/identity.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { withCall } from './call.ts';
 import { get, read, readSystem, serviceRoot } from './discovery.ts';
-import { connect } from './http.ts';
+import { type Channel, connect, send } from './http.ts';
 import { type Call, readRoot } from './login.ts';
+import { recall } from './memory.ts';
+import { CallFailure, refusal } from './messages.ts';
 import { field, isObject, label, link, links } from './resources.ts';
-import { HTTPS_PORT, REDFISH_AGENT } from './settings.ts';
+import { HTTPS_PORT, REDFISH_AGENT, readSettings } from './settings.ts';
 
 const LONGEST_DETECTION: Millis = 15_000;
 const LONGEST_QUERY: Millis = 25_000;
@@ -35,6 +43,28 @@ export async function detect(
     return { attributes: { ...ipport, ssl_fingerprint: fingerprint }, description: describe(body) };
   });
   return found !== undefined && 'attributes' in found ? found : undefined;
+}
+
+/** Reads the service root. Unlike other calls, this does not interrupt the sensors or use a kept connection. */
+export function ping(ports: AgentPorts, { attributes }: FenceDevice): Promise<Answer> | undefined {
+  const settings = readSettings(attributes);
+  if (settings.kind === 'unfit') return undefined;
+  const channel: Channel = {
+    ports,
+    settings,
+    learned: recall(ports.datagrams, settings),
+    held: {},
+    stop: undefined,
+  };
+  return send(channel, { method: 'GET', path: settings.root })
+    .then(
+      (reply): Answer =>
+        reply.status < 500 ? { kind: 'ok', text: '' } : refusal(settings, 'a request', reply).failed,
+    )
+    .catch((error: unknown) =>
+      error instanceof CallFailure ? error.failed : failed('garbage', errorMessage(error)),
+    )
+    .finally(() => channel.held.connection?.close());
 }
 
 /** Older BMCs name their vendor only as a key of `Oem`. */

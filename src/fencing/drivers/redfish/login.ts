@@ -7,7 +7,7 @@ import { CALLED_OFF } from '#src/fencing/drivers/driver.ts';
 import { type LoginLimit, loginLimit } from '#src/fencing/drivers/login-limit.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Channel, connect, localPath, type Request, resolveLink, send } from './http.ts';
-import type { Account, Held } from './memory.ts';
+import type { Account, Session } from './memory.ts';
 import { CallFailure, invalid, mustChangePassword, type Reply, refusal, rejectedLogin } from './messages.ts';
 import { link, messageNames } from './resources.ts';
 
@@ -18,22 +18,25 @@ export interface Call extends Channel {
   readonly password: () => Promise<string>;
   /** The time spent on requests whose results are remembered. */
   discoveryMs: Millis;
+  /** Set if the call uses a session only to save logins. A refused session then does not affect the account. */
+  prefersSession?: boolean;
 }
 
 /** How long a login waits for the outcome of another one. */
 const LOGIN_WAIT: Millis = 2_000;
 
 export async function sendAuthenticated(call: Call, request: Request): Promise<Reply> {
-  const { held } = call;
+  const { held, learned } = call;
   if (held.session !== undefined) {
     const reply = await send(call, request, { 'X-Auth-Token': held.session.token });
     if (!isRejected(reply)) return reply;
-    // A session that was opened in advance may have expired.
-    void logOut(call, held.session);
+    // A kept session may have expired.
+    if (learned.kept.session === held.session) learned.kept.session = undefined;
+    if (reply.status !== 401) void logOutSeparately(call, held.session);
     held.session = undefined;
   }
   const password = await call.password();
-  if (call.account.scheme === 'basic') {
+  if (call.account.scheme === 'basic' && call.prefersSession !== true) {
     // A power command with a known password does not wait for other requests.
     const wait = request.isCommand && call.account.accepted === password ? 0 : LOGIN_WAIT;
     const reply = await withinLimit(call, password, wait, async () =>
@@ -43,8 +46,8 @@ export async function sendAuthenticated(call: Call, request: Request): Promise<R
   }
   const { token } = await logIn(call);
   const reply = await send(call, request, { 'X-Auth-Token': token });
-  if (isRejected(reply)) throw reject(call, password, reply);
-  return reply;
+  if (!isRejected(reply)) return reply;
+  throw call.prefersSession === true ? noSession(call, password, reply) : reject(call, password, reply);
 }
 
 function isRejected(reply: Reply): boolean {
@@ -111,28 +114,35 @@ function reject(call: Call, password: string, reply: Reply): CallFailure {
   return new CallFailure(limitOf(call, password).refused(rejectedLogin(call.settings, reply)));
 }
 
-export async function logIn(call: Call): Promise<NonNullable<Held['session']>> {
+export async function logIn(call: Call): Promise<Session> {
   const { account, held, learned, settings } = call;
   const password = await call.password();
   return withinLimit(call, password, LOGIN_WAIT, async () => {
     if (learned.sessionsPath === undefined) await readRoot(call);
     const path = localPath(call, learned.sessionsPath ?? `${settings.root}SessionService/Sessions`);
-    const connection = await connect(call);
-    held.connection = undefined;
+    // The BMC may allow no second session.
+    const previous = learned.kept.session;
+    learned.kept.session = undefined;
+    if (previous?.location !== undefined)
+      await send(call, { method: 'DELETE', path: previous.location }, { 'X-Auth-Token': previous.token });
+    await connect(call);
     // The login is not canceled with the call, because only its response identifies the session to delete.
-    const channel = { ...call, held: { connection }, stop: undefined };
+    const channel = { ...call, held: { ...held }, stop: undefined };
+    held.connection = undefined;
     const reply = await send(channel, {
       method: 'POST',
       path,
       body: { UserName: settings.user, Password: password },
-    });
+    }).finally(() =>
+      call.stop.aborted ? channel.held.connection?.close() : Object.assign(held, channel.held),
+    );
     const token = reply.headers['x-auth-token'];
     if (reply.status >= 300 || token === undefined) throw loginFailure(call, password, reply);
     const [location] = [reply.headers['location'], link(reply.body)].flatMap(
       (one) => (one && resolveLink(call, one)) || [],
     );
     const session = { token, location };
-    if (call.stop.aborted) void logOut(call, session);
+    if (call.stop.aborted) void logOutSeparately(call, session);
     else held.session = session;
     if (mustChangePassword(reply)) throw reject(call, password, reply);
     // Basic may have failed only because the password was wrong at the time.
@@ -143,9 +153,17 @@ export async function logIn(call: Call): Promise<NonNullable<Held['session']>> {
   });
 }
 
+export class NoSession extends CallFailure {}
+
+function noSession(call: Call, password: string, reply: Reply): NoSession {
+  if ([400, 401, 403].includes(reply.status)) limitOf(call, password).inconclusive();
+  return new NoSession(refusal(call.settings, 'the login', reply).failed);
+}
+
 function loginFailure(call: Call, password: string, reply: Reply): CallFailure {
   const { status } = reply;
   const names = messageNames(reply.body);
+  if (call.prefersSession === true) return noSession(call, password, reply);
   if (status < 300) return invalid(call.settings, 'accepted the login, but returned no session token');
   if ([404, 405, 501].includes(status)) {
     // The BMC has no sessions, so the rejection of Basic was final.
@@ -169,10 +187,15 @@ export async function readRoot(channel: Channel): Promise<Reply> {
 }
 
 /** Deletes the session, even if its call has been canceled. Never rejects. */
-export async function logOut(channel: Channel, session: Held['session']): Promise<void> {
-  if (session?.location === undefined) return;
-  const request = { method: 'DELETE', path: session.location } as const;
-  await send({ ...channel, held: {}, stop: undefined }, request, { 'X-Auth-Token': session.token }).catch(
-    () => undefined,
-  );
+export async function logOut(channel: Channel, { token, location }: Session): Promise<void> {
+  if (location === undefined) return;
+  const request = { method: 'DELETE', path: location } as const;
+  await send({ ...channel, stop: undefined }, request, { 'X-Auth-Token': token }).catch(() => undefined);
+}
+
+/** Uses a connection of its own, so that the call does not have to wait. */
+async function logOutSeparately(call: Call, session: Session): Promise<void> {
+  const channel: Channel = { ...call, held: {} };
+  await logOut(channel, session);
+  channel.held.connection?.close();
 }

@@ -4,10 +4,17 @@ import { perDaemon } from '#src/fencing/drivers/per-daemon.ts';
 import type { Datagrams, HttpsConnection, Millis } from '#src/host/ports.ts';
 import type { RedfishSettings } from './settings.ts';
 
-/** What a call has opened on the BMC and not yet used or closed. */
+export interface Session {
+  readonly token: string;
+  readonly location: string | undefined;
+}
+
+/** What has been opened on the BMC and not yet closed. */
 export interface Held {
   connection?: HttpsConnection | undefined;
-  session?: { readonly token: string; readonly location: string | undefined } | undefined;
+  /** When the connection was last used, or else first kept. Undefined while it is new. */
+  usedAt?: Millis | undefined;
+  session?: Session | undefined;
 }
 
 export interface Learned {
@@ -25,8 +32,18 @@ export interface Learned {
   readonly slashed: Set<string>;
   /** The duration of the last TLS handshake. */
   handshakeMs: Millis;
-  /** Present while a fence is expected. It holds what was opened in advance for the power-off command. */
-  prepared?: Held | undefined;
+  /** The duration of the last GET request. */
+  responseMs: Millis;
+  /** Whether the BMC closed the connection after its last response. */
+  closesConnections?: boolean;
+  /** What stays open between calls. Concurrent calls share the session, but only one has the connection. */
+  readonly kept: Held;
+  /** One entry for each reason to expect a fence. The connection and the session are kept while there is any. */
+  readonly holds: Set<object>;
+  /** Whether the session is kept for the sensors. */
+  readsSensors?: boolean;
+  /** A connection that is being opened in advance. It is in `kept` by the time this resolves. */
+  connecting?: Promise<unknown> | undefined;
 }
 
 export interface Account {
@@ -41,7 +58,9 @@ export interface Account {
   interrupt?: () => void;
 }
 
-const learned = perDaemon((): Learned => ({ slashed: new Set(), handshakeMs: 0 }));
+const learned = perDaemon(
+  (): Learned => ({ slashed: new Set(), handshakeMs: 0, responseMs: 0, kept: {}, holds: new Set() }),
+);
 const accounts = perDaemon((): Account => ({ scheme: 'basic', wasRejected: false, calls: 0 }));
 
 /** The key includes all settings, so that a connection is never used under a different certificate or account. */

@@ -34,6 +34,11 @@ export const REDFISH_METADATA = renderMetadata({
       fallback: '/redfish/v1',
       text: 'Path of the service root',
     },
+    {
+      name: 'ignore_chassis',
+      type: 'boolean',
+      text: 'Accept that the system is off although its chassis reports on',
+    },
     { name: 'login_timeout', type: 'integer', fallback: '5', text: 'Seconds to wait for the TLS handshake' },
     { name: 'shell_timeout', type: 'integer', fallback: '15', text: 'Seconds to wait for each response' },
     POWER_WAIT,

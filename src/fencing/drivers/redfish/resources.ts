@@ -18,7 +18,7 @@ function string(value: unknown): string | undefined {
   return typeof value === 'string' && value !== '' ? value : undefined;
 }
 
-function list(value: unknown): readonly unknown[] {
+export function list(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [];
 }
 
@@ -87,6 +87,7 @@ function problemOf(sensor: unknown, kind: SensorFault['kind']): string | undefin
   if (field(sensor, 'Status', 'State') === 'Absent') return undefined;
   // Healthy fans and temperatures cross their warning thresholds as the load changes.
   if (health !== 'Critical' && (health !== 'Warning' || kind !== 'power')) return undefined;
-  if (field(sensor, 'LineInputVoltage') === 0) return 'lost input power';
+  if (field(sensor, 'LineInputVoltage') === 0 || field(sensor, 'LineInputStatus') === 'LossOfInput')
+    return 'lost input power';
   return health === 'Warning' ? 'a warning' : 'a critical state';
 }

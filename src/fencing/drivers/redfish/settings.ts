@@ -23,6 +23,8 @@ export interface RedfishSettings extends HttpsTarget {
   readonly root: string;
   /** The path of the system. If undefined, the system is discovered. */
   readonly system: string | undefined;
+  /** Whether the system's power state alone is accepted. */
+  readonly ignoresChassis: boolean;
   readonly responseTimeout: Millis;
 }
 
@@ -41,6 +43,7 @@ export function readSettings(attributes: Readonly<Record<string, string>>): Pars
       passwordScript: text('password_script', 'passwd_script'),
       root: path('redfish_uri', text('redfish_uri'))?.replace(/\/?$/, '/') ?? '/redfish/v1/',
       system: path('systems_uri', text('systems_uri')),
+      ignoresChassis: flag('ignore_chassis', text('ignore_chassis'), false),
       connectTimeout: CONNECT_TIMEOUT,
       handshakeTimeout: whole('login_timeout', text('login_timeout'), 5, 600) * 1_000,
       responseTimeout: whole('shell_timeout', text('shell_timeout'), 15, 600) * 1_000,

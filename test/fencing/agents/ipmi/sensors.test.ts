@@ -88,16 +88,16 @@ test('a fence closes the session before it logs in', async () => {
   expect(bmc.heard[before]).toEqual({ session: bmc.heard[0]?.session, command: CLOSE });
 });
 
-test('a call interrupts a reading that is waiting for a response, and the next reading succeeds', async () => {
+test('a command interrupts a reading that is waiting for a response, and the next reading succeeds', async () => {
   const { tap, reader, ports, device, bmc } = await stage();
   await reader.read();
   const { toBmc } = tap;
   tap.toBmc = () => {};
   const reading = reader.read();
   tap.toBmc = toBmc;
-  const status = callAgent(ports, device, 'status', 'node2');
+  const command = callAgent(ports, device, 'on', 'node2');
   expect(await reading).toBeUndefined();
-  expect(await status).toMatchObject({ kind: 'power', on: true });
+  expect(await command).toMatchObject({ kind: 'ok' });
   await expect.poll(bmc.sessions).toBe(0);
   expect(await reader.read()).toEqual([NO_POWER]);
 });

@@ -38,6 +38,25 @@ export async function setUp(options: RedfishOptions = {}, tls = TLS) {
   };
 }
 
+/** Advances the clock for the first request of each connection, and for each further one. */
+export function withLatency(
+  ports: AgentPorts,
+  skip: (ms: number) => void,
+  connectionMs: number,
+  requestMs: number,
+): AgentPorts {
+  const connect: AgentPorts['https']['connect'] = async (target, cancel) => {
+    skip(connectionMs - requestMs);
+    const connection = await ports.https.connect(target, cancel);
+    if (connection.kind !== 'connected') return connection;
+    return {
+      ...connection,
+      request: (...request) => connection.request(...request).finally(() => skip(requestMs)),
+    };
+  };
+  return { ...ports, https: { connect } };
+}
+
 export function failure(kind: string, reason: string): object {
   return { kind: 'failed', failure: kind, reason: expect.stringContaining(reason) };
 }

@@ -9,7 +9,7 @@ import { planMethod } from '#src/fencing/plan.ts';
 import type { Damage, Quirks } from '#test/fencing/support/redfish/quirks.ts';
 import { smallTree } from '#test/fencing/support/redfish/trees.ts';
 import { method, request } from '#test/fencing/support/world.ts';
-import { failure, OFF, ON, setUp } from './fixture.ts';
+import { failure, OFF, ON, setUp, withLatency } from './fixture.ts';
 
 const SYSTEM = '/redfish/v1/Systems/1';
 const CHASSIS = '/redfish/v1/Chassis/1';
@@ -56,11 +56,7 @@ describe('discovery', () => {
 
   test('is not part of the response time from which the fence delay is estimated', async () => {
     const { bmc, ports, skip } = await setUp();
-    const connect: typeof ports.https.connect = (target, cancel) => {
-      skip(60_000);
-      return ports.https.connect(target, cancel);
-    };
-    const { ms } = await checkDevice({ ...ports, https: { connect } }, bmc.builtIn(), 'node2');
+    const { ms } = await checkDevice(withLatency(ports, skip, 60_000, 60_000), bmc.builtIn(), 'node2');
     expect(Math.floor(ms / 60_000)).toBe(1);
   });
 
@@ -159,6 +155,32 @@ describe('a fence', () => {
   });
 });
 
+describe('a chassis that stays on', () => {
+  const STAYS_ON: Quirks = { chassisPowerState: 'On' };
+  async function fence({ bmc, ports, skip }: Awaited<ReturnType<typeof setUp>>, attributes = {}) {
+    const round = request({ methods: [method('bmc', bmc.builtIn(attributes))] });
+    return fenceOnce(round, withLatency(ports, skip, 30_000, 30_000), () => {}, new AbortController().signal);
+  }
+
+  test('prevents the proof, and the error has a remedy that works', async () => {
+    const fixture = await setUp({ quirks: STAYS_ON });
+    const reason = expect.stringMatching(
+      /its chassis \/redfish\/v1\/Chassis\/1 reports On.*ignore_chassis="yes"/,
+    );
+    expect(await fence(fixture)).toMatchObject({ kind: 'failed', reason });
+    expect(await fence(fixture, { ignore_chassis: 'yes' })).toMatchObject({ kind: 'proven' });
+  });
+
+  test.each([
+    ['is ignored on iLO', { PostState: 'FinishedPost' }, 'proven'],
+    ['still applies to other firmware from HPE', {}, 'failed'],
+  ])('%s', async (_, Hpe, kind) => {
+    const fixture = await setUp({ quirks: STAYS_ON });
+    Object.assign(fixture.bmc.tree[SYSTEM] ?? {}, { Oem: { Hpe } });
+    expect(await fence(fixture)).toMatchObject({ kind });
+  });
+});
+
 describe('the fence race', () => {
   test('is checked after the login and the stall check', async () => {
     const { bmc, call } = await setUp({ quirks: { basic: 'disabled' } });
@@ -203,7 +225,7 @@ describe('the fence race', () => {
     const began = ports.clock.now();
     const isInTurn = (): boolean => ports.clock.now() - began < 2_000 || bmc.machine.power === 'off';
     expect(await call('off', bmc.builtIn(), { ...slow, isInTurn })).toMatchObject({ kind: 'ok' });
-    expect(requests()).toEqual([RESET, expect.stringMatching(/^DELETE/)]);
+    expect(requests()).toEqual([RESET]);
     await kept?.open();
     kept?.release();
     await expect.poll(() => [bmc.openSessions(), bmc.connections()]).toEqual([0, 0]);

@@ -46,10 +46,37 @@ test.each([
   ['failed-fan', [{ kind: 'fan', name: 'Fan 1', problem: 'a critical state' }]],
   ['overheated', [{ kind: 'temperature', name: 'Inlet', problem: 'a critical state' }]],
   ['none', undefined],
-] as const)('reads the sensors (%s)', async (sensors, faults) => {
-  const { bmc, call, ports } = await setUp({ tree: smallTree(sensors && { sensors }) });
+] as const)('reads the sensors (%s) in both layouts', async (sensors, faults) => {
+  for (const subsystems of [false, true]) {
+    const { bmc, call, ports } = await setUp({
+      tree: smallTree({ subsystems, ...(sensors && { sensors }) }),
+    });
+    await call('status');
+    const reader = redfishDriver.sensors?.(ports, bmc.builtIn());
+    expect(await reader?.read()).toEqual(faults);
+    reader?.close();
+    await expect.poll(() => [bmc.openSessions(), bmc.connections()]).toEqual([0, 0]);
+  }
+});
+
+test('a refused session for the sensors neither hides them nor blocks a fence', async () => {
+  const quirks = {
+    fail: { method: 'POST', path: '/redfish/v1/SessionService/Sessions', status: 403, times: 9 },
+  } as const;
+  const { bmc, call, ports } = await setUp({ quirks, tree: smallTree({ sensors: 'failed-fan' }) });
   await call('status');
-  expect(await redfishDriver.sensors?.(ports, bmc.builtIn())?.read()).toEqual(faults);
+  const reader = redfishDriver.sensors?.(ports, bmc.builtIn());
+  expect([await reader?.read(), await reader?.read()]).toMatchObject([undefined, [{ kind: 'fan' }]]);
+  expect([await call('off'), bmc.machine.power]).toMatchObject([{ kind: 'ok' }, 'off']);
+});
+
+test('the sensors are unknown while the system reads off, which triggers a device check', async () => {
+  const { bmc, call, ports } = await setUp();
+  await call('status');
+  const reader = redfishDriver.sensors?.(ports, bmc.builtIn());
+  expect(await reader?.read()).toEqual([]);
+  bmc.quirks.powerState = 'Off';
+  expect(await reader?.read()).toBeUndefined();
 });
 
 test('another call interrupts the reading of the sensors', async () => {

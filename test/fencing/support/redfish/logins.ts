@@ -15,10 +15,13 @@ export class Logins {
   readonly #account: Account;
   readonly #quirks: Quirks;
   readonly #machine: Machine;
+  readonly #now: () => number;
+  readonly #usedAt = new Map<string, number>();
   #failures = 0;
   #created = 0;
 
-  constructor(account: Account, quirks: Quirks, machine: Machine) {
+  constructor(account: Account, quirks: Quirks, machine: Machine, now: () => number) {
+    this.#now = now;
     this.#account = account;
     this.#quirks = quirks;
     this.#machine = machine;
@@ -30,6 +33,7 @@ export class Logins {
 
   /** Handles a POST to the session collection. */
   open(request: RedfishRequest): Reply {
+    this.#expire();
     const body = jsonBody(request);
     const [user, password] = [at(body, 'UserName'), at(body, 'Password')];
     if (typeof user !== 'string' || typeof password !== 'string') return problem(400, 'PropertyMissing');
@@ -38,6 +42,7 @@ export class Logins {
     this.#created += 1;
     const [token, uri] = [`t0ken-${this.#created}`, `${canonical(request.path)}/${this.#created}`];
     this.sessions.set(token, uri);
+    this.#usedAt.set(token, this.#now());
     const notice = this.#quirks.passwordChangeRequired && {
       '@Message.ExtendedInfo': [{ MessageId: 'Base.1.8.PasswordChangeRequired' }],
     };
@@ -58,6 +63,8 @@ export class Logins {
   /** The rejection of a request, or undefined if the request may proceed. */
   reject({ method, headers }: RedfishRequest): Reply | undefined {
     const token = headers['x-auth-token'];
+    this.#expire();
+    if (typeof token === 'string') this.#usedAt.set(token, this.#now());
     const basic =
       this.#quirks.basic === 'disabled' ? undefined : /^Basic (.*)/.exec(headers.authorization ?? '');
     const accepted =
@@ -67,6 +74,11 @@ export class Logins {
     if (!accepted) return this.#unauthorized();
     const mustChange = this.#quirks.passwordChangeRequired && method !== 'DELETE';
     return mustChange ? problem(403, 'PasswordChangeRequired') : undefined;
+  }
+
+  #expire(): void {
+    for (const [token, usedAt] of this.#usedAt)
+      if (this.#now() - usedAt > (this.#quirks.sessionIdleMs ?? Infinity)) this.sessions.delete(token);
   }
 
   #verify(credentials: string): boolean {

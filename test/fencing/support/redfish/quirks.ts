@@ -36,6 +36,8 @@ interface AllQuirks {
   basic: 'unadvertised' | 'disabled';
   /** The number of concurrent sessions. Further logins get status 503. */
   sessionLimit: number;
+  /** A session expires after this time without a request. */
+  sessionIdleMs: number;
   /** After this many consecutive failed logins, the correct password is rejected too, until the quirk is removed. */
   lockoutAfter: number;
   /** A login succeeds, but every resource returns 403 with the message PasswordChangeRequired. */

@@ -38,6 +38,8 @@ export interface RedfishOptions {
   readonly address?: { readonly host: string; readonly port: number };
   /** The real power of a lab host, in place of `machine.power`. */
   readonly mains?: Chassis;
+  /** The clock on which sessions expire. */
+  readonly now?: () => number;
 }
 
 export interface RedfishService extends Omit<Controller, 'fence'> {
@@ -53,6 +55,10 @@ export interface RedfishService extends Omit<Controller, 'fence'> {
   readonly requests: RedfishRequest[];
   /** Whether any request contained an Authorization header, a session token, or a password. */
   readonly sawCredentials: () => boolean;
+  /** The number of TLS handshakes so far. */
+  readonly handshakes: () => number;
+  /** Closes the idle connections, as a BMC does after some seconds. */
+  readonly closeIdle: () => void;
   readonly openSessions: () => number;
   readonly locked: () => boolean;
   /** The SHA-256 fingerprint of the current certificate. */
@@ -82,7 +88,7 @@ export async function serveRedfish(tls: Certificate, options: RedfishOptions = {
   const { tree = smallTree(), account = { user: CONTROLLER_USER, password: CONTROLLER_PASSWORD } } = options;
   const quirks = structuredClone(options.quirks ?? {});
   const machine: Machine = { power: 'on', mood: 'obeys', orders: [], refusals: 0 };
-  const logins = new Logins(account, quirks, machine);
+  const logins = new Logins(account, quirks, machine, options.now ?? Date.now);
   const systems = new Systems(tree, quirks, machine, options.mains);
   const requests: RedfishRequest[] = [];
   let certificate = tls;
@@ -114,6 +120,10 @@ export async function serveRedfish(tls: Certificate, options: RedfishOptions = {
   };
   const server = createServer(tls, (message, response) => void handle(message, response));
   delayHandshakes(server, quirks);
+  let handshakes = 0;
+  server.on('secureConnection', () => {
+    handshakes += 1;
+  });
   return {
     ...(await listen(server, options.address)),
     machine,
@@ -127,6 +137,8 @@ export async function serveRedfish(tls: Certificate, options: RedfishOptions = {
         ({ headers, body }) =>
           'authorization' in headers || 'x-auth-token' in headers || body.includes('Password'),
       ),
+    handshakes: () => handshakes,
+    closeIdle: () => server.closeIdleConnections(),
     openSessions: () => logins.sessions.size,
     locked: () => logins.locked,
     fingerprint: () => fingerprintOf(certificate),

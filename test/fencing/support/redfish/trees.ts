@@ -26,6 +26,8 @@ export interface Layout {
   readonly second?: 'board' | 'server';
   /** Default: all sensors are healthy. `none` omits the Power and Thermal resources. */
   readonly sensors?: 'none' | 'failed-supply' | 'failed-fan' | 'overheated';
+  /** Has PowerSubsystem and ThermalSubsystem instead of Power and Thermal. */
+  readonly subsystems?: boolean;
 }
 
 const link = (uri: string): Resource => ({ '@odata.id': uri });
@@ -55,6 +57,7 @@ export function smallTree(layout: Layout = {}): Tree {
     }),
   });
   const hasSensors = layout.sensors !== 'none';
+  const groups = layout.subsystems ? ['PowerSubsystem', 'ThermalSubsystem'] : ['Power', 'Thermal'];
   const tree: Tree = {
     [SERVICE_ROOT]: {
       RedfishVersion: '1.6.0',
@@ -72,9 +75,9 @@ export function smallTree(layout: Layout = {}): Tree {
       ChassisType: second === 'server' ? 'Enclosure' : 'RackMount',
       PowerState: 'On',
       Links: { ComputerSystems: second === 'server' ? members : [link(own)] },
-      ...(hasSensors && { Power: link(`${chassis}/Power`), Thermal: link(`${chassis}/Thermal`) }),
+      ...(hasSensors && Object.fromEntries(groups.map((name) => [name, link(`${chassis}/${name}`)]))),
     },
-    ...(hasSensors && sensors(chassis, layout.sensors)),
+    ...(hasSensors && (layout.subsystems ? subsystems : sensors)(chassis, layout.sensors)),
   };
   return Object.fromEntries(Object.entries(tree).map(([uri, body]) => [uri, { ...link(uri), ...body }]));
 }
@@ -94,6 +97,28 @@ function sensors(chassis: string, fault: Layout['sensors']): Tree {
       ],
       Temperatures: [{ ...part('Inlet', hot), ReadingCelsius: hot ? 48 : 21, UpperThresholdCritical: 42 }],
     },
+  };
+}
+
+/** The same parts as `sensors`, with a resource for each. */
+function subsystems(chassis: string, fault: Layout['sensors']): Tree {
+  const old = sensors(chassis, fault);
+  const [power, thermal] = [`${chassis}/PowerSubsystem`, `${chassis}/ThermalSubsystem`];
+  const collection = (uri: string, group: string, name: string): Tree => {
+    const parts = (at(old[`${chassis}/${group}`], name) as Resource[]).map(
+      (part, index) => [`${uri}/${index}`, part] as const,
+    );
+    return { [uri]: { Members: parts.map(([member]) => link(member)) }, ...Object.fromEntries(parts) };
+  };
+  return {
+    [power]: { PowerSupplies: link(`${power}/PowerSupplies`) },
+    [thermal]: { Fans: link(`${thermal}/Fans`), ThermalMetrics: link(`${thermal}/ThermalMetrics`) },
+    [`${thermal}/ThermalMetrics`]: {
+      TemperatureReadingsCelsius: [{ Reading: 40 }, { DataSourceUri: `${chassis}/Sensors/0` }],
+    },
+    ...collection(`${power}/PowerSupplies`, 'Power', 'PowerSupplies'),
+    ...collection(`${thermal}/Fans`, 'Thermal', 'Fans'),
+    ...collection(`${chassis}/Sensors`, 'Thermal', 'Temperatures'),
   };
 }
 
