@@ -28,9 +28,14 @@ const HOURS = 2;
 async function ipmi(clock: Clock, options: Parameters<typeof smallBmc>[0]) {
   let logins = 0;
   const sensors = { records: Object.values(SERVER).map(sensorRecord), states: new Map() };
-  const bmc = await smallBmc({ sensors, ...options, now: clock.now, onLogin: () => {
-logins += 1;
-} });
+  const bmc = await smallBmc({
+    sensors,
+    ...options,
+    now: clock.now,
+    onLogin: () => {
+      logins += 1;
+    },
+  });
   return { device: bmc.ipmi(), logins: () => logins };
 }
 
@@ -99,8 +104,8 @@ function cluster(clock: ManualClock, device: FenceDevice, size: number) {
         checkDevices: ({ name }) => devices.checkNow(name, false),
       },
       (_, faults) => {
-readings += Number(faults !== undefined);
-},
+        readings += Number(faults !== undefined);
+      },
     );
     for (const watch of [devices, sensorWatch]) {
       watch.start();

@@ -52,8 +52,8 @@ async function afterEarlyReading(quirks: Quirks = {}) {
     waits,
     handshakes: () => bmc.handshakes() - before,
     lose: () => {
-generation += 1;
-},
+      generation += 1;
+    },
     trust: () => outagesOf(ports.clock, device, 'node2').trust(),
     fence: () =>
       fenceOnce(request({ methods: [method('bmc', device)] }), ports, () => {}, new AbortController().signal),
@@ -129,9 +129,14 @@ test.each<[Quirks, number, number]>([
   // The real time of the requests must not count.
   let now = 0;
   const still = { ...ports, clock: { ...ports.clock, now: () => now } };
-  const slow = withLatency(still, (ms) => {
-now += ms;
-}, 800, 100);
+  const slow = withLatency(
+    still,
+    (ms) => {
+      now += ms;
+    },
+    800,
+    100,
+  );
   expect(await checkDevice(slow, bmc.builtIn(), 'node2')).toMatchObject({
     latency: { readingMs: 100 * reading, fenceMs: 100 * fence },
   });
