@@ -166,6 +166,7 @@ describe('after an outage of the device', () => {
       'failed',
       'trusted',
     ],
+    ['a gap that has not ended makes the fence read first', ['on', 1_000, 'gap'], 'failed', 'failed'],
     ['"on" clears a gap', ['on', 'gap', 'on', 'off'], 'trusted', 'trusted'],
     [
       'a gap that lasts until the fence is an outage',

@@ -54,8 +54,8 @@ interface NodeOutages {
   readonly devices: Map<string, Outages>;
   /** When the last outage of each of the node's devices began. */
   readonly began: Map<string, { readonly device: FenceDevice; readonly at: Millis }>;
-  /** The devices that early calls have found unreachable since they last reported "on". */
-  readonly gaps: Set<FenceDevice>;
+  /** When the last gap of each device was noticed, unless the device has reported "on" since. */
+  readonly gaps: Map<FenceDevice, Millis>;
 }
 
 /** Outages per daemon. The key is the daemon's clock, because the simulator runs many daemons in one process. */
@@ -63,7 +63,7 @@ const daemons = new WeakMap<Clock, Map<string, NodeOutages>>();
 
 export function outagesOf(clock: Clock, device: FenceDevice, node: string): Outages {
   const nodes = daemons.get(clock) ?? new Map<string, NodeOutages>();
-  const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map(), gaps: new Set() };
+  const known: NodeOutages = nodes.get(node) ?? { devices: new Map(), began: new Map(), gaps: new Map() };
   daemons.set(clock, nodes.set(node, known));
   const key = JSON.stringify([device.agent, device.attributes]);
   const outages = known.devices.get(key) ?? createOutages(clock, device, known);
@@ -116,7 +116,9 @@ function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeO
   return {
     trust(isEarly = false) {
       applySharedOutages();
-      if (isEarly && !hasFailed && [...gaps].some(isSame)) return 'failed';
+      // Until the device has responded again, a fence also starts with a reading, as it does after an outage.
+      const hasGap = [...gaps].some(([other, at]) => isSame(other) && (isEarly || at > respondedAt));
+      if (hasGap && !hasFailed) return 'failed';
       return isTrusted() ? 'trusted' : off === undefined ? 'failed' : 'settling';
     },
     lastResult: () => (clock.now() - (askedAt ?? Infinity) >= OVERDUE ? 'silent' : lastResult),
@@ -132,8 +134,12 @@ function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeO
       if (answer.kind === 'failed') {
         if (['cancelled', 'missing', 'postponed'].includes(answer.failure)) return;
         if (action === 'off' && answer.failure === 'refused' && answer.ms < PROMPT) return;
+        const isFirst = failingSince === undefined;
         failingSince ??= now - answer.ms;
-        if (isEarly && !hasFailed && isGap(answer, failingSince)) return void gaps.add(device);
+        if (isEarly && !hasFailed && isGap(answer, failingSince)) {
+          if (isFirst) gaps.set(device, now);
+          return;
+        }
         if (!fail(now) || isDown) return;
         isDown = true;
         began.set(device.name, { device, at: now });
@@ -141,7 +147,7 @@ function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeO
       }
       [isDown, respondedAt, failingSince] = [false, now, undefined];
       if (answer.kind === 'power') {
-        if (answer.on) for (const other of gaps) if (isSame(other)) gaps.delete(other);
+        if (answer.on) for (const other of gaps.keys()) if (isSame(other)) gaps.delete(other);
         hasFailed &&= !answer.on;
         off = answer.on ? undefined : { first: off?.first ?? now, last: now - answer.ms };
         if (!answer.on) acceptedAt = -Infinity;
