@@ -167,6 +167,7 @@ describe('after an outage of the device', () => {
       'trusted',
     ],
     ['a gap that has not ended makes the fence read first', ['on', 1_000, 'gap'], 'failed', 'failed'],
+    ['a gap that ends late is an outage', ['on', 'gap', 16_000, 'off'], 'settling', 'settling'],
     ['"on" clears a gap', ['on', 'gap', 'on', 'off'], 'trusted', 'trusted'],
     [
       'a gap that lasts until the fence is an outage',

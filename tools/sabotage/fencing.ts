@@ -97,6 +97,14 @@ export const FENCING: readonly Sabotage[] = [
     scenario: 'bmc-restarts-while-its-node-is-cut-off',
   },
   {
+    name: 'restart-is-a-gap',
+    what: 'A BMC that has failed a call of the fence itself is trusted as if it had only lost its link.',
+    rules: ['S1', 'S2'],
+    patches: [{ file: 'fencing/agents/outages.ts', find: 'if (isEarly && !hasFailed &&', replace: 'if (!hasFailed &&' }],
+    seeds: 0,
+    scenario: 'fast-failover-bmc-restart-outlasts-the-deadtime',
+  },
+  {
     name: 'old-fence-counts',
     what: 'A fence of one incarnation of a node also applies to its later incarnations.',
     rules: ['S1', 'S2'],

@@ -107,6 +107,12 @@ function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeO
     }
   }
 
+  function startOutage(at: Millis): void {
+    if (!fail(at) || isDown) return;
+    isDown = true;
+    began.set(device.name, { device, at });
+  }
+
   const isSame = (other: FenceDevice): boolean => other === device || sharesBmc(other, device);
 
   function isGap(answer: AgentAnswer, since: Millis): boolean {
@@ -140,11 +146,10 @@ function createOutages(clock: Clock, device: FenceDevice, { began, gaps }: NodeO
           if (isFirst) gaps.set(device, now);
           return;
         }
-        if (!fail(now) || isDown) return;
-        isDown = true;
-        began.set(device.name, { device, at: now });
-        return;
+        return startOutage(now);
       }
+      // A call can wait so long for a restarting BMC that it succeeds.
+      if (gaps.has(device) && !hasFailed && now - (failingSince ?? now) >= LONGEST_GAP) startOutage(now);
       [isDown, respondedAt, failingSince] = [false, now, undefined];
       if (answer.kind === 'power') {
         if (answer.on) for (const other of gaps.keys()) if (isSame(other)) gaps.delete(other);
