@@ -22,6 +22,8 @@ const TABLE: Readonly<Record<PeerState, Readonly<Partial<Record<PeerEvent, PeerS
 
 /** The number of keepalives that a healthy node may miss through delay or packet loss. */
 export const MISSED_KEEPALIVES = 2;
+/** A heartbeat is overdue after this many keepalives. */
+export const OVERDUE = 1.5;
 
 /** Returns the next state. An event that does not apply leaves the state unchanged. */
 export function nextPeerState(state: PeerState, event: PeerEvent): PeerState {

@@ -2,9 +2,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
-
-/** A heartbeat is overdue after this many keepalives. */
-export const OVERDUE = 1.5;
+import { OVERDUE } from '#src/membership/peer-machine.ts';
 
 export function markingLatePeers<Ports extends AgentPorts>(
   { config, membership }: Pick<NodeContext, 'config' | 'membership'>,

@@ -7,13 +7,12 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
-import { OVERDUE } from '#src/cluster/fence-devices/late-peers.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Evidence, type EvidenceQuery, findEvidence } from '#src/fencing/evidence.ts';
 import { type Millis, type Probes, pause } from '#src/host/ports.ts';
 import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
-import { isHeard } from '#src/membership/peer-machine.ts';
+import { isHeard, OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 import type { DeviceMonitor } from './device-monitor.ts';

@@ -4,7 +4,6 @@
  */
 
 import type { ExpectedFailover, FailureKind } from '#src/api/types/fencing-status.ts';
-import { OVERDUE } from '#src/cluster/fence-devices/late-peers.ts';
 import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
@@ -20,6 +19,7 @@ import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
