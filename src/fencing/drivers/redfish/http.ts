@@ -26,7 +26,7 @@ const MAX_REDIRECTS = 3;
 /** A connection that has been idle for this long may have been dropped without notice. */
 const IDLE_AFTER: Millis = 500;
 /** The least time to wait on an idle connection before a request is repeated on a new one. */
-const PATIENCE = { query: 1_000, change: 3_000 } as const;
+const IDLE_TIMEOUT = { query: 1_000, change: 3_000 } as const;
 
 /** Ensures that the channel holds a verified connection for its next request. */
 export async function connect({ ports, settings, learned, held, stop }: Channel): Promise<HttpsConnection> {
@@ -103,8 +103,11 @@ async function exchange(
   const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
   const began = ports.clock.now();
   const isIdle = began - (held.usedAt ?? began) >= IDLE_AFTER;
-  const patience = Math.max(method === 'GET' ? PATIENCE.query : PATIENCE.change, 3 * learned.responseMs);
-  const timeout = Math.min(settings.responseTimeout, isIdle ? patience : Infinity);
+  const idleTimeout = Math.max(
+    method === 'GET' ? IDLE_TIMEOUT.query : IDLE_TIMEOUT.change,
+    3 * learned.responseMs,
+  );
+  const timeout = Math.min(settings.responseTimeout, isIdle ? idleTimeout : Infinity);
   // A canceled call must neither keep this connection nor close it normally, which would still deliver the request.
   held.connection = undefined;
   const result = await connection.request(sent, timeout, stop);
