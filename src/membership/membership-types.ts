@@ -51,6 +51,8 @@ export interface MembershipDelegate
   lacksWitness?(): boolean;
   /** Whether this node currently uses the two-node rule although the cluster has a witness. */
   isIndependent?(): boolean;
+  /** False if a vote from the witness is not enough to fence the nodes that are missing at startup. */
+  mayFenceAtStartUp?(): boolean;
   /** See Heartbeat.race. */
   raceTerms?(): Heartbeat['race'];
   /** This node has stalled (see StallCheck), so queued operations must not start. */

@@ -184,6 +184,7 @@ export class Membership {
       confirmedDown: () => this.confirmedDown,
       recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
+      mayFenceAtStartUp: () => delegate.mayFenceAtStartUp?.() !== false,
       isIndependent: () => delegate.isIndependent?.() === true,
       quorate: () => delegate.quorate?.() !== false,
       unread: () =>

@@ -38,6 +38,7 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   readonly votePromised: () => boolean;
   /** See MembershipDelegate. */
   readonly isIndependent: () => boolean;
+  readonly mayFenceAtStartUp: () => boolean;
   readonly quorate: () => boolean;
   /** The nodes whose addresses have sent unreadable datagrams within the last deadtime. */
   readonly unread: () => readonly NodeId[];
@@ -188,7 +189,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       known,
       quorateByVotes: decides && judgeQuorum({ ...votes, twoNode: false }, here, promised).quorate,
       quorate: judgeQuorum(votes, here, promised).quorate,
-      startupFencing: config.startupFencing,
+      startupFencing: config.startupFencing && deps.mayFenceAtStartUp(),
       quorateWithWitness: votes.witness !== undefined && judgeQuorum(votes, here, true).quorate,
       resumes: canResume
         ? { ...config, isTwoNode: !decides || isIndependent, refusing: refusing(now) }

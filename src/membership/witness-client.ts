@@ -47,6 +47,8 @@ export interface WitnessState {
   readonly grant: { readonly epoch: Epoch; readonly since: Millis } | undefined;
   /** The nodes that hold the vote according to the last response. */
   readonly holders: readonly NodeId[];
+  /** The view of those nodes. */
+  readonly holderEpoch: Epoch | undefined;
   /** The reason for the last refusal, or empty. */
   readonly why: string;
 }
@@ -102,6 +104,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   let grant: Grant | undefined;
   let refusal: { readonly epoch: Epoch; readonly why: string } | undefined;
   let holders: readonly NodeId[] = [];
+  let holderEpoch: Epoch | undefined;
   let expiry: Cancel = () => {};
   let timer: Cancel = () => {};
   let stopped = false;
@@ -175,6 +178,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     lastAnswer = clock.now();
     lastKey = key;
     holders = answer.holder?.members ?? [];
+    holderEpoch = answer.holder?.epoch;
     // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
     const holder = answer.holder?.epoch;
     const isOwn = holder?.proposer === self.id && sameIncarnation(holder.incarnation, self.incarnation);
@@ -269,6 +273,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
         silentFor: lastAnswer === undefined ? undefined : clock.now() - lastAnswer,
         grant: grant && { epoch: grant.epoch, since: grant.since },
         holders,
+        holderEpoch,
         why: refusal?.why ?? '',
       };
     },

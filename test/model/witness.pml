@@ -11,6 +11,8 @@
  * | recordAlone            | roleAlone in cluster/quorum/role-rules.ts               |
  * | fenceByTimeout         | dependsOnWitness in cluster/ledger/witness-role.ts      |
  *
+ * Both nodes have stored `optional` before the model begins.
+ *
  * Each switch disables one measure: NO_NEUTRAL, NO_WITNESS_CHECK, NO_VOTE_FIRST, KEEP_AFTER_BOOT and TRUST_DEPARTURE.
  */
 #ifndef EMAX

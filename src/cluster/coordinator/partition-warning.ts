@@ -4,7 +4,6 @@
  */
 
 import type { CommandResult } from '#src/api/types/commands.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
@@ -23,7 +22,7 @@ export function partitionWarning(result: CommandResult, { config, view, quorum, 
   const away = config.nodes.filter(({ id }) => !view.members.some((member) => member.id === id));
   // In a two-node cluster, either node may act alone until it is fenced.
   const rivals = quorum.quorate
-    ? away.filter(({ id }) => votesOf(config).twoNode && lost.includes(id))
+    ? away.filter(({ id }) => quorum.isContested === true && lost.includes(id))
     : away;
   if (rivals.length === 0) return result;
   const names = rivals.map(({ name }) => name).join(', ');

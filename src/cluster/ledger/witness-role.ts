@@ -20,8 +20,10 @@ import { votesOf } from './votes.ts';
 export const WITNESS_ROLE_KEY = 'witness-role';
 
 export interface WitnessRole {
-  /** Either node may become independent, so a fence by timeout requires `lastVote`. Both have stored this beforehand. */
+  /** Either node may become independent, so a fence by timeout requires `lastVote`. */
   readonly optional?: true;
+  /** Both nodes have stored `optional`. Only then may one of them become independent. */
+  readonly agreed?: true;
   /** The boots in which the nodes are independent. */
   readonly independent?: readonly string[];
   /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */
@@ -64,6 +66,12 @@ export function mayBeIndependent(ledger: Ledger): boolean {
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const { optional, lastVote } = witnessRole(ledger);
   return optional !== true || former.some((one) => one.node === node && sameEpoch(one.epoch, lastVote));
+}
+
+/** Whether the node's last known boot is independent, and may still be running. */
+export function mayRunIndependently(ledger: Ledger, node: NodeId): boolean {
+  const { standing, incarnation } = nodeRecord(ledger, node);
+  return standing !== 'fenced' && standing !== 'left' && isIndependent(ledger, incarnation?.boot);
 }
 
 /** The boots of this node, including the current one, across which its peer has not run on its own. */

@@ -42,7 +42,15 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
 export interface QuorumController
   extends Pick<
       QuorumWatch,
-      'start' | 'now' | 'formerHolders' | 'useKeys' | 'witnessKey' | 'waits' | 'warnings' | 'stop'
+      | 'start'
+      | 'now'
+      | 'mayFenceAtStartUp'
+      | 'formerHolders'
+      | 'useKeys'
+      | 'witnessKey'
+      | 'waits'
+      | 'warnings'
+      | 'stop'
     >,
     Pick<IsolationCheck, 'permit' | 'afterGrace' | 'peerChanged'> {
   /** See AgreementHost.proposing. */
@@ -78,7 +86,13 @@ export function quorumDelegate(
 ): Required<
   Pick<
     MembershipDelegate,
-    'proposing' | 'votePromised' | 'quorate' | 'feedsBmc' | 'lacksWitness' | 'isIndependent'
+    | 'proposing'
+    | 'votePromised'
+    | 'quorate'
+    | 'feedsBmc'
+    | 'lacksWitness'
+    | 'isIndependent'
+    | 'mayFenceAtStartUp'
   >
 > {
   return {
@@ -87,6 +101,7 @@ export function quorumDelegate(
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
     isIndependent: () => quorum().isIndependent(),
+    mayFenceAtStartUp: () => quorum().mayFenceAtStartUp(),
     lacksWitness: () => quorum().witness()?.reachable === false,
   };
 }
@@ -201,7 +216,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   function changed(): void {
     isolation.witnessChanged();
     const { agreement } = membership();
-    if (agreement.isCoordinator && formed.quorate !== (watch.now().quorate || watch.promised())) {
+    if (agreement.isCoordinator && (watch.promised() || formed.quorate !== watch.now().quorate)) {
       log.info({ reason: watch.now().reason }, 'quorum has changed; forming a new view');
       agreement.abandonView();
     }
@@ -260,6 +275,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     useKeys: watch.useKeys,
     witnessKey: watch.witnessKey,
     now: watch.now,
+    mayFenceAtStartUp: watch.mayFenceAtStartUp,
     formerHolders: watch.formerHolders,
     witness: watch.status,
     waits: () => [...noQuorum.waits(), ...watch.waits(), ...(watchdog?.waits() ?? [])],

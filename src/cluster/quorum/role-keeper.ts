@@ -2,6 +2,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import {
+  isIndependent,
   isWitnessedPair,
   WITNESS_ROLE_KEY,
   type WitnessRole,
@@ -12,14 +13,15 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { hasAbility } from '#src/membership/peer-view.ts';
+import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
+import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
 import type { View } from '#src/membership/types.ts';
-import { neutralRole, roleAlone, roleTogether } from './role-rules.ts';
+import { neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
 import type { QuorumWatch } from './watch.ts';
 
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
   readonly view: View;
-  readonly watch: Pick<QuorumWatch, 'status' | 'holdsVote' | 'formerHolders'>;
+  readonly watch: Pick<QuorumWatch, 'status' | 'hasOwnVote' | 'formerHolders'>;
 }
 
 export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
@@ -30,30 +32,44 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
   const isOptional = config().quorum.witness?.optional === true;
   /** Since when both nodes have stored the neutral record, in monotonic ms. */
   let neutralSince: Millis | undefined;
+  let votedAt = clock.now();
 
   const store = async (role: WitnessRole | null): Promise<boolean> =>
     !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
 
+  function witnessState({ heartbeat }: PeerView): TogetherFacts['witness'] {
+    const isUnreachable = watch.status()?.reachable === false || heartbeat?.lacksWitness === true;
+    if (isUnreachable) return 'unusable';
+    if (!watch.hasOwnVote())
+      return clock.now() - votedAt > config().heartbeat.deadtime ? 'unusable' : 'unknown';
+    votedAt = clock.now();
+    // During a change of cluster.xml, the peer may still run without a witness.
+    const hasNoWitness =
+      heartbeat?.race?.twoNode === true && !isIndependent(agreement.ledger, heartbeat.incarnation.boot);
+    return hasNoWitness ? 'unknown' : 'voted';
+  }
+
   async function together({ id }: NodeConfig): Promise<void> {
     const seen = deps.membership().peer(id);
-    const isUnreachable = watch.status()?.reachable === false || seen?.heartbeat?.lacksWitness === true;
+    const lastContact = Math.max(seen?.silentFor ?? Infinity, seen?.unheardFor ?? Infinity);
+    // If the peer fails together with the witness, the record must stay as it is until the witness returns.
+    if (seen === undefined || lastContact > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive) return;
     const current = witnessRole(agreement.ledger);
-    const facts = {
+    const isAccepted = isOptional && hasAbility(seen, 'optional-witness');
+    const wanted = roleTogether({
       epoch: view.epoch,
       boots,
-      isOptional: isOptional && hasAbility(seen, 'optional-witness'),
-      witness: isUnreachable ? 'unreachable' : watch.holdsVote() ? 'voted' : 'unknown',
-    } as const;
-    const wanted = roleTogether(current, facts);
+      isOptional: isAccepted,
+      witness: witnessState(seen),
+    });
     if (sameJson(wanted, current)) return;
-    if (wanted.optional) {
+    if (wanted.optional || current.optional) {
       if (neutralSince === undefined) {
-        if (!(await store(neutralRole(current, facts.isOptional)))) return;
+        if (!(await store(neutralRole(current, isAccepted)))) return;
         neutralSince = clock.now();
       }
       // An independent node has fed its watchdog unconditionally until now, and a timeout counts from the last heartbeat.
-      const oldest = Math.max(seen?.silentFor ?? Infinity, seen?.unheardFor ?? Infinity);
-      if (wanted.lastVote !== undefined && oldest >= clock.now() - neutralSince) return;
+      if (wanted.independent === undefined && lastContact >= clock.now() - neutralSince) return;
     }
     neutralSince = undefined;
     if ((await store(wanted)) && wanted.independent !== undefined)
@@ -64,7 +80,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
   }
 
   async function alone(node: NodeConfig): Promise<void> {
-    if (!watch.holdsVote()) return;
+    if (!watch.hasOwnVote()) return;
     const current = witnessRole(agreement.ledger);
     const { standing, incarnation } = nodeRecord(agreement.ledger, node.id);
     const survivesFence = node.fence.some((method) => isStorageMethod(node, method));

@@ -8,8 +8,8 @@ export interface TogetherFacts {
   readonly boots: readonly string[];
   /** Whether cluster.xml makes the witness optional, and both daemons know the rules for that. */
   readonly isOptional: boolean;
-  /** `voted`: the view has the vote, and both nodes use the witness. `unreachable`: one of them cannot reach it. */
-  readonly witness: 'voted' | 'unreachable' | 'unknown';
+  /** `voted`: the view has the vote, and both nodes use the witness. `unusable`: one of them cannot get its vote. */
+  readonly witness: 'voted' | 'unusable' | 'unknown';
 }
 
 export interface AloneFacts {
@@ -29,17 +29,15 @@ export interface AloneFacts {
 const BOOTS_KEPT = 8;
 
 /** The record without any permission. It lies between two different values, because each node stores a change separately. */
-export function neutralRole({ optional }: WitnessRole, isOptional: boolean): WitnessRole {
-  return optional || isOptional ? { optional: true } : {};
+export function neutralRole({ agreed }: WitnessRole, isOptional: boolean): WitnessRole {
+  return { optional: true, ...(agreed && isOptional && { agreed }) };
 }
 
 /** For a view with both nodes. */
-export function roleTogether(current: WitnessRole, facts: TogetherFacts): WitnessRole {
-  const { epoch, boots, isOptional, witness } = facts;
-  const neutral = neutralRole(current, isOptional);
-  if (witness === 'voted') return { ...neutral, lastVote: epoch, confirmedIn: boots };
-  if (witness === 'unreachable' && isOptional) return { ...neutral, independent: boots };
-  return neutral;
+export function roleTogether({ epoch, boots, isOptional, witness }: TogetherFacts): WitnessRole {
+  const role: WitnessRole = isOptional ? { optional: true, agreed: true } : {};
+  if (witness === 'voted') return { ...role, lastVote: epoch, confirmedIn: boots };
+  return witness === 'unusable' && isOptional ? { ...role, independent: boots } : role;
 }
 
 /** For a view of one node that has the witness's vote. */
@@ -47,12 +45,16 @@ export function roleAlone(
   current: WitnessRole,
   { boot, isOptional, peerVote, peer }: AloneFacts,
 ): WitnessRole {
-  const { optional, lastVote, confirmedIn = [] } = current;
+  const { optional, agreed, lastVote, confirmedIn = [] } = current;
   const isDown = peer.standing === 'fenced' || peer.standing === 'left';
   const kept = current.independent ?? [];
-  const becomesIndependent = isOptional && optional && isDown && !kept.includes(boot);
+  const becomesIndependent = isOptional && agreed && isDown && !kept.includes(boot);
   const independent = becomesIndependent ? [...kept, boot].slice(-BOOTS_KEPT) : kept;
-  const role: WitnessRole = { ...(optional && { optional }), ...(independent.length > 0 && { independent }) };
+  const role: WitnessRole = {
+    ...(optional && { optional }),
+    ...(agreed && { agreed }),
+    ...(independent.length > 0 && { independent }),
+  };
   if (peerVote === undefined) return role;
   if (sameEpoch(peerVote, lastVote)) {
     const boots = confirmedIn.includes(boot) ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);

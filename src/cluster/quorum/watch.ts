@@ -5,13 +5,14 @@
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { votesIn } from '#src/cluster/ledger/witness-role.ts';
+import { mayRunIndependently, votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Datagrams, Random } from '#src/host/ports.ts';
+import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
-import type { Epoch, Member, NodeId } from '#src/membership/types.ts';
+import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 
@@ -38,6 +39,10 @@ export interface QuorumWatch {
   promised(): boolean;
   /** Whether this node itself has the witness's vote, for its active view. */
   holdsVote(): boolean;
+  /** Whether the witness has recorded its vote for exactly the active view and its members. */
+  hasOwnVote(): boolean;
+  /** Whether a first view may fence missing nodes. An independent peer may have fenced this node and be running everything. */
+  mayFenceAtStartUp(): boolean;
   readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
   readonly witnessKey: WitnessClient['key'];
@@ -112,22 +117,37 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     return count(request.members, true).quorate ? request : undefined;
   }
 
+  /** Whether the vote has gone to a later view, or to other members under the same epoch, after a failed proposal. */
+  function isOvertaken({ epoch, members }: View): boolean {
+    const { holderEpoch, holders = [] } = client?.state ?? {};
+    const order = holderEpoch === undefined ? -1 : compareEpochs(holderEpoch, epoch);
+    return order > 0 || (order === 0 && holders.length !== members.length);
+  }
+
+  function mayFenceAtStartUp(): boolean {
+    const { nodes, quorum } = deps.config();
+    const { ledger } = deps.membership().agreement;
+    return (
+      quorum.startupFencing && !nodes.some(({ id }) => id !== self.id && mayRunIndependently(ledger, id))
+    );
+  }
+
   function wanted(): Wish | undefined {
     const { agreement, waiting } = deps.membership();
     const view = agreement.activeView;
     if (view !== undefined) {
       const members = idsOf(view.members);
       // The vote may have gone to a later epoch. In that case it is requested for the next view.
-      const needsNewView = agreement.isCoordinator && !judge(view.epoch, members).quorate;
+      const needsNewView =
+        agreement.isCoordinator &&
+        (!judge(view.epoch, members).quorate || (witness?.optional === true && isOvertaken(view)));
       return useful({ epoch: needsNewView ? next() : view.epoch, members });
     }
     const { decision } = waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return undefined;
     const { missing, keepsProofs } = decision.decision;
     const members = deps.config().nodes.flatMap(({ id }) => (missing.includes(id) ? [] : id));
-    return keepsProofs || deps.config().quorum.startupFencing
-      ? useful({ epoch: next(), members })
-      : undefined;
+    return keepsProofs || mayFenceAtStartUp() ? useful({ epoch: next(), members }) : undefined;
   }
 
   function promised(): boolean {
@@ -166,6 +186,11 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       const view = deps.membership().agreement.activeView;
       return client !== undefined && view !== undefined && client.granted(view.epoch);
     },
+    hasOwnVote() {
+      const view = deps.membership().agreement.activeView;
+      return view !== undefined && client?.granted(view.epoch) === true && !isOvertaken(view);
+    },
+    mayFenceAtStartUp,
     formerHolders: (epoch) => client?.formerHolders(epoch) ?? [],
     witnessKey: () => client?.key(),
     useKeys: (keys) => client?.useKeys(keys),

@@ -80,7 +80,7 @@ const witness: Proposal = (config, { kind }) => {
   const { nodes, quorum, heartbeat } = config;
   if (quorum.witness !== undefined || nodes.length % 2 === 1 || isServiceFailure(kind)) return undefined;
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0) + 1;
-  const asked = { host: OUTSIDE, port: heartbeat.port, votes: 1 };
+  const asked = { host: OUTSIDE, port: heartbeat.port, votes: 1, optional: true } as const;
   return {
     text: 'a <witness> on a third host',
     config: {

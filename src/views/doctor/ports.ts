@@ -82,7 +82,7 @@ export function healthyPorts({ tests, tooOld }: PortReport): readonly HealthyAre
 export function witnessFindings({ node, witness }: StatusDocument): readonly Finding[] {
   if (witness === undefined) return [];
   const { address, port } = witness;
-  const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote if the nodes lose contact. Check that picket-witness is running and that the firewalls allow this port`;
+  const text = `the witness (${address}) does not respond on ${port}/udp, so it cannot vote. Check that picket-witness is running and that the firewalls allow this port`;
   const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
   const symptom = { kind: 'unreachable', from: node, effect: `${node} cannot reach the witness` } as const;
   return [
