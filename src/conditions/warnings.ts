@@ -267,7 +267,7 @@ export const WARNINGS = {
   },
   'watchdog.timeout-differs': {
     area: 'fencing',
-    meaning: 'A changed watchdog timeout only applies after a reboot.',
+    meaning: 'A changed watchdog timeout or lease only applies after a reboot.',
     render: ({ active, configured }: Named<'active' | 'configured'>) => ({
       summary: `the watchdog timeout is ${active}, not the configured ${configured}; the new timeout applies after a reboot`,
     }),

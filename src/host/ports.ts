@@ -354,8 +354,11 @@ export interface Watchdogs {
    * Opens the watchdog with that timeout (whole seconds) and feeds it once. With `running`, the watchdog may already be
    * protecting services, so it keeps its timeout and is never stopped. Rejects with HostError, including ENOENT (no
    * such device), EBUSY (held by another program) and EINVAL (unsupported timeout).
+   *
+   * With `leaseEnd`, a process that outlives the daemon holds the device and feeds it until that monotonic time. Each call
+   * of `feed` then only reads the time again, and passes it on before it returns.
    */
-  open(device: string, timeout: Millis, running: boolean): Promise<Watchdog>;
+  open(device: string, timeout: Millis, running: boolean, leaseEnd?: () => Millis): Promise<Watchdog>;
 }
 
 export interface Watchdog {

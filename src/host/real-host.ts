@@ -36,20 +36,26 @@ export function createHost(options: HostOptions): Host {
   const log = createLog({ level: options.logLevel, ...logForm(process.env) });
   const commands = createCommands(options.spawn);
   const files = probedFiles(createFiles(), commands);
+  const clock = createClock();
+  const { runDirectory } = options;
   return {
-    clock: createClock(),
+    clock,
     random: createRandom(),
     datagrams: createDatagrams(),
     sessions: createSessions(),
     probes: createProbes(),
     commands,
-    files: options.runDirectory === undefined ? files : memoryFiles(files, options.runDirectory),
+    files: runDirectory === undefined ? files : memoryFiles(files, runDirectory),
     log,
     kernel: createKernel(options),
     https: createHttps(files),
     webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
-    watchdogs: createWatchdogs(commands, options.watchdog),
+    watchdogs: createWatchdogs(
+      commands,
+      options.watchdog,
+      runDirectory === undefined ? undefined : { commands, clock, runDirectory },
+    ),
     localBmc: createLocalBmc(commands),
     notify: createNotify({
       env: process.env,

@@ -14,6 +14,7 @@ import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { USUAL_PATH } from './usual-path.ts';
+import { type FeederDeps, openFeeder, type WatchdogFacts } from './watchdog-feeder.ts';
 
 const WDCTL_TIMEOUT: Millis = 5_000;
 const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
@@ -21,39 +22,49 @@ const FEED = '\0';
 const STOP = 'V';
 const WDIOF_MAGICCLOSE = 0x100;
 
-type Facts = Omit<Watchdog, 'feed' | 'close'>;
-
 /** Driver information from sysfs. The timeout is unknown on a kernel without watchdog sysfs support. */
-type DriverFacts = Omit<Facts, 'timeout' | 'isFile'> & { readonly timeout: Millis | undefined };
+type DriverFacts = Omit<WatchdogFacts, 'timeout' | 'isFile'> & { readonly timeout: Millis | undefined };
 
 const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayout: false };
 
-/** `instead` overrides the requested device. */
-export function createWatchdogs(commands: Pick<Commands, 'run'>, instead?: string): Watchdogs {
+/** `instead` overrides the requested device. A lease requires `feeder`. */
+export function createWatchdogs(
+  commands: Pick<Commands, 'run'>,
+  instead?: string,
+  feeder?: FeederDeps,
+): Watchdogs {
   // The daemon has already reported a refusal for its other threads.
   const thread = createDeviceThread((id) => void requestRealTime(commands, id));
+
+  async function open(device: string, timeout: Millis, running: boolean): Promise<Watchdog> {
+    const { path, mode } = await thread.resolve(device).catch((error: unknown) => {
+      throw hostError(error, `open the watchdog ${device}`);
+    });
+    if (kindOf(device, mode) === 'file')
+      return hold(await openDevice(thread, device), { ...PLAIN_FILE, timeout });
+    const name = basename(path);
+    refuseIdle(name);
+    if (!running && driverFacts(name).timeout !== timeout) {
+      // Open the device first to get the system error, because wdctl's messages vary between versions.
+      await closeDevice(await openDevice(thread, device), true);
+      await setTimeoutOf(commands, device, timeout);
+    }
+    const stopsOnCrash = await stopsOnClose(name, async () => {
+      // A watchdog that should be running has already been closed in this way.
+      if (!running) await closeDevice(await openDevice(thread, device), false);
+    });
+    const opened = await openDevice(thread, device);
+    const facts = { ...driverFacts(name), stopsOnCrash };
+    return fedOnce(hold(opened, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }), running);
+  }
+
   return {
-    async open(wanted, timeout, running) {
+    async open(wanted, timeout, running, leaseEnd) {
       const device = instead ?? wanted;
-      const { path, mode } = await thread.resolve(device).catch((error: unknown) => {
-        throw hostError(error, `open the watchdog ${device}`);
-      });
-      if (kindOf(device, mode) === 'file')
-        return hold(await openDevice(thread, device), { ...PLAIN_FILE, timeout });
-      const name = basename(path);
-      refuseIdle(name);
-      if (!running && driverFacts(name).timeout !== timeout) {
-        // Open the device first to get the system error, because wdctl's messages vary between versions.
-        await closeDevice(await openDevice(thread, device), true);
-        await setTimeoutOf(commands, device, timeout);
-      }
-      const stopsOnCrash = await stopsOnClose(name, async () => {
-        // A watchdog that should be running has already been closed in this way.
-        if (!running) await closeDevice(await openDevice(thread, device), false);
-      });
-      const opened = await openDevice(thread, device);
-      const facts = { ...driverFacts(name), stopsOnCrash };
-      return fedOnce(hold(opened, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }), running);
+      const openDirectly = (isRunning: boolean): Promise<Watchdog> => open(device, timeout, isRunning);
+      if (leaseEnd === undefined) return openDirectly(running);
+      if (feeder === undefined) throw new HostError('EINVAL', 'a lease requires a run directory');
+      return openFeeder(feeder, { device, running, leaseEnd, openDirectly });
     },
   };
 }
@@ -167,7 +178,7 @@ async function openDevice(thread: DeviceThread, device: string): Promise<OpenDev
   }
 }
 
-function hold(opened: OpenDevice, facts: Facts): Watchdog {
+function hold(opened: OpenDevice, facts: WatchdogFacts): Watchdog {
   const { thread, device, fd } = opened;
   let isOpen = true;
   return {

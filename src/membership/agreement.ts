@@ -120,7 +120,7 @@ export class Agreement {
     return applyChanges(this.ledger, this.#replicator?.pending ?? []);
   }
 
-  get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable'> {
+  get disk(): Pick<DurableBox, 'checked' | 'isFull' | 'isUnwritable' | 'state'> {
     return this.#disk;
   }
 

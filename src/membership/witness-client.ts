@@ -1,8 +1,8 @@
 /**
  * Requests the witness's vote and tracks the view for which this node holds it.
  *
- * A grant is valid for a deadtime from the request. The witness reserves the vote for twice as long, so another
- * partition never receives it while it is still valid here.
+ * A grant is valid for a deadtime from the request. The witness reserves the vote for the view's members for twice as
+ * long, so no other node receives it while it is still valid here.
  */
 import {
   type Address,
@@ -16,7 +16,7 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
-import type { FormerHolder, WitnessAnswer } from '#src/wire/witness-types.ts';
+import type { FormerHolder, GrantHistory, WitnessAnswer } from '#src/wire/witness-types.ts';
 import { compareEpochs, sameEpoch, sameIncarnation } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
 
@@ -62,6 +62,18 @@ export interface WitnessClient {
   granted(epoch: Epoch): boolean;
   /** The former holders that the witness reported with its vote for that view. Empty without a valid vote. */
   formerHolders(epoch: Epoch): readonly FormerHolder[];
+  /** When this node sent the last request that was granted, for any view (monotonic ms). */
+  grantedAt(): Millis | undefined;
+  /**
+   * The latest time (monotonic ms) at which the witness may have granted that node a request, as of its last response.
+   * Undefined if the witness is too old to report that.
+   */
+  lastGrantTo(node: NodeId): Millis | undefined;
+  /**
+   * For how long the witness has certainly granted nothing to a node that is not in that view. The result is 0 unless the
+   * view holds the vote, because only its reservation covers the time since the last response.
+   */
+  silence(epoch: Epoch, node: NodeId, boot: string): Millis;
   useKeys(keys: ClusterKeys): void;
   /** The fingerprint of the key with which the witness responds; undefined while it is unreachable. */
   key(): number | undefined;
@@ -82,6 +94,8 @@ interface Grant {
   readonly sequence: number;
   /** The start of the grant, in wall-clock time. */
   readonly since: Millis;
+  /** Since when the view has held the vote without interruption, in monotonic ms. */
+  readonly heldSince: Millis;
   readonly former: readonly FormerHolder[];
 }
 
@@ -102,6 +116,11 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   let startedAt: Millis = 0;
   let wasReachable = true;
   let grant: Grant | undefined;
+  let grantedAt: Millis | undefined;
+  /** The history in the response to the latest request, and when that response arrived. */
+  let report:
+    | { readonly sequence: number; readonly at: Millis; readonly history: GrantHistory | undefined }
+    | undefined;
   let refusal: { readonly epoch: Epoch; readonly why: string } | undefined;
   let holders: readonly NodeId[] = [];
   let holderEpoch: Epoch | undefined;
@@ -133,6 +152,12 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     return grant !== undefined && sameEpoch(grant.epoch, epoch) && clock.now() - grant.at < deadtime;
   }
 
+  function lastGrantTo(node: NodeId): Millis | undefined {
+    if (report?.history === undefined) return undefined;
+    const { uptime, grants } = report.history;
+    return report.at - (grants.find((one) => one.node === node)?.age ?? uptime);
+  }
+
   function notify(): void {
     notifyWaiters();
     deps.changed();
@@ -149,11 +174,13 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   }
 
   function accept(epoch: Epoch, { sequence: asked, former }: WitnessAnswer, at: Millis): void {
+    grantedAt = Math.max(at, grantedAt ?? at);
     const order = compareEpochs(epoch, grant?.epoch);
     if (order < 0 || (order === 0 && grant !== undefined && at <= grant.at)) return;
     const isNew = order > 0;
     const since = isNew ? clock.wall() : (grant?.since ?? clock.wall());
-    grant = { epoch, at, sequence: asked, since, former };
+    const heldSince = (granted(epoch) ? grant?.heldSince : undefined) ?? clock.now();
+    grant = { epoch, at, sequence: asked, since, heldSince, former };
     if (sameEpoch(refusal?.epoch, epoch)) refusal = undefined;
     expiry();
     expiry = clock.after(Math.max(at + deadtime - clock.now(), 0), expire);
@@ -177,6 +204,8 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     pending.delete(answer.sequence);
     lastAnswer = clock.now();
     lastKey = key;
+    if (answer.sequence > (report?.sequence ?? 0))
+      report = { sequence: answer.sequence, at: lastAnswer, history: answer.history };
     holders = answer.holder?.members ?? [];
     holderEpoch = answer.holder?.epoch;
     // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
@@ -262,6 +291,17 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     },
     granted,
     formerHolders: (epoch) => (granted(epoch) ? (grant?.former ?? []) : []),
+    grantedAt: () => grantedAt,
+    lastGrantTo,
+    silence(epoch, node, boot) {
+      if (grant === undefined || !granted(epoch)) return 0;
+      // After a reboot, the node may have started services with the vote. It needs time to stop them for lack of quorum.
+      const hasRebooted = report?.history?.grants.some(
+        (one) => one.node === node && one.incarnation.boot !== boot,
+      );
+      const reported = lastGrantTo(node) ?? grant.heldSince;
+      return clock.now() - (hasRebooted === true ? Math.max(reported, grant.heldSince) : reported);
+    },
     key: () => (isReachable() ? lastKey : undefined),
     useKeys(keys) {
       requests = requestSealers(keys);

@@ -19,7 +19,6 @@ export const EXEMPTIONS = {
   'storage-fence': 'L2: the fenced node was in contact, but its storage required a fence',
   'mutual-fence': 'L2: two nodes raced, and a device needed more than 5 s, or more than fence_delay allows',
   'stop-after-false-off': 'L3: a service was stopped after a false report of off',
-  'reset-while-joining': 'L3: a watchdog reset a node whose new daemon was waiting for a silent peer',
 } as const;
 
 export type Exemption = keyof typeof EXEMPTIONS;

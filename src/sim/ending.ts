@@ -45,7 +45,9 @@ const MANUAL_START_MS = 20_000;
  */
 function bound({ heartbeat, quorum, watchdog }: World['config']): Millis {
   const selfFence =
-    watchdog === undefined ? 0 : heartbeat.deadtime + quorum.noQuorumGrace + 2 * watchdog.timeout;
+    watchdog === undefined
+      ? 0
+      : Math.max(watchdog.lease ?? 0, heartbeat.deadtime + quorum.noQuorumGrace) + 2 * watchdog.timeout;
   return (
     selfFence +
     MAX_BOOT_MS +

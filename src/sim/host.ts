@@ -105,12 +105,16 @@ export function createHost(deps: HostDeps): SimHost {
   const disk = createDisk();
   const hostGate = createStallGate(timeline);
   const processes = createProcesses(timeline, deps.programs, hostGate);
-  const watchdog = createSimWatchdog(timeline, () => {
-    note(`the watchdog resets ${self.name}`);
-    deps.bitten();
-    host.powerOff('shot');
-    host.powerOn();
-  });
+  const watchdog = createSimWatchdog(
+    timeline,
+    () => {
+      note(`the watchdog resets ${self.name}`);
+      deps.bitten();
+      host.powerOff('shot');
+      host.powerOn();
+    },
+    () => hostGate.still,
+  );
   const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;
   let mains = false;

@@ -4,7 +4,7 @@
  * does any other close, including the one by which the kernel cleans up after a killed daemon.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { type Cancel, HostError, type Millis, type Watchdogs } from '#src/host/ports.ts';
+import { type Cancel, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
@@ -12,6 +12,8 @@ import type { Life } from './life.ts';
 export const BMC_WATCHDOG = '/dev/watchdog-bmc';
 /** The default resolution of a BMC's countdown. */
 const TICK_MS = 100;
+/** The interval of the feeder process. */
+const FEEDER_MS: Millis = 200;
 
 /** The aspects of a watchdog that apply only if it is the BMC's. */
 export interface BmcWatchdog {
@@ -34,8 +36,12 @@ export interface SimWatchdog extends BmcWatchdog {
   powerLost(): void;
 }
 
-/** `onExpire` is called when the watchdog is not fed in time. */
-export function createSimWatchdog(timeline: Timeline, onExpire: () => void): SimWatchdog {
+/** `onExpire` is called when the watchdog is not fed in time. While the host `isPaused`, so is its feeder process. */
+export function createSimWatchdog(
+  timeline: Timeline,
+  onExpire: () => void,
+  isPaused: () => boolean,
+): SimWatchdog {
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
   let inBmc: { readonly fedAt: Millis; readonly timeout: Millis } | undefined;
@@ -44,6 +50,7 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
   /** The calls to the device, in order. The first one is in progress. */
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
+  let feeder: { deadline: Millis; cancel: Cancel } | undefined;
 
   /** Runs `complete` after the earlier calls and the latency. A call that cannot begin by `deadline` is not written. */
   function call(complete: (isWritten: boolean) => void, deadline: Millis = Infinity): void {
@@ -72,6 +79,52 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
     cancel = timeline.after(timeout, onExpire);
   }
 
+  function endFeeder(): void {
+    feeder?.cancel();
+    feeder = undefined;
+  }
+
+  function startFeeder(device: string, timeout: Millis): NonNullable<typeof feeder> {
+    const started = { deadline: -Infinity, cancel: () => {} };
+    const wait = (): void => {
+      started.cancel = timeline.after(FEEDER_MS, () => {
+        if (isPaused() || timeline.now >= started.deadline) return wait();
+        call(() => {
+          feed(device, timeout);
+          if (feeder === started) wait();
+        });
+      });
+    };
+    feed(device, timeout);
+    wait();
+    return started;
+  }
+
+  /** See host/watchdog-feeder.ts. */
+  function openFeeder(device: string, timeout: Millis, life: Life, leaseEnd: () => Millis): Watchdog {
+    if (feeder === undefined && leaseEnd() <= timeline.now)
+      throw new HostError('EIO', 'cannot start the feeder');
+    feeder ??= startFeeder(device, timeout);
+    const mine = feeder;
+    mine.deadline = leaseEnd();
+    return {
+      ...factsOf(device, timeout),
+      async feed() {
+        if (!life.over) mine.deadline = leaseEnd();
+        return true;
+      },
+      close: (disarm) =>
+        new Promise((resolve) => {
+          if (!disarm || life.over) return resolve();
+          endFeeder();
+          call(() => {
+            stop();
+            life.enter(resolve, 'input');
+          });
+        }),
+    };
+  }
+
   return {
     timer() {
       if (inBmc === undefined) return undefined;
@@ -90,11 +143,12 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
       return wasRunning;
     },
     port: (life) => ({
-      async open(device, timeout) {
+      async open(device, timeout, _running, leaseEnd) {
         if (life.over) return new Promise(() => {});
         // An exiting daemon holds the device until its last call has completed.
-        if (holder !== undefined && holder !== life)
+        if ((holder !== undefined && holder !== life) || (feeder !== undefined && leaseEnd === undefined))
           throw new HostError('EBUSY', `cannot open the watchdog ${device}: device or resource busy (EBUSY)`);
+        if (leaseEnd !== undefined) return openFeeder(device, timeout, life, leaseEnd);
         holder = life;
         let open = true;
         const close = (disarm: boolean, done?: () => void): void => {
@@ -111,11 +165,7 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
           if (open && !life.abrupt) close(false);
         });
         return {
-          identity: 'simulated watchdog',
-          timeout,
-          isFile: false,
-          isBmc: device === BMC_WATCHDOG,
-          nowayout: false,
+          ...factsOf(device, timeout),
           feed: (within) =>
             new Promise((resolve) => {
               if (!open || life.over) return resolve(open);
@@ -134,9 +184,20 @@ export function createSimWatchdog(timeline: Timeline, onExpire: () => void): Sim
     },
     powerLost() {
       cancelCall();
+      endFeeder();
       calls.length = 0;
       holder = undefined;
       stop();
     },
+  };
+}
+
+function factsOf(device: string, timeout: Millis): Omit<Watchdog, 'feed' | 'close'> {
+  return {
+    identity: 'simulated watchdog',
+    timeout,
+    isFile: false,
+    isBmc: device === BMC_WATCHDOG,
+    nowayout: false,
   };
 }

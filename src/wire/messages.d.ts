@@ -2955,6 +2955,12 @@ export namespace picket {
         /** WitnessAnswer former. */
         former: picket.FormerHolder.$Properties[];
 
+        /** WitnessAnswer uptime. */
+        uptime: number;
+
+        /** WitnessAnswer grants. */
+        grants: picket.LastGrant.$Properties[];
+
         /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @param message WitnessAnswer message or plain object to encode
@@ -3006,12 +3012,87 @@ export namespace picket {
             /** WitnessAnswer former */
             former?: (picket.FormerHolder.$Properties[]|null);
 
+            /** WitnessAnswer uptime */
+            uptime?: (number|null);
+
+            /** WitnessAnswer grants */
+            grants?: (picket.LastGrant.$Properties[]|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a WitnessAnswer. */
         type $Shape = picket.WitnessAnswer.$Properties;
+    }
+
+    /**
+     * Properties of a LastGrant.
+     * @deprecated Use picket.LastGrant.$Properties instead.
+     */
+    interface ILastGrant extends picket.LastGrant.$Properties {
+    }
+
+    /** Represents a LastGrant. */
+    class LastGrant {
+
+        /**
+         * Constructs a new LastGrant.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: picket.LastGrant.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** LastGrant node. */
+        node: number;
+
+        /** LastGrant incarnation. */
+        incarnation?: (picket.Incarnation.$Properties|null);
+
+        /** LastGrant age. */
+        age: number;
+
+        /**
+         * Encodes the specified LastGrant message. Does not implicitly {@link picket.LastGrant.verify|verify} messages.
+         * @param message LastGrant message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: picket.LastGrant.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a LastGrant message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {picket.LastGrant & picket.LastGrant.$Shape} LastGrant
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): picket.LastGrant & picket.LastGrant.$Shape;
+    }
+
+    namespace LastGrant {
+
+        /** Properties of a LastGrant. */
+        interface $Properties {
+
+            /** LastGrant node */
+            node?: (number|null);
+
+            /** LastGrant incarnation */
+            incarnation?: (picket.Incarnation.$Properties|null);
+
+            /** LastGrant age */
+            age?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a LastGrant. */
+        type $Shape = picket.LastGrant.$Properties;
     }
 
     /**

@@ -7574,6 +7574,8 @@ export const picket = $root.picket = (() => {
          * @property {picket.Epoch.$Properties|null} [holder] WitnessAnswer holder
          * @property {Array.<number>|null} [holders] WitnessAnswer holders
          * @property {Array.<picket.FormerHolder.$Properties>|null} [former] WitnessAnswer former
+         * @property {number|null} [uptime] WitnessAnswer uptime
+         * @property {Array.<picket.LastGrant.$Properties>|null} [grants] WitnessAnswer grants
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7601,6 +7603,7 @@ export const picket = $root.picket = (() => {
         const WitnessAnswer = function (properties) {
             this.holders = [];
             this.former = [];
+            this.grants = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -7680,6 +7683,22 @@ export const picket = $root.picket = (() => {
         WitnessAnswer.prototype.former = $util.emptyArray;
 
         /**
+         * WitnessAnswer uptime.
+         * @member {number} uptime
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.uptime = 0;
+
+        /**
+         * WitnessAnswer grants.
+         * @member {Array.<picket.LastGrant.$Properties>} grants
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.grants = $util.emptyArray;
+
+        /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessAnswer
@@ -7714,6 +7733,11 @@ export const picket = $root.picket = (() => {
             if (message.former != null && message.former.length)
                 for (let i = 0; i < message.former.length; ++i)
                     $root.picket.FormerHolder.encode(message.former[i], writer.uint32(/* id 9, wireType 2 =*/74).fork(), _depth + 1).ldelim();
+            if (message.uptime != null && $Object.hasOwnProperty.call(message, "uptime") && message.uptime !== 0)
+                writer.uint32(/* id 14, wireType 0 =*/112).uint32(message.uptime);
+            if (message.grants != null && message.grants.length)
+                for (let i = 0; i < message.grants.length; ++i)
+                    $root.picket.LastGrant.encode(message.grants[i], writer.uint32(/* id 15, wireType 2 =*/122).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7837,6 +7861,23 @@ export const picket = $root.picket = (() => {
                         message.former.push($root.picket.FormerHolder.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 14: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.uptime = value;
+                        else
+                            delete message.uptime;
+                        continue;
+                    }
+                case 15: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.grants && message.grants.length))
+                            message.grants = [];
+                        message.grants.push($root.picket.LastGrant.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -7855,6 +7896,179 @@ export const picket = $root.picket = (() => {
         };
 
         return WitnessAnswer;
+    })();
+
+    picket.LastGrant = (function() {
+
+        /**
+         * Properties of a LastGrant.
+         * @typedef {Object} picket.LastGrant.$Properties
+         * @property {number|null} [node] LastGrant node
+         * @property {picket.Incarnation.$Properties|null} [incarnation] LastGrant incarnation
+         * @property {number|null} [age] LastGrant age
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a LastGrant.
+         * @memberof picket
+         * @interface ILastGrant
+         * @augments picket.LastGrant.$Properties
+         * @deprecated Use picket.LastGrant.$Properties instead.
+         */
+
+        /**
+         * Shape of a LastGrant.
+         * @typedef {picket.LastGrant.$Properties} picket.LastGrant.$Shape
+         */
+
+        /**
+         * Constructs a new LastGrant.
+         * @memberof picket
+         * @classdesc Represents a LastGrant.
+         * @constructor
+         * @param {picket.LastGrant.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const LastGrant = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * LastGrant node.
+         * @member {number} node
+         * @memberof picket.LastGrant
+         * @instance
+         */
+        LastGrant.prototype.node = 0;
+
+        /**
+         * LastGrant incarnation.
+         * @member {picket.Incarnation.$Properties|null|undefined} incarnation
+         * @memberof picket.LastGrant
+         * @instance
+         */
+        LastGrant.prototype.incarnation = null;
+
+        /**
+         * LastGrant age.
+         * @member {number} age
+         * @memberof picket.LastGrant
+         * @instance
+         */
+        LastGrant.prototype.age = 0;
+
+        /**
+         * Encodes the specified LastGrant message. Does not implicitly {@link picket.LastGrant.verify|verify} messages.
+         * @function encode
+         * @memberof picket.LastGrant
+         * @static
+         * @param {picket.LastGrant.$Properties} message LastGrant message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        LastGrant.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== 0)
+                writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.node);
+            if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation"))
+                $root.picket.Incarnation.encode(message.incarnation, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
+            if (message.age != null && $Object.hasOwnProperty.call(message, "age") && message.age !== 0)
+                writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.age);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a LastGrant message from the specified reader or buffer.
+         * @function decode
+         * @memberof picket.LastGrant
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {picket.LastGrant & picket.LastGrant.$Shape} LastGrant
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        LastGrant.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.picket.LastGrant();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.node = value;
+                        else
+                            delete message.node;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        message.incarnation = $root.picket.Incarnation.decode(reader, reader.size(), $undefined, _depth + 1, message.incarnation);
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.age = value;
+                        else
+                            delete message.age;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return LastGrant;
     })();
 
     picket.FormerHolder = (function() {

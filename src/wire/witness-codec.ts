@@ -14,6 +14,8 @@ import type { WitnessAnswer, WitnessRequest } from './witness-types.ts';
 const NAME_BYTES = 16;
 /** More nodes than a cluster has. */
 const MAX_MEMBERS = 255;
+/** The largest uint32. An age that is reported too low only lengthens a wait. */
+const MAX_AGE = 2 ** 32 - 1;
 
 export function encodeWitnessRequest({
   node,
@@ -51,7 +53,7 @@ export function decodeWitnessRequest(bytes: Uint8Array): WitnessRequest | undefi
 }
 
 export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
-  const { node, incarnation, sequence, witness, granted, why, holder, former } = answer;
+  const { node, incarnation, sequence, witness, granted, why, holder, former, history } = answer;
   return picket.WitnessAnswer.encode({
     node,
     incarnation: writeIncarnation(incarnation),
@@ -62,6 +64,12 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     holder: holder === undefined ? null : writeEpoch(holder.epoch),
     holders: [...(holder?.members ?? [])],
     former: former.map((one) => ({ node: one.node, epoch: writeEpoch(one.epoch) })),
+    uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
+    grants: (history?.grants ?? []).map((one) => ({
+      node: one.node,
+      incarnation: writeIncarnation(one.incarnation),
+      age: writeAge(one.age),
+    })),
   }).finish();
 }
 
@@ -70,6 +78,11 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
     const wire = picket.WitnessAnswer.decode(bytes);
     const witness = readName(wire.witness);
     if (witness === '') throw new WireError('reply without a witness name');
+    const grants = wire.grants.map(({ node, incarnation, age }) => ({
+      node: node ?? 0,
+      incarnation: readIncarnation(incarnation),
+      age: age ?? 0,
+    }));
     return {
       node: wire.node,
       incarnation: readIncarnation(wire.incarnation),
@@ -81,8 +94,13 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       former: wire.former.flatMap(({ node, epoch }) =>
         node && epoch ? { node, epoch: readEpoch(epoch) } : [],
       ),
+      ...(wire.uptime > 0 && { history: { uptime: wire.uptime, grants } }),
     };
   });
+}
+
+function writeAge(age: number): number {
+  return Math.min(Math.floor(age), MAX_AGE);
 }
 
 function readIds(ids: readonly number[]): readonly number[] {

@@ -33,6 +33,18 @@ export interface WitnessAnswer {
   readonly holder: { readonly epoch: Epoch; readonly members: readonly NodeId[] } | undefined;
   /** Nothing is known about a node that is not listed. Older witnesses list none. */
   readonly former: readonly FormerHolder[];
+  /** Older witnesses do not report this. */
+  readonly history?: GrantHistory;
+}
+
+/** When the witness last granted each node a request. A node that is not listed has had no grant for `uptime`. */
+export interface GrantHistory {
+  readonly uptime: Millis;
+  readonly grants: readonly {
+    readonly node: NodeId;
+    readonly incarnation: Incarnation;
+    readonly age: Millis;
+  }[];
 }
 
 /** A node that no longer holds the vote, and the last view with that node that was granted the vote. */

@@ -9,7 +9,7 @@ const NOTE: WatchdogNote = {
   boot: 'a',
   device: '/dev/watchdog',
   timeout: 10_000,
-  patience: 20_000,
+  lease: 20_000,
   strict: true,
   heard: true,
 };
@@ -24,7 +24,7 @@ test.each([
   const notes = createWatchdogNotes(files, PATH, log);
   expect(await done(notes.write(NOTE))).toBe(true);
   const written = JSON.parse(Buffer.from((await files.read(PATH)) ?? []).toString('utf8'));
-  expect(written).toEqual({ ...NOTE, format: 1 });
+  expect(written).toEqual({ ...NOTE, lease: undefined, patience: NOTE.lease, format: 1 });
   await done(files.writeDurably(PATH, Buffer.from(JSON.stringify({ ...written, ...more }))));
   expect(await notes.read('a')).toMatchObject(NOTE);
   expect(await notes.read('b')).toBeUndefined();

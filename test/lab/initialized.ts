@@ -34,7 +34,7 @@ const LINKS = ['lan0', 'lan1'] as const;
 export function bmcsFor({ redfish, witness }: Partial<Initialized>): LabOptions {
   return {
     ...(redfish ? { protocols: 'redfish' } : { smallBmc: {} }),
-    ...(witness && { witness, chipsetWatchdogMs: 10_000 }),
+    ...(witness && { witness, chipsetWatchdogMs: 5_000 }),
   };
 }
 

@@ -139,3 +139,27 @@ test('an unanswered request times out after two keepalives', async () => {
   await at.pass(1);
   expect(answer).toBe(false);
 });
+
+test('a view that takes over the vote learns when its former member was last granted a request', async () => {
+  const { asking, pass, cut } = fixture();
+  const [both, alone] = [
+    { epoch: epoch(1, 1), members: [1, 2] },
+    { epoch: epoch(2, 1), members: [1] },
+  ];
+  let wish = both;
+  const [survivor, lost] = [await asking(1, () => wish), await asking(2, () => both)];
+  const { boot } = member(2).incarnation;
+  await pass(3);
+  lost.stop();
+  await pass(5);
+  expect([lost.grantedAt(), survivor.lastGrantTo(2)]).toEqual([3_000, 3_000]);
+  expect(survivor.silence(alone.epoch, 2, boot)).toBe(0);
+  wish = alone;
+  await pass(2);
+  expect(survivor.silence(alone.epoch, 2, boot)).toBe(7_000);
+  // If the grant went to a later boot, the time counts from the takeover.
+  expect(survivor.silence(alone.epoch, 2, 'an earlier boot')).toBe(1_000);
+  cut();
+  await pass(10);
+  expect(survivor.silence(alone.epoch, 2, boot)).toBe(0);
+});

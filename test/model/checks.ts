@@ -2,8 +2,8 @@
 
 export interface Check {
   readonly name: string;
-  /** picket.pml checks safety (S1, S3), rest.pml convergence on one view (L1), and race.pml the two-node race (L2). */
-  readonly model: 'picket.pml' | 'rest.pml' | 'race.pml';
+  /** README.md describes what each model checks. */
+  readonly model: 'picket.pml' | 'rest.pml' | 'race.pml' | 'self-fence.pml';
   /** -D options of the model. */
   readonly options: readonly string[];
   /** `exact` stores every state. `bits` stores one bit per state, so it may skip some. */
@@ -120,6 +120,16 @@ function brokenRace(switches: string, bounds: Bounds): Check {
   return { ...race(switches, bounds), options: options(bounds, switches), expect: 'violation' };
 }
 
+function selfFence(switches: string, expect: Check['expect']): Check {
+  return {
+    ...two('', {}, switches === ''),
+    name: `self-fencing, ${switches || 'all rules'}`,
+    model: 'self-fence.pml',
+    options: options({}, switches),
+    expect,
+  };
+}
+
 /** Node 0 is lost and confirmed down on the isolated node 2. Node 0 boots and joins 1. Later, 1 alone meets 2. */
 const STALE_PROOF: Bounds = { ...script('26 24 13 12 16'), CRASHES: 0, VOUCHES: 1, WORDS: 1 };
 /**
@@ -229,4 +239,17 @@ export const CHECKS: readonly Check[] = [
   brokenRace('ANY_PEER', { FAST: 2 }),
   brokenRace('STALL_AFTER_OFF', { PAUSES: 1, LIAR: 0 }),
   brokenRace('REVERSED', { CUTS: 2, PAUSES: 1 }),
+  selfFence('', 'safe'),
+  selfFence('RELEASED_WITNESS', 'safe'),
+  selfFence('TIMEOUTS=1 INSTANT_WRITE NO_CLOSE', 'safe'),
+  selfFence('TIMEOUTS=0 INSTANT_WRITE NO_CLOSE', 'violation'),
+  selfFence('TIMEOUTS=1 NO_CLOSE', 'violation'),
+  selfFence('TIMEOUTS=1 INSTANT_WRITE', 'violation'),
+  selfFence('TIMEOUTS=2', 'violation'),
+  selfFence('NO_LEASE', 'violation'),
+  selfFence('NO_WITNESS', 'violation'),
+  selfFence('VOTE_ENDS', 'violation'),
+  selfFence('IDLE_LEASE', 'violation'),
+  selfFence('BLIND_OPEN', 'violation'),
+  selfFence('NO_LOCK', 'violation'),
 ];

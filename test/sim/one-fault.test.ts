@@ -100,7 +100,7 @@ test.each([
   const settings = ({ nodes, services: _, heartbeat, watchdog, ...rest }: ClusterConfig): unknown => ({
     ...rest,
     heartbeat: { ...heartbeat, auth: '' },
-    watchdog: watchdog?.timeout,
+    watchdog: [watchdog?.timeout, watchdog?.lease],
     methods: nodes.map(({ fence }) => fence.map(({ devices }) => devices.map(({ action }) => action))),
   });
   expect(settings(config)).toEqual(settings(loadConfig(text, 'cluster.xml', agents).config as ClusterConfig));

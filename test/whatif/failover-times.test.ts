@@ -44,6 +44,10 @@ const CLUSTERS = {
     more: '<watchdog/>',
     fence: (node) => `${BMC(node)}<method name="self"/>`,
   }),
+  lease: cluster(FAST, {
+    more: '<watchdog timeout="5s" lease="8s"/><witness address="10.0.0.9"/><cman no_quorum_policy="stop"/>',
+    fence: (node) => `${BMC(node)}<method name="self"/>`,
+  }),
   pdu: cluster(FAST, PDU),
   'external pdu': cluster('', PDU, 'fence_ipmilan'),
 };
@@ -80,6 +84,7 @@ test.each<[keyof typeof CLUSTERS, FailureKind, number]>([
   ['witness without evidence', 'kernel-crash', 1],
   ['witness', 'links-down', 1],
   ['self', 'power-loss', 1],
+  ['lease', 'power-loss', 1],
   ['pdu', 'power-loss', 2],
 ])('%s: %s of node %i', async (name, kind, node) => {
   const config = CLUSTERS[name];

@@ -18,6 +18,9 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   'a host is powered off': ['power off node1'],
   'a kernel crashes': ['node1 crashes'],
   'a kernel crashes without evidence': ['node1 crashes'],
+  'all cords of a host are pulled, and there is a witness': ['unplug node1'],
+  'all cords of a host are pulled, and there is a PDU': ['unplug node1'],
+  'all cords of a host are pulled, and an operator confirms it': [],
   'the replication cable fails': ['cut link cable'],
   "a host's LAN cable fails": ['cut link lan of node1'],
   'the switch restarts': SWITCH,
@@ -43,6 +46,12 @@ const SLOWER_MS = 3_000;
 /** The pair's cluster.xml with the real resource types and fence devices. */
 function realXml(wiring: Partial<Wiring>): string {
   return pairXml({ ...AS_IN_THE_GUIDE, ...wiring })
+    .replace(
+      'agent="fence_sim" passwd="outlets"',
+      'agent="fence_apc" ip="10.20.1.9" username="a" password="b"',
+    )
+    .replace('outlet="1/1"', 'plug="1"')
+    .replace('outlet="1/1"', 'plug="2"')
     .replaceAll(/<simguest (name="\w+")[^>]*>/g, '<vm $1/>')
     .replaceAll(
       /agent="fence_sim" passwd="secret(\d)"/g,

@@ -67,6 +67,30 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'watchdog-write-and-close-are-slow',
   },
   {
+    name: 'grants-are-no-support',
+    what: "The wait for a watchdog ignores that the witness kept granting the lost node's requests.",
+    rules: ['S1', 'S2'],
+    patches: [
+      {
+        file: 'cluster/fencing/self-fence-timeout.ts',
+        find: 'resetAfterGrant(terms, deadtime) - ungranted',
+        replace: 'Math.min(0, resetAfterGrant(terms, deadtime) - ungranted)',
+      },
+    ],
+    seeds: 0,
+    scenario: 'lease-counts-from-the-last-grant',
+  },
+  {
+    name: 'new-daemon-waits-for-its-peer',
+    what: "A new daemon does not renew the witness's vote, so its watchdog expires if the peer has failed.",
+    rules: ['L3'],
+    patches: [
+      { file: 'cluster/quorum/watch.ts', find: '!deps.isTakingOver()) return', replace: 'self.id > 0) return' },
+    ],
+    seeds: 0,
+    scenario: 'lease-peer-dies-during-a-daemon-restart',
+  },
+  {
     name: 'secondary-outlasts-its-fence',
     what: 'A node without services feeds its watchdog without a majority, although its DRBD devices are up.',
     rules: ['S6'],
@@ -101,8 +125,8 @@ export const WATCHDOGS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/quorum/watchdog-policy.ts',
-        find: 'if (!strict || isFresh(now, patience, supportedAt)) return { feed: true };',
-        replace: 'if (!strict || now > patience - patience) return { feed: true };',
+        find: 'if (!strict || isFresh(now, lease, supportedAt)) return { feed: true };',
+        replace: 'if (!strict || now > lease - lease) return { feed: true };',
       },
       {
         file: 'cluster/quorum/watchdog-policy.ts',

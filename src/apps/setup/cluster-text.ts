@@ -29,8 +29,8 @@ export interface NodeAnswers extends NodeFencing {
 
 /** The attributes of `<heartbeat>` in a new cluster. */
 export const INIT_HEARTBEAT = { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` };
-/** A fence by watchdog takes three timeouts, so it needs a short one. */
-export const SELF_FENCING_WATCHDOG = { timeout: '10s' };
+/** A fence by watchdog takes three timeouts, so it needs a short one. The lease lets the daemon stall for longer. */
+export const SELF_FENCING_WATCHDOG = { timeout: '5s', lease: '8s' };
 
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.

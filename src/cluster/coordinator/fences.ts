@@ -47,6 +47,7 @@ export interface ViewFencesDeps
     | 'afterGrace'
     | 'cutOff'
     | 'bmcTimer'
+    | 'witnessSilence'
   >;
   readonly rpc: Pick<ClusterRpc, 'fence' | 'echoAge'>;
   readonly readBmcTimer: ReadBmcTimer;
@@ -149,6 +150,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
     fences,
     dependsOnWitness: (node) => deps.quorum.dependsOnWitness(view, node),
     echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
+    witnessSilence: deps.quorum.witnessSilence,
   });
   return { fences, selfFences };
 }

@@ -2,11 +2,14 @@
  * Waits on the coordinator until a node with `<method name="self">` must have been reset by its own watchdog.
  *
  * Such a node feeds its watchdog only while a majority has acknowledged (echoed) one of its heartbeats that is less
- * than `patience` old (watchdog-policy.ts). If no member of a majority has acknowledged a heartbeat for `patience` plus
- * three watchdog timeouts, the node has been reset or was running nothing (see `resetAfterLastWrite`).
+ * than its lease old (watchdog-policy.ts). If no member of a majority has acknowledged a heartbeat for the lease plus
+ * three watchdog timeouts, the node has been reset or was running nothing (see `resetWithin`).
  *
  * All members are asked concurrently how long ago they last acknowledged a heartbeat, and the duration of the query is
  * subtracted from their replies. The smallest result is a period in which no member acknowledged any.
+ *
+ * If the members are a majority only with the witness, its grants to the node are acknowledgments too. The witness
+ * reports the age of the last one. For an older witness, the time counts from when this view obtained the vote.
  *
  * The node's fence devices are tried in parallel, and whichever proof comes first is used.
  */
@@ -14,8 +17,9 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   countedOn,
+  deviceTimeoutOf,
   fencesItself,
-  resetAfterLastWrite,
+  resetAfterGrant,
   resetWithin,
   type WatchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -35,6 +39,8 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
    * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
    */
   readonly echoAge: (member: Member, node: NodeId) => Promise<Millis | undefined>;
+  /** See QuorumWatch.witnessSilence. */
+  readonly witnessSilence: (view: View, node: NodeId, boot: string) => Millis;
 }
 
 interface Silence {
@@ -85,13 +91,16 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       return;
     }
     const { deadtime, keepalive } = deps.config().heartbeat;
-    const { witness } = deps.config().quorum;
     const needed = resetWithin(terms);
+    // The replies vary by a few milliseconds, which must not add a whole keepalive to the short wait for a feeder.
+    const shortestPause = terms.deviceTimeout === undefined ? keepalive : keepalive / 10;
     const began = clock.now();
     /** Since when this node has been receiving the target's heartbeats, monotonic ms. */
     let heardSince: Millis | undefined;
     let recorded: WaitState = 'nothing';
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
+      // This is read first, so that it covers a period that ends when the members' periods end.
+      const ungranted = deps.witnessSilence(view, node, terms.boot);
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
       if (!deps.dependsOnWitness(node)) {
@@ -101,11 +110,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
         await pause(clock, keepalive, stopped.signal);
         continue;
       }
-      // The lost node may have held the witness's vote, and so kept feeding its watchdog, until this view obtained it.
-      const left = Math.max(
-        needed - span,
-        witness === undefined ? 0 : resetAfterLastWrite(terms) - (clock.now() - began),
-      );
+      const left = Math.max(needed - span, resetAfterGrant(terms, deadtime) - ungranted);
       if (left <= 0) {
         await fences.fencedByTimeout(node, evidence(terms, span));
         return;
@@ -125,7 +130,11 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
           recorded === 'unanswered',
         );
       }
-      await pause(clock, Math.max(keepalive, isHeard ? 0 : Math.min(left, deadtime)), stopped.signal);
+      await pause(
+        clock,
+        isHeard ? keepalive : Math.max(shortestPause, Math.min(left, deadtime)),
+        stopped.signal,
+      );
     }
   }
 
@@ -162,7 +171,7 @@ function textFor(recorded: WaitState, name: string, by = ''): string {
   }
 }
 
-function evidence({ patience, timeout }: WatchdogTerms, span: Millis): string {
+function evidence(terms: WatchdogTerms, span: Millis): string {
   const seconds = (ms: Millis): string => `${Math.round(ms / 100) / 10} s`;
-  return `no member has acknowledged its heartbeats for ${seconds(span)}, and it stops feeding its watchdog (timeout ${seconds(timeout)}) after ${seconds(patience)} without an acknowledgment`;
+  return `no member has acknowledged its heartbeats for ${seconds(span)}, and it stops feeding its watchdog (timeout ${seconds(deviceTimeoutOf(terms))}) after ${seconds(terms.patience)} without an acknowledgment`;
 }

@@ -21,10 +21,15 @@ export const WatchdogTerms = object({
   /** The node's boot ID. The record does not apply to a later boot. */
   boot: text(),
   armed: flag(),
-  /** How long the node may keep feeding the watchdog after sending a heartbeat that a majority has acknowledged. */
+  /** The lease: how long the node may keep feeding after it sent a heartbeat that a majority has acknowledged. */
   patience: span,
-  /** The longest time from the last feeding until the reset. */
+  /**
+   * The longest time from the last feeding until the reset. With a feeder process, it includes the lease, because older
+   * coordinators wait only three timeouts after a node has lost the witness's vote.
+   */
   timeout: span,
+  /** The same time without the lease. Present only if a feeder process holds the device. */
+  deviceTimeout: optional(span),
   /** Whether the node needs a majority to feed the watchdog while it runs anything. See watchdog-policy.ts. */
   strict: flag(),
   /**
@@ -50,13 +55,20 @@ export function fencesItself(nodes: ClusterConfig['nodes'], node: NodeId): boole
   return nodes.find(({ id }) => id === node)?.fence.some((method) => method.self === true) === true;
 }
 
-export function configuredTerms(
-  { heartbeat, quorum, nodes }: ClusterConfig,
+export interface FeedingRules extends Pick<WatchdogTerms, 'strict' | 'guardsDisks'> {
+  /** How long an acknowledgment by a majority allows the node to feed its watchdog. */
+  readonly lease: Millis;
+}
+
+/** `hasFeeder` is fixed when the watchdog is armed. If the daemon feeds the device, the `lease` attribute does not apply. */
+export function configuredRules(
+  { heartbeat, quorum, nodes, watchdog }: ClusterConfig,
   self: NodeId,
-): Pick<WatchdogTerms, 'patience' | 'strict' | 'guardsDisks'> {
+  hasFeeder = false,
+): FeedingRules {
   const isCounted = fencesItself(nodes, self);
   return {
-    patience: heartbeat.deadtime + quorum.noQuorumGrace,
+    lease: (hasFeeder ? watchdog?.lease : undefined) ?? heartbeat.deadtime + quorum.noQuorumGrace,
     strict: isCounted || quorum.noQuorumPolicy !== 'freeze',
     ...(isCounted && { guardsDisks: true }),
   };
@@ -73,11 +85,18 @@ export function latestReset({ identity, timeout }: Pick<Watchdog, 'identity' | '
   return identity === MAY_COUNT_TWICE ? 2 * timeout : timeout;
 }
 
+/** The longest time from the last feeding until the reset, according to the published terms. */
+export function deviceTimeoutOf({ deviceTimeout, timeout }: WatchdogTerms): Millis {
+  return deviceTimeout ?? timeout;
+}
+
 /**
- * The longest time from the start of the last permitted write until the reset. The write can block for almost a timeout,
- * as can the close that follows it or the daemon's exit. Each of them feeds the watchdog when it completes.
+ * The longest time from the last check that permitted a write until the reset. The write can be delayed for almost a
+ * timeout. So can the close that follows it, for example when the process is killed. Each of them feeds the watchdog
+ * when it completes, and a longer delay ends in the reset. test/model/self-fence.pml shows that all three are necessary.
  */
-export function resetAfterLastWrite({ timeout }: Pick<WatchdogTerms, 'timeout'>): Millis {
+function resetAfterLastCheck(terms: WatchdogTerms): Millis {
+  const timeout = deviceTimeoutOf(terms);
   return 3 * timeout;
 }
 
@@ -85,8 +104,16 @@ export function resetAfterLastWrite({ timeout }: Pick<WatchdogTerms, 'timeout'>)
  * The longest time from a majority's last heartbeat acknowledgment until the node has been reset or runs nothing
  * (docs/watchdog.md).
  */
-export function resetWithin(terms: Pick<WatchdogTerms, 'patience' | 'timeout'>): Millis {
-  return terms.patience + resetAfterLastWrite(terms);
+export function resetWithin(terms: WatchdogTerms): Millis {
+  return terms.patience + resetAfterLastCheck(terms);
+}
+
+/**
+ * The same time from the witness's last grant. A node with a feeder treats a grant like any other acknowledgment. Other
+ * nodes feed their watchdog for as long as the grant is valid, which is one deadtime.
+ */
+export function resetAfterGrant(terms: WatchdogTerms, deadtime: Millis): Millis {
+  return (terms.deviceTimeout === undefined ? deadtime : terms.patience) + resetAfterLastCheck(terms);
 }
 
 /** The terms under which other nodes may rely on the watchdog of the node's recorded boot. Undefined if they cannot. */

@@ -46,6 +46,8 @@ export interface QuorumController
       | 'now'
       | 'mayFenceAtStartUp'
       | 'formerHolders'
+      | 'lastGrantTo'
+      | 'witnessSilence'
       | 'useKeys'
       | 'witnessKey'
       | 'waits'
@@ -112,7 +114,11 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   let formed: QuorumVerdict = { quorate: false, reason: 'no view' };
   let recheck: Cancel = () => {};
   let stopRoleKeeper: Cancel = () => {};
-  const watch = createQuorumWatch({ ...deps, changed });
+  const watch = createQuorumWatch({
+    ...deps,
+    changed,
+    isTakingOver: () => watchdog?.isTakingOver() === true,
+  });
   const ping = createPingWatch({ config, commands, clock, emit });
   const reachesWitness = (): boolean => watch.status()?.reachable === true;
   const isolation = createIsolationCheck({ ...deps, reachesWitness }, { ...ports, log });
@@ -149,7 +155,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isReadable: () => config().nodes.some((node) => node.id === deps.self.id && canReadTimer(node)),
       isWatchdog: () => watchdog?.usesBmc() === true,
     });
-  const watchdog =
+  const watchdog: WatchdogController | undefined =
     watchdogs &&
     createWatchdogController({
       ...deps,
@@ -157,13 +163,14 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       watchdogs,
       acknowledgedAt,
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
-      supportedAt: () =>
+      supportedAt: (hasFeeder) =>
         supportOf({
           votes: watch.votes(),
           self: deps.self.id,
           now: clock.now(),
           peers: membership().peers(),
-          witnessed: watch.holdsVote(),
+          // Without a feeder, the other nodes wait less than a lease after the last grant. See resetAfterGrant.
+          witnessedAt: hasFeeder ? watch.grantedAt() : watch.holdsVote() ? clock.now() : undefined,
           quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
         }),
       owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
@@ -277,6 +284,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     now: watch.now,
     mayFenceAtStartUp: watch.mayFenceAtStartUp,
     formerHolders: watch.formerHolders,
+    lastGrantTo: watch.lastGrantTo,
+    witnessSilence: watch.witnessSilence,
     witness: watch.status,
     waits: () => [...noQuorum.waits(), ...watch.waits(), ...(watchdog?.waits() ?? [])],
     warnings: () => [

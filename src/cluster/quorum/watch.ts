@@ -8,7 +8,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { mayRunIndependently, votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Clock, Datagrams, Random } from '#src/host/ports.ts';
+import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
@@ -23,6 +23,8 @@ export interface QuorumWatchDeps
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
+  /** Whether this daemon has no view yet, and must feed a watchdog that the previous daemon left running. */
+  readonly isTakingOver: () => boolean;
 }
 
 export interface QuorumWatch {
@@ -37,12 +39,16 @@ export interface QuorumWatch {
   proposing(epoch: Epoch, members: readonly NodeId[]): Promise<void>;
   /** Whether the witness has promised its vote to the view that this node is about to propose. */
   promised(): boolean;
-  /** Whether this node itself has the witness's vote, for its active view. */
+  /** Whether this node itself has the witness's vote, for its active view or while it takes over a watchdog. */
   holdsVote(): boolean;
   /** Whether the witness has recorded its vote for exactly the active view and its members. */
   hasOwnVote(): boolean;
   /** Whether a first view may fence missing nodes. An independent peer may have fenced this node and be running everything. */
   mayFenceAtStartUp(): boolean;
+  readonly grantedAt: WitnessClient['grantedAt'];
+  readonly lastGrantTo: WitnessClient['lastGrantTo'];
+  /** See WitnessClient.silence. Infinity if the members are a majority without the witness. */
+  witnessSilence(view: View, node: NodeId, boot: string): Millis;
   readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
   readonly witnessKey: WitnessClient['key'];
@@ -133,7 +139,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   }
 
   function wanted(): Wish | undefined {
-    const { agreement, waiting } = deps.membership();
+    const { agreement } = deps.membership();
     const view = agreement.activeView;
     if (view !== undefined) {
       const members = idsOf(view.members);
@@ -143,7 +149,21 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
         (!judge(view.epoch, members).quorate || (witness?.optional === true && isOvertaken(view)));
       return useful({ epoch: needsNewView ? next() : view.epoch, members });
     }
-    const { decision } = waiting;
+    return startUpWish() ?? inheritedWish();
+  }
+
+  /**
+   * The previous daemon's view, whose vote supports the watchdog if a peer fails during the restart. The witness
+   * refuses it once the peers have formed a newer view, as it would have refused the previous daemon.
+   */
+  function inheritedWish(): Wish | undefined {
+    const { view } = deps.membership().agreement.disk.state;
+    if (view === undefined || !deps.isTakingOver()) return undefined;
+    return useful({ epoch: view.epoch, members: idsOf(view.members) });
+  }
+
+  function startUpWish(): Wish | undefined {
+    const { decision } = deps.membership().waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return undefined;
     const { missing, keepsProofs } = decision.decision;
     const members = deps.config().nodes.flatMap(({ id }) => (missing.includes(id) ? [] : id));
@@ -183,8 +203,15 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     },
     promised,
     holdsVote() {
-      const view = deps.membership().agreement.activeView;
-      return client !== undefined && view !== undefined && client.granted(view.epoch);
+      const held =
+        deps.membership().agreement.activeView ?? (deps.isTakingOver() ? client?.state.grant : undefined);
+      return held !== undefined && client?.granted(held.epoch) === true;
+    },
+    grantedAt: () => client?.grantedAt(),
+    lastGrantTo: (node) => client?.lastGrantTo(node),
+    witnessSilence({ epoch, members }, node, boot) {
+      const isMajority = judgeQuorum({ ...votes(), twoNode: false }, idsOf(members)).quorate;
+      return client === undefined || isMajority ? Infinity : client.silence(epoch, node, boot);
     },
     hasOwnVote() {
       const view = deps.membership().agreement.activeView;
@@ -211,7 +238,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     },
     waits() {
       if (client === undefined || now().quorate) return [];
-      const request = wanted();
+      const request = deps.membership().agreement.activeView === undefined ? startUpWish() : wanted();
       if (request === undefined) return [];
       const { reachable, holders, why } = client.state;
       const has = holders.length === 0 ? '' : ` (held by ${holders.map(deps.nodeName).join(', ')})`;

@@ -8,7 +8,8 @@ import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
-  configuredTerms,
+  configuredRules,
+  type FeedingRules,
   latestReset,
   type WatchdogTerms,
   watchdogKey,
@@ -16,6 +17,7 @@ import {
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { WatchdogConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { sameJson } from '#src/host/json.ts';
 import {
@@ -33,11 +35,10 @@ import {
   NO_WATCHDOG,
   nextWatchdogState,
   type WatchdogEvent,
-  type WatchdogSettings,
   type WatchdogState,
 } from './watchdog-machine.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
-import { type FeedingInput, isFresh, judgeFeeding } from './watchdog-policy.ts';
+import { type FeedingInput, isFresh, judgeFeeding, leaseEnd } from './watchdog-policy.ts';
 
 export interface WatchdogControllerDeps
   extends Pick<
@@ -48,7 +49,7 @@ export interface WatchdogControllerDeps
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
-  readonly supportedAt: () => Millis | undefined;
+  readonly supportedAt: (hasFeeder: boolean) => Millis | undefined;
   /** See FeedingInput. */
   readonly owns: () => boolean;
   /** Whether no view has been active since this daemon started. */
@@ -66,11 +67,13 @@ export interface WatchdogController extends OwnTimer {
   follow(): void;
   /** Whether the watchdog resets this node unless it is fed. */
   armed(): boolean;
+  /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
+  isTakingOver(): boolean;
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
   /** Whether the last device that was open is the timer of the BMC. */
   usesBmc(): boolean;
-  /** Why local starts are forbidden: the other nodes may soon treat this node as reset. */
+  /** Must be called before a local start. Returns why it is forbidden: the other nodes may soon treat this node as reset. */
   forbidsStart(): string | undefined;
   /** Stops the watchdog after this node has released everything and left the cluster. */
   left(): Promise<void>;
@@ -81,12 +84,10 @@ export interface WatchdogController extends OwnTimer {
   stop(): void;
 }
 
-type Rules = Omit<WatchdogSettings, 'device' | 'timeout'>;
-
 /** The terms are never relaxed within one boot, because other nodes may be relying on the stricter ones. */
-function stricter(wanted: Rules, before: Rules | undefined): Rules {
+function stricter(wanted: FeedingRules, before: FeedingRules | undefined): FeedingRules {
   return {
-    patience: Math.min(wanted.patience, before?.patience ?? Infinity),
+    lease: Math.min(wanted.lease, before?.lease ?? Infinity),
     strict: wanted.strict || before?.strict === true,
     ...((wanted.guardsDisks ?? before?.guardsDisks) && { guardsDisks: true }),
   };
@@ -99,6 +100,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
+  let lastSupport: Millis | undefined;
   let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
   let timer: Cancel = () => {};
@@ -132,11 +134,25 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     emit({ name: 'watchdog.starving', message, data: { until: clock.wall() + left } });
   }
 
-  function observe({ patience, strict }: Rules): FeedingInput {
-    const [now, supportedAt] = [clock.now(), deps.supportedAt()];
+  /** A feeder keeps its lease when the support ends, for example between two views. */
+  function support(): Millis | undefined {
+    if (state.settings.hasFeeder !== true) return deps.supportedAt(false);
+    const at = deps.supportedAt(true);
+    if (at !== undefined) lastSupport = Math.max(at, lastSupport ?? at);
+    return lastSupport;
+  }
+
+  /** Shortens a lease that the feeder received while this node owned nothing. The next feeding reports any failure. */
+  function updateLease(): void {
+    if (state.settings.hasFeeder && !isReleased()) state.device?.feed(0).catch(() => {});
+  }
+
+  function observe({ lease, strict }: FeedingRules): FeedingInput {
+    const supportedAt = support();
+    const now = clock.now();
     // The first daemon of a boot cannot be running any service before it has joined.
     const owns = (isTakenOver || !deps.joining()) && deps.owns();
-    return { now, patience, strict, supportedAt, owns, mustStop: deps.mustStop() };
+    return { now, lease, strict, supportedAt, owns, mustStop: deps.mustStop() };
   }
 
   function tick(): void {
@@ -144,9 +160,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const { settings, fedAt } = state;
     timer = clock.after(Math.min(deps.config().heartbeat.keepalive, settings.timeout / FEEDINGS), tick);
     const input = observe(settings);
-    const { now, strict, patience, supportedAt } = input;
+    const { now, strict, lease } = input;
     const action = dueAction(state, input);
     if (action.type === 'refuse') {
+      updateLease();
       deps.refused();
       // A new daemon normally needs a few keepalives to form its view, which is no cause for alarm.
       const isExpected = deps.joining() && now - fedAt < settings.timeout / 2;
@@ -159,7 +176,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       state.device !== undefined &&
       note !== undefined &&
       !note.heard &&
-      (!strict || isFresh(now, patience, supportedAt))
+      (!strict || isFresh(now, lease, deps.supportedAt(settings.hasFeeder === true)))
     ) {
       note = { boot, ...settings, heard: true };
       void notes.write(note);
@@ -177,13 +194,14 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (!noted) throw new Error('cannot write to the run directory');
       // Writing the note may have taken a long time.
       if (isForbidden()) return;
-      const device = await deps.watchdogs.open(settings.device, settings.timeout, isRunning);
+      const until = settings.hasFeeder && (() => leaseEnd(observe(state.settings)));
+      const device = await deps.watchdogs.open(settings.device, settings.timeout, isRunning, until);
       if (isReleased() || isForbidden()) return await device.close(false);
       const { timeout, identity } = device;
       note = next;
       send({ type: 'opened', device, settings: { ...settings, timeout } });
       // Next to <bmc_timer>, the plain file of a lab represents the watchdog of the chipset.
-      usesBmc = device.isBmc && !(device.isFile && deps.config().bmcTimer !== undefined);
+      usesBmc = device.isBmc && !settings.hasFeeder && !(device.isFile && deps.config().bmcTimer !== undefined);
       // A running watchdog has not been fed since the previous daemon exited, or since feeding failed.
       if (usesBmc && isRunning) gaps.inherit();
       const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
@@ -209,7 +227,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       return;
     }
     if (usesBmc) gaps.confirmed(began);
-    if (clock.now() > deadline && !judgeFeeding(observe(state.settings)).feed) close();
+    const isLate = clock.now() > deadline && !state.settings.hasFeeder;
+    if (isLate && !judgeFeeding(observe(state.settings)).feed) close();
     send({ type: 'fed' });
   }
 
@@ -255,9 +274,13 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       // node.
       const { device, timeout = 0 } = note ?? configured ?? {};
       if (device === undefined) return;
-      const settings = { device, timeout, ...stricter(configuredTerms(deps.config(), deps.self), note) };
+      const hasFeeder = note === undefined ? configured?.lease !== undefined : note.hasFeeder === true;
+      const rules = stricter(configuredRules(deps.config(), deps.self, hasFeeder), note);
+      const settings = { device, timeout, ...rules, ...(hasFeeder && { hasFeeder }) };
       const isDeferred =
         note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
+      // A feeder needs a lease for the one time that a two-node cluster allows to open the device without quorum.
+      if (note !== undefined && settings.strict && !isDeferred) lastSupport = clock.now();
       send({ type: isDeferred ? 'defer' : 'begin', settings });
       if (!isDeferred) pendingOpen = open(true);
       await pendingOpen;
@@ -265,22 +288,29 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     },
     follow() {
       if (state.phase === 'off') return;
-      const rules = stricter(configuredTerms(deps.config(), deps.self), state.settings);
+      const rules = stricter(
+        configuredRules(deps.config(), deps.self, state.settings.hasFeeder),
+        state.settings,
+      );
       send({ type: 'configured', settings: { ...state.settings, ...rules } });
+      updateLease();
       publisher.follow();
     },
     armed: () => state.device !== undefined,
+    isTakingOver: () => isTakenOver && state.settings.strict && deps.joining(),
     guardsDisks: () =>
-      (state.phase === 'off' ? configuredTerms(deps.config(), deps.self) : state.settings).guardsDisks ===
+      (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
     usesBmc: () => usesBmc,
     feedsBmc: gaps.feedsBmc,
     feedBeforeFence: gaps.feedBeforeFence,
     stalledUntil: gaps.stalledUntil,
     forbidsStart() {
-      const { strict, patience } = state.settings;
-      if (!strict || isFresh(clock.now(), patience, deps.supportedAt())) return undefined;
-      return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
+      const { strict, lease } = state.settings;
+      if (strict && !isFresh(clock.now(), lease, support()))
+        return 'a majority has not acknowledged this node recently, so its watchdog may reset it';
+      updateLease();
+      return undefined;
     },
     async left() {
       timer();
@@ -313,7 +343,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
       ];
     },
-    warnings: () => [...warningsOf(state, deps.config().watchdog?.timeout), ...blocked(), ...gaps.warnings()],
+    warnings: () => [...warningsOf(state, deps.config().watchdog), ...blocked(), ...gaps.warnings()],
     stop() {
       timer();
       publisher.stop();
@@ -339,13 +369,14 @@ function selfFenceFlaw({ device, settings }: WatchdogState): Condition | undefin
 function termsOf(state: WatchdogState, boot: string): WatchdogTerms | undefined {
   // The published terms still apply to a watchdog that is running.
   if (['off', 'deferred', 'released'].includes(state.phase)) return undefined;
-  const { patience, strict, guardsDisks } = state.settings;
+  const { lease, strict, guardsDisks, hasFeeder } = state.settings;
   const timeout = latestReset(state.device ?? { identity: '', timeout: state.settings.timeout });
   const armed = state.device !== undefined && selfFenceFlaw(state) === undefined;
-  return { boot, armed, patience, timeout, strict, ...(guardsDisks && { guardsDisks }) };
+  const times = hasFeeder ? { timeout: lease + timeout, deviceTimeout: timeout } : { timeout };
+  return { boot, armed, patience: lease, ...times, strict, ...(guardsDisks && { guardsDisks }) };
 }
 
-function warningsOf(state: WatchdogState, wanted?: Millis): readonly Condition[] {
+function warningsOf(state: WatchdogState, wanted?: WatchdogConfig): readonly Condition[] {
   const { phase, device, settings, why } = state;
   const found: Condition[] = [];
   const isClosed = phase === 'shut' || phase === 'deferred';
@@ -353,11 +384,16 @@ function warningsOf(state: WatchdogState, wanted?: Millis): readonly Condition[]
   const flaw = selfFenceFlaw(state);
   if (flaw !== undefined) found.push(flaw);
   if (device?.isFile === true) found.push(condition('watchdog.plain-file', {}));
-  if (device !== undefined && wanted !== undefined && wanted !== settings.timeout) {
-    const facts = { active: seconds(settings.timeout), configured: seconds(wanted) };
-    found.push(condition('watchdog.timeout-differs', facts));
+  if (device !== undefined && wanted !== undefined) {
+    const active = describeTimes(settings.timeout, settings.hasFeeder && settings.lease);
+    const configured = describeTimes(wanted.timeout, wanted.lease);
+    if (active !== configured) found.push(condition('watchdog.timeout-differs', { active, configured }));
   }
   return found;
+}
+
+function describeTimes(timeout: Millis, lease: Millis | undefined): string {
+  return lease === undefined ? seconds(timeout) : `${seconds(timeout)} with a lease of ${seconds(lease)}`;
 }
 
 function seconds(ms: Millis): string {

@@ -15,6 +15,9 @@
  * feeding is allowed. In a two-node cluster no peer relies on the timeout, and the device may be opened once without
  * quorum, which is recorded in a note for the next daemon (watchdog-note.ts).
  *
+ * With a feeder process (host/watchdog-feeder.ts), the daemon's calls only pass on the end of the lease. The feeder then
+ * opens and feeds the device by the same rules.
+ *
  * A call to the device may block, so at most one feeding is pending, and it is dropped unless it begins while feeding
  * is allowed. If a call finishes after that, the device is closed immediately, so that it cannot be fed again later.
  */
@@ -61,7 +64,7 @@ const TABLE: Readonly<Record<WatchdogPhase, Partial<Record<WatchdogEvent['type']
 
 export const NO_WATCHDOG: WatchdogState = {
   phase: 'off',
-  settings: { device: '', timeout: 0, patience: Infinity, strict: false },
+  settings: { device: '', timeout: 0, lease: Infinity, strict: false },
   isBusy: false,
   fedAt: 0,
   openAt: 0,
@@ -121,13 +124,13 @@ export type WatchdogAction =
 /** Decides which call to the device is due. A feeding must not be written after it `expires`. */
 export function dueAction(state: WatchdogState, input: FeedingInput): WatchdogAction {
   const { device, feeding } = state;
-  const { now, patience, strict, supportedAt } = input;
+  const { now, lease, strict, supportedAt } = input;
   const verdict = judgeFeeding(input);
   if (!verdict.feed) return { type: 'refuse', why: verdict.why };
   if (device === undefined) return { type: !state.isBusy && now >= state.openAt ? 'open' : 'wait' };
   if (feeding === undefined) {
     // Without a fresh acknowledgment, feeding is allowed for another reason, which does not expire.
-    const expires = strict && isFresh(now, patience, supportedAt) ? (supportedAt ?? 0) + patience : Infinity;
+    const expires = strict && isFresh(now, lease, supportedAt) ? (supportedAt ?? 0) + lease : Infinity;
     return { type: 'feed', device, expires };
   }
   if (now - feeding.began <= latestReset(device)) return { type: 'wait' };

@@ -1,12 +1,15 @@
 /** A note for the next daemon of the same boot, about the watchdog that keeps running across the restart. */
 
 import { type BootNotes, createBootNotes } from '#src/cluster/base/boot-note.ts';
-import type { WatchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { Files, Log } from '#src/host/ports.ts';
+import type { FeedingRules } from '#src/cluster/ledger/watchdog-terms.ts';
+import type { Files, Log, Millis } from '#src/host/ports.ts';
 
-export interface WatchdogNote
-  extends Pick<WatchdogTerms, 'boot' | 'timeout' | 'patience' | 'strict' | 'guardsDisks'> {
+export interface WatchdogNote extends FeedingRules {
+  readonly boot: string;
   readonly device: string;
+  readonly timeout: Millis;
+  /** A feeder process holds the device, instead of the daemon. */
+  readonly hasFeeder?: true;
   /**
    * Whether a majority has acknowledged this node's heartbeats since the watchdog was last opened. If so, a node of
    * a two-node cluster may open it once more without quorum.
@@ -16,7 +19,19 @@ export interface WatchdogNote
 
 export type WatchdogNotes = BootNotes<WatchdogNote>;
 
+type StoredNote = Omit<WatchdogNote, 'lease'> & { readonly patience: Millis };
+
 export function createWatchdogNotes(files: Files, path: string, log: Log): WatchdogNotes {
-  const isNote = ({ device }: Partial<WatchdogNote>): boolean => typeof device === 'string';
-  return createBootNotes({ files, path, log, about: 'the watchdog' }, isNote);
+  const isNote = ({ device }: Partial<StoredNote>): boolean => typeof device === 'string';
+  const stored = createBootNotes<StoredNote>({ files, path, log, about: 'the watchdog' }, isNote);
+  return {
+    async read(boot) {
+      const found = await stored.read(boot);
+      if (found === undefined) return undefined;
+      const { patience: lease, ...rest } = found;
+      return { ...rest, lease };
+    },
+    write: ({ lease, ...rest }) => stored.write({ ...rest, patience: lease }),
+    forget: stored.forget,
+  };
 }

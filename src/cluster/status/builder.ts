@@ -19,7 +19,7 @@ import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
-import { watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import { deviceTimeoutOf, watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -453,7 +453,7 @@ function watchdogField({ self, ledger, watchdog }: StatusInput, node: NodeId): P
   const terms = watchdogTerms(ledger, node);
   // Terms from an earlier boot describe a watchdog that no longer runs.
   if (terms === undefined || terms.boot !== nodeRecord(ledger, node).incarnation?.boot) return {};
-  const { armed, timeout } = terms;
+  const { armed } = terms;
   const why = armed ? '' : 'not armed; for details, run picket status on that node';
-  return { watchdog: { armed, timeout: armed ? timeout : null, fed: null, why } };
+  return { watchdog: { armed, timeout: armed ? deviceTimeoutOf(terms) : null, fed: null, why } };
 }

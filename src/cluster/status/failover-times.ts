@@ -8,7 +8,7 @@ import { expectedPace, raceTurn, silenceOf } from '#src/cluster/fencing/race-wei
 import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { countedOn, resetAfterLastWrite, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
+import { countedOn, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
@@ -162,7 +162,6 @@ function byWatchdog({ config, ledger }: FailoverInput, node: NodeConfig): Phases
   const terms = node.fence.some(({ self }) => self === true) ? countedOn(ledger, node.id) : undefined;
   if (terms === undefined) return undefined;
   const detect = config.heartbeat.deadtime;
-  // The lost node may hold the witness's vote until the new view obtains it.
-  const least = config.quorum.witness === undefined ? 0 : resetAfterLastWrite(terms);
-  return { detect, wait: Math.max(least, resetWithin(terms) - detect), fence: 0 };
+  // The wait counts from the last acknowledgment, so it includes the detection.
+  return { detect, wait: Math.max(0, resetWithin(terms) - detect), fence: 0 };
 }

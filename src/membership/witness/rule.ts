@@ -5,8 +5,8 @@
  * the view that holds it, or if no member of that view has contacted the witness for a whole lease. It is not enough
  * that the new view lists those members, because they may be disconnected from its proposer and about to fence it.
  *
- * A node uses a granted vote for at most half a lease, so two partitions never count the vote simultaneously. A fence
- * by timeout relies on this; a fence by a device does not.
+ * A node uses a granted vote for at most half a lease. When a view takes the vote over from an earlier one, the members
+ * that it has dropped may therefore count the vote for that much longer. A fence by timeout allows for this.
  */
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';

@@ -5,13 +5,14 @@
  * a higher sequence number than any earlier request from that incarnation.
  */
 
-import { type Host, HostError } from '#src/host/ports.ts';
+import { type Host, HostError, type Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
+import type { Incarnation, NodeId } from '#src/wire/types.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
-import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
+import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
 import { type Holder, judgeVote, type StoredVote, sameVote } from './rule.ts';
 
 export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
@@ -37,6 +38,8 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   const answers = createSealer(witnessKeys(deps.keys, 'answer'), random);
   const sequences = new Map<string, number>();
   let holder: Holder | undefined = deps.initial && { ...deps.initial, heard: clock.now() };
+  const startedAt = clock.now();
+  const lastGrants = new Map<NodeId, { readonly incarnation: Incarnation; readonly at: Millis }>();
   let name = newName();
   const enqueue = createQueue();
 
@@ -54,6 +57,16 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     }
     sequences.set(key, sequence);
     return false;
+  }
+
+  function history(): GrantHistory {
+    const now = clock.now();
+    const grants = [...lastGrants].map(([node, { incarnation, at }]) => ({
+      node,
+      incarnation,
+      age: now - at,
+    }));
+    return { uptime: now - startedAt, grants };
   }
 
   async function judge({ node, vote }: WitnessRequest): Promise<{ granted: boolean; why: string }> {
@@ -85,9 +98,10 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const known = request.witness === name;
     if (known && isReplayed(request)) return undefined;
     const verdict = known ? await judge(request) : { granted: false, why: 'the witness has restarted' };
+    if (verdict.granted) lastGrants.set(node, { incarnation, at: clock.now() });
     const former = holder?.former ?? [];
     const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder, former };
-    return answers.seal(encodeWitnessAnswer(answer));
+    return answers.seal(encodeWitnessAnswer({ ...answer, history: history() }));
   }
 
   return {

@@ -23,7 +23,7 @@ export function calmScenario(seed: number): CalmScenario {
     witness ? 'fallback' : 'bmc',
   ]);
   const wiring = { cable: dice.chance(0.8), witness, watchdog, guests: 2 + dice.below(4), ...trial.needs };
-  return { trial, wiring, node: dice.pick(NODES) };
+  return { trial, node: dice.pick(NODES), wiring: { withoutLease: dice.chance(0.25), ...wiring } };
 }
 
 /** The outcome counts the trial as its only fault. */

@@ -11,6 +11,10 @@ export interface Wiring {
    * `ipmi_watchdog`: the BMC's timer is the watchdog, as earlier versions of `picket init` set it up.
    */
   readonly watchdog: 'bmc' | 'none' | 'fallback' | 'ipmi_watchdog';
+  /** The fallback is as earlier versions of `picket init` wrote it, so the daemon feeds the watchdog itself. */
+  readonly withoutLease?: boolean;
+  /** Each host has an outlet of a PDU as its second fence method. */
+  readonly pdu?: boolean;
   /** The guests alternate between the hosts. */
   readonly guests: number;
 }
@@ -27,14 +31,22 @@ const WATCHDOGS: Readonly<Record<Wiring['watchdog'], string>> = {
   bmc: '<bmc_timer/>',
   ipmi_watchdog: `<watchdog device="${BMC_WATCHDOG}" timeout="60s"/>`,
   none: '',
-  fallback: '<bmc_timer/><watchdog timeout="10s"/><cman no_quorum_policy="stop"/>',
+  fallback: '<bmc_timer/><watchdog timeout="5s" lease="8s"/><cman no_quorum_policy="stop"/>',
 };
 
-export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
+const PDU_METHOD = '<method name="pdu"><device name="pdu" outlet="1/1"/></method>';
+const PDU_DEVICE = '<fencedevice name="pdu" agent="fence_sim" passwd="outlets"/>';
+
+export function pairXml(wiring: Wiring): string {
+  const xml = currentXml(wiring);
+  return wiring.withoutLease ? xml.replace('timeout="5s" lease="8s"', 'timeout="10s"') : xml;
+}
+
+function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
   const node = (id: number): string => `<clusternode name="node${id}" nodeid="${id}">
       <address link="lan" ip="10.20.0.${id}"/>${cable ? `<address link="cable" ip="10.30.0.${id}"/>` : ''}
       <fence>
-        <method name="ipmi"><device name="bmc${id}"/></method>${watchdog === 'fallback' ? '<method name="self"/>' : ''}
+        <method name="ipmi"><device name="bmc${id}"/></method>${pdu ? PDU_METHOD : ''}${watchdog === 'fallback' ? '<method name="self"/>' : ''}
       </fence>
     </clusternode>`;
   const device = (id: number): string =>
@@ -49,7 +61,7 @@ export function pairXml({ cable, witness, watchdog, guests }: Wiring): string {
   <clusternodes>
     ${NODES.map(node).join('\n    ')}
   </clusternodes>
-  <fencedevices>${NODES.map(device).join('')}</fencedevices>
+  <fencedevices>${NODES.map(device).join('')}${pdu ? PDU_DEVICE : ''}</fencedevices>
   <fence_daemon fence_check_interval="45s"/>
   <rm overcommit="1.0" on_network_loss="migrate">
     ${Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ')}

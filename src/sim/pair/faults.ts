@@ -15,6 +15,11 @@ const SPANNING_TREE_MS: Millis = 30_000;
 const RECONNECT_MS: Millis = 10_000;
 const DEADTIME_MS: Millis = 10_000;
 const STALL_MS: Millis = 8_000;
+/** The lease and three timeouts of the watchdog take 23 s. */
+const SELF_FENCE_MS: Millis = 25_000;
+/** The deadtime, the failed attempt with the BMC, and the fence delay. */
+const PDU_MS: Millis = 25_000;
+const ALERT_MS: Millis = 35_000;
 const FOREVER: Millis = 3_600_000;
 
 const HARMLESS = { own: UNAFFECTED, others: UNAFFECTED } as const;
@@ -82,6 +87,15 @@ async function stopAndUnplug(pair: Pair, node: number): Promise<void> {
   pullCords(pair, node);
 }
 
+async function pullCordsAndConfirm(pair: Pair, node: number): Promise<void> {
+  const { world } = pair;
+  pullCords(pair, node);
+  const advice = `picket confirm-down ${world.host(node).name}`;
+  const isAdvised = (): boolean => JSON.stringify(world.host(3 - node).daemon?.status()).includes(advice);
+  await pair.until(`status to advise "${advice}"`, isAdvised, ALERT_MS);
+  world.apply({ kind: 'confirm-down', node: 3 - node, target: node });
+}
+
 export const FAULTS: readonly Trial[] = [
   {
     name: 'a host is powered off',
@@ -105,6 +119,33 @@ export const FAULTS: readonly Trial[] = [
     inject: applies((node) => ({ kind: 'pause', node, ms: FOREVER })),
     own: restartsWithin(DEADTIME_MS + 500),
     others: { gap: DEADTIME_MS + 500 + HARDWARE_MS },
+    off: 'own',
+  },
+  {
+    name: 'all cords of a host are pulled, and there is a witness',
+    needs: { witness: true, watchdog: 'fallback', withoutLease: false },
+    inject: pullCords,
+    undo: powerOn,
+    own: { gap: SELF_FENCE_MS, boots: true, moves: true },
+    others: { gap: SELF_FENCE_MS },
+    off: 'own',
+  },
+  {
+    name: 'all cords of a host are pulled, and there is a PDU',
+    needs: { pdu: true },
+    inject: pullCords,
+    undo: powerOn,
+    own: restartsWithin(PDU_MS),
+    others: { gap: PDU_MS + HARDWARE_MS },
+    off: 'own',
+  },
+  {
+    name: 'all cords of a host are pulled, and an operator confirms it',
+    needs: { witness: false, watchdog: 'none' },
+    inject: pullCordsAndConfirm,
+    undo: powerOn,
+    own: restartsWithin(ALERT_MS),
+    others: { gap: ALERT_MS + HARDWARE_MS },
     off: 'own',
   },
   {

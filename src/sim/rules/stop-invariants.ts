@@ -230,20 +230,16 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       // A node that an operator is fencing has been removed from the view, and may lose its quorum with it.
       if (running === undefined || host === undefined || requests.isFenceRequested(node)) return;
       const since =
-        Math.min(now() - (config.watchdog?.timeout ?? 0), last(`quorum ${node}`)) -
+        Math.min(
+          now() - (config.watchdog?.timeout ?? 0) - (config.watchdog?.lease ?? 0),
+          last(`quorum ${node}`),
+        ) -
         DEADTIMES_TO_RECOVER * deadtime;
       if (host.daemon === undefined || host.lastStill >= since || wasCutOff(node, since)) return;
-      // A new daemon may feed the watchdog only once a majority responds, and the timeout can be shorter than deadtime.
-      const lacksPeer = hosts().some(
-        ({ id, still }) => id !== node && (still || contact.lastLate(node, id) >= now()),
+      report(
+        'L3',
+        `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
       );
-      const isJoining = !config.quorum.twoNode && host.daemon.activeView === undefined;
-      if (isJoining && lacksPeer) deps.exempt('reset-while-joining');
-      else
-        report(
-          'L3',
-          `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
-        );
     },
   };
 }

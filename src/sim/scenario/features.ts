@@ -8,6 +8,7 @@ const SHARES = {
   storage: 0.15,
   watchdogs: 0.15,
   bmcTimer: 0.3,
+  watchdogLeases: 0.5,
   restrictions: 0.25,
   reboots: 0.25,
   drills: 0.1,

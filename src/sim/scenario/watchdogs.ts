@@ -19,7 +19,8 @@ export function withWatchdogs(seed: number, cluster: RandomCluster): RandomClust
   const isMajority = cluster.nodes.length > 2 || cluster.witness;
   // In a fence race, each node reads its peer's BMC watchdog.
   const device = !isMajority && dice.chance(0.75) ? ` device="${BMC_WATCHDOG}"` : '';
-  const watchdog = `  <watchdog${device} timeout="${timeout}"/>\n`;
+  const lease = device === '' && hasFeature(seed, 'watchdogLeases') ? ' lease="8s"' : '';
+  const watchdog = `  <watchdog${device} timeout="${timeout}"${lease}/>\n`;
   const xml = cluster.xml.replace('  <clusternodes>', `${watchdog}  <clusternodes>`);
   return { ...cluster, xml: isMajority ? withSelf(dice, xml) : xml };
 }

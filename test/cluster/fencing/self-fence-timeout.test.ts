@@ -16,8 +16,10 @@ const CONFIG = {
   watchdog: { device: '/dev/watchdog', timeout: 10_000 },
   nodes: BASE.nodes.map((node) => ({ ...node, fence: [{ name: 'self', devices: [], self: true as const }] })),
 };
-/** 10 s + twice 10 s. */
+/** 10 s + three times 10 s. */
 const TERMS: WatchdogTerms = { boot: 'c', armed: true, patience: 10_000, timeout: 10_000, strict: true };
+/** 8 s + three times 5 s. */
+const FEEDER = { patience: 8_000, timeout: 13_000, deviceTimeout: 5_000 };
 
 interface Case {
   readonly terms?: Partial<WatchdogTerms> | null;
@@ -25,7 +27,8 @@ interface Case {
   readonly silence?: readonly [number, number | undefined];
   /** The response time of member 2. */
   readonly answerMs?: number;
-  readonly witness?: boolean;
+  /** How long the witness has not granted node 3 a request when the wait begins. By default, its vote is not needed. */
+  readonly ungranted?: number;
 }
 
 interface Waited {
@@ -36,7 +39,7 @@ interface Waited {
   go(ms: number): Promise<void>;
 }
 
-function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: Case): Waited {
+function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinity }: Case): Waited {
   const clock = manualClock();
   const record = (key: string, value: unknown): [string, LedgerRecord] => [
     key,
@@ -47,10 +50,6 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
     record(nodeKey(3), lost),
     ...(terms === null ? [] : [record(watchdogKey(3), { ...TERMS, ...terms })]),
   ]);
-  const quorum = {
-    ...CONFIG.quorum,
-    witness: witness ? { host: '10.0.0.9', port: 694, votes: 1 } : undefined,
-  };
   const waited: Waited = {
     clock,
     fencedAt: undefined,
@@ -66,7 +65,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
       epoch: EPOCH,
       members: [1, 2].map((id) => ({ id, incarnation: incarnation('ab'.charAt(id - 1)) })),
     },
-    config: () => ({ ...CONFIG, quorum }),
+    config: () => CONFIG,
     ledger,
     dependsOnWitness: () => true,
     fences: {
@@ -82,6 +81,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, witness = false }: 
       if (id === 2) await pause(clock, answerMs);
       return reported === undefined ? undefined : reported + clock.now();
     },
+    witnessSilence: () => ungranted + clock.now(),
     nodeName: (id) => `node${id}`,
     clock,
   }).begin();
@@ -94,9 +94,15 @@ it.each<[string, Case, number]>([
   ['immediately if the last acknowledgment is old', { silence: [40_000, 50_000] }, 0],
   ['the response time is subtracted', { silence: [40_000, 40_000], answerMs: 4_000 }, 12_000],
   [
-    'at least three timeouts if the node may have held the witness vote',
-    { silence: [90_000, 90_000], witness: true },
-    30_000,
+    "a node may count the witness's vote for a deadtime after its last grant",
+    { silence: [90_000, 90_000], ungranted: 0 },
+    CONFIG.heartbeat.deadtime + 30_000,
+  ],
+  ['a feeder needs its lease and three timeouts of the device', { terms: FEEDER }, 23_000],
+  [
+    'a feeder counts a grant like an echo',
+    { terms: FEEDER, silence: [90_000, 90_000], ungranted: 10_000 },
+    13_000,
   ],
   [
     'the reported timings apply, not those in the file',

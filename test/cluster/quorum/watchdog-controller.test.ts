@@ -105,7 +105,7 @@ async function restarted(write = async (): Promise<boolean> => true) {
   const node = { owns: true, supportedAt: undefined as number | undefined, hang: Promise.resolve() };
   const calls: string[] = [];
   const reported: string[] = [];
-  const terms = { boot: 'b', timeout: 10_000, patience: 5_000, strict: true };
+  const terms = { boot: 'b', timeout: 10_000, lease: 5_000, strict: true };
   const close = async (disarm: boolean): Promise<void> => void calls.push(disarm ? 'disarm' : 'close');
   const controller = controllerWith({
     clock,
@@ -314,4 +314,70 @@ test("no feeding may be written after the majority's acknowledgment has expired"
   expect(Math.max(...bmc.deadlines)).toBe(
     supportedAt + config.heartbeat.deadtime + config.quorum.noQuorumGrace,
   );
+});
+
+/** A node of three with `<watchdog timeout="5s" lease="8s"/>`. `ends` lists the leases that its feeder has received. */
+async function withLease(deps: Partial<Deps> = {}) {
+  const clock = manualClock();
+  const base = clusterConfig({ nodes: 3, services: [] });
+  const watchdog = { device: '/dev/watchdog0', timeout: 5_000, lease: 8_000 };
+  const node = { supportedAt: undefined as number | undefined };
+  const ends: (number | undefined)[] = [];
+  const reported: unknown[] = [];
+  const controller = controllerWith({
+    clock,
+    config: () => ({ ...base, quorum: { ...base.quorum, noQuorumPolicy: 'stop' }, watchdog }),
+    watchdogs: {
+      open: async (_device, timeout, _running, leaseEnd) => ({
+        ...FACTS,
+        timeout,
+        feed: async () => ends.push(leaseEnd?.()) > 0,
+        close: async () => {},
+      }),
+    },
+    supportedAt: () => node.supportedAt,
+    epoch: () => ({ number: 1, coordinator: 1 }) as never,
+    sendReport: async ({ reason = '' }) => reported.push(JSON.parse(reason)) > 0,
+    ...deps,
+  });
+  await controller.begin();
+  await turn();
+  return { controller, node, ends, reported };
+}
+
+test('the terms of a feeder let an older coordinator wait for the lease after the last grant', async () => {
+  const { reported } = await withLease();
+  expect(reported.at(-1)).toMatchObject({
+    armed: true,
+    patience: 8_000,
+    timeout: 13_000,
+    deviceTimeout: 5_000,
+  });
+});
+
+test('the lease of a node that owned nothing is shortened before a start', async () => {
+  const { controller, node, ends } = await withLease();
+  expect(ends.at(-1)).toBe(8_000);
+  node.supportedAt = -7_000;
+  expect(controller.forbidsStart()).toBeUndefined();
+  expect(ends.at(-1)).toBe(1_000);
+});
+
+test('a watchdog that was armed without a lease keeps its terms, and status reports that', async () => {
+  const note = {
+    boot: 'b',
+    device: '/dev/watchdog0',
+    timeout: 10_000,
+    lease: 5_000,
+    strict: true,
+    heard: true,
+  };
+  const { controller, ends, reported } = await withLease({
+    notes: { read: async () => note, write: async () => true, forget: async () => {} },
+  });
+  expect(ends.filter((end) => end !== undefined)).toEqual([]);
+  expect(reported.at(-1)).toEqual({ boot: 'b', armed: true, patience: 5_000, timeout: 10_000, strict: true });
+  expect(controller.warnings().map(({ text }) => text)).toEqual([
+    expect.stringContaining('the watchdog timeout is 10 s, not the configured 5 s with a lease of 8 s'),
+  ]);
 });

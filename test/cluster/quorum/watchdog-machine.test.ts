@@ -10,7 +10,7 @@ import {
 import type { FeedingInput } from '#src/cluster/quorum/watchdog-policy.ts';
 import type { Watchdog } from '#src/host/ports.ts';
 
-const settings = { device: '/dev/watchdog0', timeout: 10_000, patience: 5_000, strict: true };
+const settings = { device: '/dev/watchdog0', timeout: 10_000, lease: 5_000, strict: true };
 const device = { identity: 'softdog', timeout: 10_000 } as Watchdog;
 const EVENTS = {
   begin: { type: 'begin', settings },

@@ -1,11 +1,11 @@
 /** When a node feeds its watchdog, and what qualifies as a majority. */
 import { describe, expect, it } from 'vitest';
-import { type FeedingInput, judgeFeeding, supportOf } from '#src/cluster/quorum/watchdog-policy.ts';
+import { type FeedingInput, judgeFeeding, leaseEnd, supportOf } from '#src/cluster/quorum/watchdog-policy.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 
 const WELL: FeedingInput = {
   now: 100_000,
-  patience: 10_000,
+  lease: 10_000,
   owns: true,
   strict: true,
   supportedAt: 99_000,
@@ -40,6 +40,17 @@ describe('a node feeds its watchdog', () => {
   });
 });
 
+it.each<[string, Partial<FeedingInput>, number]>([
+  ['counts from the last acknowledgment', {}, 109_000],
+  ['is the same for a node that owns nothing, because it may start a service', { owns: false }, 109_000],
+  ['counts from now if such a node may not start one', { owns: false, supportedAt: 80_000 }, 110_000],
+  ['counts from now if the policy is not strict', { strict: false }, 110_000],
+  ['has ended without a majority', { supportedAt: 80_000 }, -Infinity],
+  ['ends immediately if services fail to stop', { mustStop: true }, -Infinity],
+])("the feeder's lease %s", (_title, change, end) => {
+  expect(leaseEnd({ ...WELL, ...change })).toBe(end);
+});
+
 describe('a majority has acknowledged the heartbeats', () => {
   const votes = (counts: readonly number[], more: Partial<Votes> = {}): Votes => ({
     nodes: counts.map((count, index) => ({ id: index + 1, votes: count })),
@@ -53,7 +64,7 @@ describe('a majority has acknowledged the heartbeats', () => {
       self: 1,
       now: 100_000,
       peers: unheard.map((unheardFor, index) => ({ id: index + 2, unheardFor })),
-      witnessed: false,
+      witnessedAt: undefined,
       quorate: false,
       ...more,
     });
@@ -66,7 +77,17 @@ describe('a majority has acknowledged the heartbeats', () => {
     ['votes count, not nodes', of(votes([1, 0, 3]), [500, 7_000]), 93_000],
     ['expected votes count as well', of(votes([1, 1, 1], { expectedVotes: 5 }), [500, 800]), 99_200],
     ['its own votes are enough', of(votes([3, 1, 1]), [undefined, undefined]), 100_000],
-    ['with the witness', of(votes([1, 1], { witness: 1 }), [undefined], { witnessed: true }), 100_000],
+    ['with the witness', of(votes([1, 1], { witness: 1 }), [undefined], { witnessedAt: 97_000 }), 97_000],
+    [
+      'the later of the witness and the peer',
+      of(votes([1, 1], { witness: 1 }), [500], { witnessedAt: 97_000 }),
+      99_500,
+    ],
+    [
+      'two of four need the witness too',
+      of(votes([1, 1, 1, 1], { witness: 1 }), [500, 9_000, undefined], { witnessedAt: 97_000 }),
+      97_000,
+    ],
     ['without the witness: the other node', of(votes([1, 1], { witness: 1 }), [4_000]), 96_000],
     [
       'two nodes: with a view that may act',

@@ -51,6 +51,7 @@ export function coordinatorOn(
       isIndependent: () => false,
       dependsOnWitness: () => true,
       bmcTimer: eitherTimer([]),
+      witnessSilence: () => Infinity,
       permit: () => undefined,
       afterGrace: () => async () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),

@@ -1,0 +1,117 @@
+/*
+ * Spin model of a fence by timeout (<method name="self">) for two nodes and a witness, in discrete time.
+ *
+ * The target runs a service and feeds its watchdog. The survivor starts the same service once neither it nor the witness
+ * has acknowledged the target for long enough. Times are stored as ages, so a fault may begin and end at any tick. Every
+ * step of the target may be delayed indefinitely, which covers stalls, dead daemons and lost messages.
+ *
+ * | model step          | implementation |
+ * | ------------------- | --- |
+ * | echo, grant         | membership/echoes.ts; membership/witness/server.ts |
+ * | learn               | cluster/quorum/watchdog-policy.ts supportOf |
+ * | renew, start, stop  | watchdog-policy.ts leaseEnd; watchdog-controller.ts forbidsStart |
+ * | check, write, close | host/watchdog-feeder.ts; the kernel's watchdog_dev.c |
+ * | take over, fence    | membership/witness/rule.ts; cluster/fencing/self-fence-timeout.ts |
+ *
+ * Without a lease, the daemon is its own feeder, which is one of these behaviors. Each -D switch disables one rule.
+ * README.md lists the switches.
+ */
+#define LEASE   5
+#define TIMEOUT 4
+
+#ifdef NO_LEASE
+#define WAITED_LEASE 0
+#else
+#define WAITED_LEASE LEASE
+#endif
+#ifndef TIMEOUTS
+#define TIMEOUTS 3   /* the number of timeouts that the survivor waits */
+#endif
+#define NEEDED (WAITED_LEASE + TIMEOUTS * TIMEOUT)
+
+#define OLDER(age, limit) age = (age < limit -> age + 1 : limit)
+#define YOUNGER(a, b) (a < b -> a : b)
+
+#define GONE    0   /* no feeder has the device open */
+#define OPENING 1   /* a new feeder has passed its check, and is about to open the device */
+#define HOLDS   2
+#define WRITING 3   /* the feeder has passed its check, and is about to write */
+
+byte echoed = 0;      /* the age of the survivor's last echo */
+byte granted = 0;     /* the age of the witness's last grant to the target */
+byte known = 0;       /* the age of the last acknowledgment that the target's daemon knows of */
+byte left = LEASE;    /* the time until the deadline that the feeder reads */
+byte unfed = 0;
+byte feeder = HOLDS;
+byte held = 0;        /* for how long the survivor has had the vote alone */
+bool isTakenOver = false;
+bool isSecondOpening = false;
+bool owns = true;
+bool isReset = false;
+
+#if defined(NO_WITNESS)
+#define WITNESS_SILENCE NEEDED
+#elif defined(VOTE_ENDS)
+#define WITNESS_SILENCE (held + LEASE)
+#elif defined(RELEASED_WITNESS)
+#define WITNESS_SILENCE held
+#else
+#define WITNESS_SILENCE granted
+#endif
+
+#ifdef INSTANT_WRITE
+#define MAY_TICK (feeder == GONE || feeder == HOLDS)
+#else
+#define MAY_TICK true
+#endif
+
+inline renew() {
+  left = (known < LEASE -> LEASE - known : (owns -> 0 : LEASE))
+}
+
+active proctype world() {
+end:
+  do
+  :: d_step { /* tick */
+       !isReset && MAY_TICK;
+       OLDER(echoed, NEEDED); OLDER(granted, NEEDED); OLDER(known, LEASE);
+       left = (left > 0 -> left - 1 : 0);
+       if :: isTakenOver -> OLDER(held, NEEDED) :: else fi;
+       unfed++;
+       isReset = (unfed >= TIMEOUT)
+     }
+  :: d_step { !isReset -> echoed = 0 }
+  :: d_step { !isReset && !isTakenOver -> granted = 0 }
+  :: d_step { !isReset && YOUNGER(echoed, granted) < known -> known = YOUNGER(echoed, granted) }   /* learn */
+  :: d_step { !isReset -> renew() }
+  :: d_step { /* start */
+       !isReset && !owns && known < LEASE;
+       owns = true;
+#ifndef IDLE_LEASE
+       renew()
+#endif
+     }
+  :: d_step { !isReset && owns -> owns = false }   /* stop */
+
+  :: d_step { !isReset && feeder == HOLDS && left > 0 -> feeder = WRITING }   /* check */
+#ifdef BLIND_OPEN
+  :: d_step { !isReset && feeder == GONE -> feeder = OPENING }
+#else
+  :: d_step { !isReset && feeder == GONE && left > 0 -> feeder = OPENING }
+#endif
+  :: d_step { !isReset && (feeder == WRITING || feeder == OPENING) -> feeder = HOLDS; unfed = 0 }   /* write */
+#ifndef NO_CLOSE
+  :: d_step { !isReset && feeder >= HOLDS -> feeder = GONE; unfed = 0 }   /* close */
+#endif
+#ifdef NO_LOCK
+  :: d_step { !isReset && !isSecondOpening && left > 0 -> isSecondOpening = true }
+  :: d_step { !isReset && isSecondOpening && feeder == GONE -> isSecondOpening = false; feeder = HOLDS; unfed = 0 }
+#endif
+
+  :: d_step { !isTakenOver -> isTakenOver = true }
+  :: d_step { /* fence */
+       isTakenOver && YOUNGER(echoed, WITNESS_SILENCE) >= NEEDED;
+       assert(isReset || !owns)
+     }
+  od
+}

@@ -1,0 +1,71 @@
+/** The reference pair with a witness and self-fencing: which faults reset a host, as its client sees them. */
+import { describe, expect, test } from 'vitest';
+import { AS_IN_THE_GUIDE, NODES, type Wiring } from '#src/sim/pair/config.ts';
+import { FAULTS } from '#src/sim/pair/faults.ts';
+import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
+
+const WIRING: Wiring = { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' };
+
+async function passes(trial: Trial, node: number, wiring = WIRING): Promise<void> {
+  const { violation, log } = await runTrial(trial, wiring, node, node);
+  expect(violation, log.join('\n')).toBeUndefined();
+}
+
+const HARMLESS =
+  /replication cable|LAN cable|switch restarts$|system disk|picketd|then unplugged|witness fails/;
+
+test.each(FAULTS.filter(({ name }) => HARMLESS.test(name)))('no reset: $name', (fault) =>
+  passes(fault, 1 + (FAULTS.indexOf(fault) % 2)),
+);
+
+describe.each(NODES)('on host %i', (node) => {
+  test('no reset: all links fail for 8 s', async () => {
+    const paused = { gap: 20_000 };
+    const inject: Trial['inject'] = async ({ world, lan, run }) => {
+      world.apply({ kind: 'isolate', node });
+      world.apply({ kind: 'witness', node, up: false });
+      lan.set(`host${node}`, 'down');
+      await run(8_000);
+      world.apply({ kind: 'heal' });
+      world.apply({ kind: 'witness', node, up: true });
+      lan.set(`host${node}`, 'forwarding');
+    };
+    await passes({ name: 'all links fail', inject, own: paused, others: paused }, node);
+  });
+
+  test('no reset: picketd restarts', async () => {
+    const inject: Trial['inject'] = ({ world }) => world.apply({ kind: 'restart-daemon', node });
+    await passes({ name: 'picketd restarts', inject, own: UNAFFECTED, others: UNAFFECTED }, node);
+  });
+
+  test('the peer is not reset if this host loses its cords while the peer restarts its daemon', async () => {
+    const trial: Trial = {
+      name: 'the cords are pulled during a restart of the peer',
+      inject({ world }) {
+        world.apply({ kind: 'kill-daemon', node: 3 - node, restart: true });
+        world.apply({ kind: 'device', node, mode: 'shares-power' });
+        world.apply({ kind: 'power-off', node });
+      },
+      undo: ({ world }) => world.apply({ kind: 'power-on', node }),
+      own: { gap: 60_000, boots: true, moves: true },
+      others: { gap: 60_000 },
+      off: 'own',
+    };
+    await passes(trial, node, { ...WIRING, withoutLease: node === 2 });
+  });
+
+  test('a host whose daemon stays dead is reset before its guests start, if its BMC is unreachable', async () => {
+    const trial: Trial = {
+      name: 'picketd stays dead',
+      inject({ world, lan }) {
+        lan.set(`bmc${node}`, 'down');
+        world.apply({ kind: 'kill-daemon', node, restart: false });
+      },
+      undo: ({ lan }) => lan.set(`bmc${node}`, 'forwarding'),
+      own: { gap: 15_000, boots: true, moves: true },
+      others: { gap: 15_000 },
+      off: 'own',
+    };
+    await passes(trial, node);
+  });
+});
