@@ -12,7 +12,7 @@
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { hostError } from '#src/host/host-error.ts';
-import { addonFile } from '#src/host/installation.ts';
+import { koffiFile } from '#src/host/installation.ts';
 import {
   type Clock,
   type Commands,
@@ -180,7 +180,7 @@ async function start(deps: FeederDeps, device: string, file: SharedFile, renew: 
   const { commands, clock } = deps;
   const log = `${deps.runDirectory}/watchdog-feeder.log`;
   const lock = ['--nonblock', '--no-fork', `--conflict-exit-code=${LOCKED}`, file.path];
-  const node = [process.execPath, ...NODE_OPTIONS, '--eval', PROGRAM, file.path, device, addonFile('koffi')];
+  const node = [process.execPath, ...NODE_OPTIONS, '--eval', PROGRAM, file.path, device, koffiFile()];
   let failure: HostError | undefined;
   const exited = (how: string, code = 0): void => {
     const errno = ERRNO_BASE - code;

@@ -90,50 +90,92 @@ test.for([
   },
 );
 
-test.for(['n1', 'n2'] as const)(
-  'a watchdog and a witness, added to a running cluster, fence %s',
-  LONG,
-  async (node, context) => {
-    const { expect } = context;
-    const { peer } = ROLES[node];
-    const hosts = await hostsFor(context, { nodes: ['n1', 'n2', 'w'], smallBmc: { watchdogMs: 10_000 } });
-    const { lab } = hosts;
-    await hosts.configure(1, { timing, methods: (name) => [bmc(hosts, name)] });
-    for (const name of ['n1', 'n2'])
-      await lab.install(name, supervised(`${picketd(lab, name)} --watchdog ${lab.watchdogFile(name)}`));
-    const options = `--cluster hosts --key ${lab.shared}/authkey --state ${lab.disk('w')}`;
-    await lab.install('w', `exec ${PICKET_HOME}/bin/picket-witness ${options}\n`);
-    await lab.boot('w');
-    await bootBoth(hosts);
+const LEASE = { attributes: 'timeout="5s" lease="8s"', timeoutMs: 5_000, seconds: 23 };
+const NO_LEASE = { attributes: '', timeoutMs: 10_000, seconds: 50 };
 
-    // These are the steps of the manual for an existing cluster.
-    await hosts.configure(2, { timing, methods: (name) => [bmc(hosts, name), { name: 'self', lines: [] }] });
-    const remedy = `<cman no_quorum_policy="stop"/><witness address="${lab.address('w', 'lan0')}"/><watchdog/>`;
-    await writeFile(
-      clusterFile(lab),
-      (await readFile(clusterFile(lab), 'utf8')).replace(/<cman [^>]*>/, remedy),
-    );
-    for (const name of ['n1', 'n2'])
-      expect(await hosts.picket(name, 'restart-daemon')).toMatchObject({ code: 0 });
-    expect(await hosts.picket('n1', 'config', 'push', clusterFile(lab))).toMatchObject({ code: 0 });
-    // A node publishes the state of its watchdog shortly after it has joined.
-    await until(
-      'the watchdogs to be known',
-      async () =>
-        (await hosts.status(peer)).nodes.every(({ fencing }) => fencing?.powerLoss?.survives === 'yes') ||
-        undefined,
-    );
-    expect((await hosts.picket(peer, 'doctor', '--json')).stdout).not.toContain(
-      'until an operator confirms it',
-    );
+/** Adds a witness and self-fencing to a running cluster. */
+async function withWatchdogs(context: TestContext, { attributes, timeoutMs }: typeof LEASE): Promise<Hosts> {
+  const { expect } = context;
+  const hosts = await hostsFor(context, { nodes: ['n1', 'n2', 'w'], smallBmc: {}, chipsetWatchdogMs: timeoutMs });
+  const { lab } = hosts;
+  await hosts.configure(1, { timing, methods: (name) => [bmc(hosts, name)] });
+  for (const name of ['n1', 'n2'])
+    await lab.install(name, supervised(`${picketd(lab, name)} --watchdog ${lab.chipsetWatchdog(name)}`));
+  const options = `--cluster hosts --key ${lab.shared}/authkey --state ${lab.disk('w')}`;
+  await lab.install('w', `exec ${PICKET_HOME}/bin/picket-witness ${options}\n`);
+  await lab.boot('w');
+  await bootBoth(hosts);
 
-    const pulled = await lab.pullCords(node);
-    await hosts.statusShows(peer, /watchdog timeout proves that n. is off, 50 s after/, WITHIN);
-    await failsOver(context, hosts, node, pulled);
-    await hosts.statusShows(peer, /Last fence: .*, self;/);
-    await rejoins(hosts, node);
-  },
-);
+  // These are the steps of the manual for an existing cluster.
+  await hosts.configure(2, { timing, methods: (name) => [bmc(hosts, name), { name: 'self', lines: [] }] });
+  const remedy = `<cman no_quorum_policy="stop"/><witness address="${lab.address('w', 'lan0')}"/><watchdog ${attributes}/>`;
+  await writeFile(clusterFile(lab), (await readFile(clusterFile(lab), 'utf8')).replace(/<cman [^>]*>/, remedy));
+  for (const name of ['n1', 'n2']) expect(await hosts.picket(name, 'restart-daemon')).toMatchObject({ code: 0 });
+  expect(await hosts.picket('n1', 'config', 'push', clusterFile(lab))).toMatchObject({ code: 0 });
+  await areProtected(hosts);
+  return hosts;
+}
+
+/** A node publishes the state of its watchdog shortly after it has joined. */
+async function areProtected(hosts: Hosts): Promise<void> {
+  for (const name of ['n1', 'n2'])
+    await until(`${name} to know both watchdogs`, async () => {
+      const status = await hosts.status(name).catch(() => undefined);
+      const isKnown = status?.nodes.every(
+        ({ fencing, watchdog }) => fencing?.powerLoss?.survives === 'yes' && watchdog?.why === '',
+      );
+      return (isKnown && status?.view?.members.length === 2) || undefined;
+    });
+}
+
+test.for([
+  { node: 'n1', ...LEASE },
+  { node: 'n2', ...LEASE },
+  { node: 'n2', ...NO_LEASE },
+] as const)('a watchdog and a witness fence $node after $seconds s', LONG, async ({ node, ...watchdog }, context) => {
+  const { peer } = ROLES[node];
+  const hosts = await withWatchdogs(context, watchdog);
+  context
+    .expect((await hosts.picket(peer, 'doctor', '--json')).stdout)
+    .not.toContain('until an operator confirms it');
+
+  const pulled = await hosts.lab.pullCords(node);
+  await hosts.statusShows(peer, new RegExp(`watchdog timeout proves that n. is off, ${watchdog.seconds} s after`), WITHIN);
+  await failsOver(context, hosts, node, pulled);
+  await hosts.statusShows(peer, /Last fence: .*, self;/);
+  await rejoins(hosts, node);
+});
+
+test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', LONG, async (context) => {
+  const hosts = await withWatchdogs(context, LEASE);
+  const { lab } = hosts;
+  const boot = await readFile(lab.bootIdFile('n2'), 'utf8');
+  const run = async (script: string): Promise<void> =>
+    context.expect(await lab.exec('n2', ['sh', '-ec', script], { timeout: WITHIN })).toMatchObject({ code: 0 });
+  const daemon = '$(cat /run/picketd.pid)';
+  const replaceFeeder = (signal: string): string =>
+    `old=$(pgrep -x picket-feeder); kill -${signal} $old; until pgrep -x picket-feeder | grep -qvx $old; do sleep 0.1; done`;
+
+  await run(`kill -STOP ${daemon}; sleep 8; kill -CONT ${daemon}`);
+  await areProtected(hosts);
+  await lab.cutLinks('n2');
+  await run('sleep 8');
+  await lab.heal('n2');
+  await areProtected(hosts);
+  for (const script of [`kill -KILL ${daemon}`, replaceFeeder('KILL'), replaceFeeder('STOP')]) {
+    await run(script);
+    await areProtected(hosts);
+  }
+  context.expect([await readFile(lab.bootIdFile('n2'), 'utf8'), await lab.orders('n2')]).toEqual([boot, []]);
+
+  // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
+  await lab.setReach('n2', 'silent');
+  await lab.setBootDelay('n2', 'never');
+  const since = Date.now();
+  await run(`touch /run/held; kill -KILL ${daemon}`);
+  await failsOver(context, hosts, 'n2', since);
+  await hosts.statusShows('n1', /Last fence: .*, self;/);
+});
 
 /** Pulls the cords of n2 in a cluster that has only BMCs, and waits until status gives its advice. */
 async function withoutRemedy(context: TestContext): Promise<Hosts> {

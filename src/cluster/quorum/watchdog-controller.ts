@@ -106,9 +106,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let timer: Cancel = () => {};
   const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
   const isReleased = (): boolean => state.phase === 'released';
+  /** A feeder process keeps the BMC's timer running while the daemon stalls, so the peer must not rely on it. */
+  const isEvidence = (): boolean => usesBmc && !state.settings.hasFeeder;
   const gaps = createGapTracker(deps, {
     state: () => ({
-      isFed: usesBmc && state.phase === 'fed',
+      isFed: isEvidence() && state.phase === 'fed',
       fedAt: state.fedAt,
       timeout: state.settings.timeout,
       pending: state.feeding && { began: state.feeding.began, done: pendingFeed },
@@ -201,9 +203,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       note = next;
       send({ type: 'opened', device, settings: { ...settings, timeout } });
       // Next to <bmc_timer>, the plain file of a lab represents the watchdog of the chipset.
-      usesBmc = device.isBmc && !settings.hasFeeder && !(device.isFile && deps.config().bmcTimer !== undefined);
+      usesBmc = device.isBmc && !(device.isFile && deps.config().bmcTimer !== undefined);
       // A running watchdog has not been fed since the previous daemon exited, or since feeding failed.
-      if (usesBmc && isRunning) gaps.inherit();
+      if (isEvidence() && isRunning) gaps.inherit();
       const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
       emit({ name: 'watchdog.armed', message, data: { timeout, identity } });
       if (timeout !== settings.timeout) await notes.write({ ...next, timeout });
@@ -226,7 +228,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (isCurrent && typeof result === 'string') fail(result);
       return;
     }
-    if (usesBmc) gaps.confirmed(began);
+    if (isEvidence()) gaps.confirmed(began);
     const isLate = clock.now() > deadline && !state.settings.hasFeeder;
     if (isLate && !judgeFeeding(observe(state.settings)).feed) close();
     send({ type: 'fed' });
