@@ -96,7 +96,11 @@ const NO_LEASE = { attributes: '', timeoutMs: 10_000, seconds: 50 };
 /** Adds a witness and self-fencing to a running cluster. */
 async function withWatchdogs(context: TestContext, { attributes, timeoutMs }: typeof LEASE): Promise<Hosts> {
   const { expect } = context;
-  const hosts = await hostsFor(context, { nodes: ['n1', 'n2', 'w'], smallBmc: {}, chipsetWatchdogMs: timeoutMs });
+  const hosts = await hostsFor(context, {
+    nodes: ['n1', 'n2', 'w'],
+    smallBmc: {},
+    chipsetWatchdogMs: timeoutMs,
+  });
   const { lab } = hosts;
   await hosts.configure(1, { timing, methods: (name) => [bmc(hosts, name)] });
   for (const name of ['n1', 'n2'])
@@ -109,8 +113,12 @@ async function withWatchdogs(context: TestContext, { attributes, timeoutMs }: ty
   // These are the steps of the manual for an existing cluster.
   await hosts.configure(2, { timing, methods: (name) => [bmc(hosts, name), { name: 'self', lines: [] }] });
   const remedy = `<cman no_quorum_policy="stop"/><witness address="${lab.address('w', 'lan0')}"/><watchdog ${attributes}/>`;
-  await writeFile(clusterFile(lab), (await readFile(clusterFile(lab), 'utf8')).replace(/<cman [^>]*>/, remedy));
-  for (const name of ['n1', 'n2']) expect(await hosts.picket(name, 'restart-daemon')).toMatchObject({ code: 0 });
+  await writeFile(
+    clusterFile(lab),
+    (await readFile(clusterFile(lab), 'utf8')).replace(/<cman [^>]*>/, remedy),
+  );
+  for (const name of ['n1', 'n2'])
+    expect(await hosts.picket(name, 'restart-daemon')).toMatchObject({ code: 0 });
   expect(await hosts.picket('n1', 'config', 'push', clusterFile(lab))).toMatchObject({ code: 0 });
   await areProtected(hosts);
   return hosts;
@@ -132,50 +140,66 @@ test.for([
   { node: 'n1', ...LEASE },
   { node: 'n2', ...LEASE },
   { node: 'n2', ...NO_LEASE },
-] as const)('a watchdog and a witness fence $node after $seconds s', LONG, async ({ node, ...watchdog }, context) => {
-  const { peer } = ROLES[node];
-  const hosts = await withWatchdogs(context, watchdog);
-  context
-    .expect((await hosts.picket(peer, 'doctor', '--json')).stdout)
-    .not.toContain('until an operator confirms it');
+] as const)(
+  'a watchdog and a witness fence $node after $seconds s',
+  LONG,
+  async ({ node, ...watchdog }, context) => {
+    const { peer } = ROLES[node];
+    const hosts = await withWatchdogs(context, watchdog);
+    context
+      .expect((await hosts.picket(peer, 'doctor', '--json')).stdout)
+      .not.toContain('until an operator confirms it');
 
-  const pulled = await hosts.lab.pullCords(node);
-  await hosts.statusShows(peer, new RegExp(`watchdog timeout proves that n. is off, ${watchdog.seconds} s after`), WITHIN);
-  await failsOver(context, hosts, node, pulled);
-  await hosts.statusShows(peer, /Last fence: .*, self;/);
-  await rejoins(hosts, node);
-});
+    const pulled = await hosts.lab.pullCords(node);
+    await hosts.statusShows(
+      peer,
+      new RegExp(`watchdog timeout proves that n. is off, ${watchdog.seconds} s after`),
+      WITHIN,
+    );
+    await failsOver(context, hosts, node, pulled);
+    await hosts.statusShows(peer, /Last fence: .*, self;/);
+    await rejoins(hosts, node);
+  },
+);
 
-test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', LONG, async (context) => {
-  const hosts = await withWatchdogs(context, LEASE);
-  const { lab } = hosts;
-  const boot = await readFile(lab.bootIdFile('n2'), 'utf8');
-  const run = async (script: string): Promise<void> =>
-    context.expect(await lab.exec('n2', ['sh', '-ec', script], { timeout: WITHIN })).toMatchObject({ code: 0 });
-  const daemon = '$(cat /run/picketd.pid)';
-  const replaceFeeder = (signal: string): string =>
-    `old=$(pgrep -x picket-feeder); kill -${signal} $old; until pgrep -x picket-feeder | grep -qvx $old; do sleep 0.1; done`;
+test(
+  'with a lease, brief faults reset nothing, and a dead daemon resets its host in time',
+  LONG,
+  async (context) => {
+    const hosts = await withWatchdogs(context, LEASE);
+    const { lab } = hosts;
+    const boot = await readFile(lab.bootIdFile('n2'), 'utf8');
+    const run = async (script: string): Promise<void> =>
+      context
+        .expect(await lab.exec('n2', ['sh', '-ec', script], { timeout: WITHIN }))
+        .toMatchObject({ code: 0 });
+    const daemon = '$(cat /run/picketd.pid)';
+    const replaceFeeder = (signal: string): string =>
+      `old=$(pgrep -x picket-feeder); kill -${signal} $old; until pgrep -x picket-feeder | grep -qvx $old; do sleep 0.1; done`;
 
-  await run(`kill -STOP ${daemon}; sleep 8; kill -CONT ${daemon}`);
-  await areProtected(hosts);
-  await lab.cutLinks('n2');
-  await run('sleep 8');
-  await lab.heal('n2');
-  await areProtected(hosts);
-  for (const script of [`kill -KILL ${daemon}`, replaceFeeder('KILL'), replaceFeeder('STOP')]) {
-    await run(script);
+    await run(`kill -STOP ${daemon}; sleep 8; kill -CONT ${daemon}`);
     await areProtected(hosts);
-  }
-  context.expect([await readFile(lab.bootIdFile('n2'), 'utf8'), await lab.orders('n2')]).toEqual([boot, []]);
+    await lab.cutLinks('n2');
+    await run('sleep 8');
+    await lab.heal('n2');
+    await areProtected(hosts);
+    for (const script of [`kill -KILL ${daemon}`, replaceFeeder('KILL'), replaceFeeder('STOP')]) {
+      await run(script);
+      await areProtected(hosts);
+    }
+    context
+      .expect([await readFile(lab.bootIdFile('n2'), 'utf8'), await lab.orders('n2')])
+      .toEqual([boot, []]);
 
-  // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
-  await lab.setReach('n2', 'silent');
-  await lab.setBootDelay('n2', 'never');
-  const since = Date.now();
-  await run(`touch /run/held; kill -KILL ${daemon}`);
-  await failsOver(context, hosts, 'n2', since);
-  await hosts.statusShows('n1', /Last fence: .*, self;/);
-});
+    // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
+    await lab.setReach('n2', 'silent');
+    await lab.setBootDelay('n2', 'never');
+    const since = Date.now();
+    await run(`touch /run/held; kill -KILL ${daemon}`);
+    await failsOver(context, hosts, 'n2', since);
+    await hosts.statusShows('n1', /Last fence: .*, self;/);
+  },
+);
 
 /** Pulls the cords of n2 in a cluster that has only BMCs, and waits until status gives its advice. */
 async function withoutRemedy(context: TestContext): Promise<Hosts> {

@@ -49,9 +49,9 @@ async function outlastsTimeout(): Promise<void> {
 test('the feeder arms the watchdog, and is protected from memory and CPU pressure', async () => {
   expect([await driver('state'), await driver('timeout')]).toEqual(['active', String(TIMEOUT_S)]);
   const pid = await feeder();
-  expect(await shell(`cat /proc/${pid}/oom_score_adj; chrt -p ${pid}; grep VmLck /proc/${pid}/status`)).toMatch(
-    /^-1000\n.*SCHED_RR.*VmLck:\s+[1-9]/s,
-  );
+  expect(
+    await shell(`cat /proc/${pid}/oom_score_adj; chrt -p ${pid}; grep VmLck /proc/${pid}/status`),
+  ).toMatch(/^-1000\n.*SCHED_RR.*VmLck:\s+[1-9]/s);
 });
 
 test('a daemon may stall for longer than the timeout', async () => {
