@@ -46,7 +46,7 @@ const EXIT_MS: Millis = 2_000;
 const ERRNO_BASE = 100;
 /** The exit code of flock if another process holds the lock. */
 const LOCKED = 75;
-const MCL_CURRENT_ONFAULT = 5;
+const MLOCK_ONFAULT = 1;
 
 /** The code is inline, because a package upgrade may have replaced the files by the time the feeder starts. */
 const PROGRAM = `
@@ -59,7 +59,10 @@ try {
 try {
   const koffi = { exports: {} };
   process.dlopen(koffi, addon);
-  koffi.exports.load('libc.so.6').func('int mlockall(int)')(${MCL_CURRENT_ONFAULT});
+  const mlock2 = koffi.exports.load('libc.so.6').func('int mlock2(uintptr_t, size_t, unsigned int)');
+  // V8 aborts if its heap is locked, so only the mapped files are, as in the daemon. The unit forbids swapping.
+  for (const [, from, to] of fs.readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\\w+)-(\\w+) r..p .* [/]/gm))
+    mlock2(BigInt('0x' + from), BigInt('0x' + to) - BigInt('0x' + from), ${MLOCK_ONFAULT});
 } catch {}
 const stat = fs.readFileSync('/proc/self/stat', 'latin1');
 const report = Float64Array.of(0, process.pid, stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]);

@@ -85,7 +85,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
     what: "A new daemon does not renew the witness's vote, so its watchdog expires if the peer has failed.",
     rules: ['L3'],
     patches: [
-      { file: 'cluster/quorum/watch.ts', find: '!deps.isTakingOver()) return', replace: 'self.id > 0) return' },
+      { file: 'cluster/quorum/watch.ts', find: '!deps.isTakingOver() && !isBetweenViews', replace: '!isBetweenViews' },
     ],
     seeds: 0,
     scenario: 'lease-peer-dies-during-a-daemon-restart',

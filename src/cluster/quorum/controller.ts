@@ -118,6 +118,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     ...deps,
     changed,
     isTakingOver: () => watchdog?.isTakingOver() === true,
+    hasFeeder: () => watchdog?.hasFeeder() === true,
   });
   const ping = createPingWatch({ config, commands, clock, emit });
   const reachesWitness = (): boolean => watch.status()?.reachable === true;

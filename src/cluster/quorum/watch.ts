@@ -25,6 +25,8 @@ export interface QuorumWatchDeps
   readonly changed: () => void;
   /** Whether this daemon has no view yet, and must feed a watchdog that the previous daemon left running. */
   readonly isTakingOver: () => boolean;
+  /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
+  readonly hasFeeder: () => boolean;
 }
 
 export interface QuorumWatch {
@@ -149,16 +151,19 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
         (!judge(view.epoch, members).quorate || (witness?.optional === true && isOvertaken(view)));
       return useful({ epoch: needsNewView ? next() : view.epoch, members });
     }
-    return startUpWish() ?? inheritedWish();
+    return startUpWish() ?? lastViewWish();
   }
 
   /**
-   * The previous daemon's view, whose vote supports the watchdog if a peer fails during the restart. The witness
-   * refuses it once the peers have formed a newer view, as it would have refused the previous daemon.
+   * The last view, whose vote supports the watchdog if a peer fails during a daemon restart or a view change. The
+   * witness refuses it once the peers have formed a newer view.
    */
-  function inheritedWish(): Wish | undefined {
+  function lastViewWish(): Wish | undefined {
     const { view } = deps.membership().agreement.disk.state;
-    if (view === undefined || !deps.isTakingOver()) return undefined;
+    if (view === undefined) return undefined;
+    const isBetweenViews =
+      deps.hasFeeder() && deps.membership().state !== 'joining' && view.members.length > 1;
+    if (!deps.isTakingOver() && !isBetweenViews) return undefined;
     return useful({ epoch: view.epoch, members: idsOf(view.members) });
   }
 
@@ -198,8 +203,12 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     now,
     async proposing(epoch, members) {
       if (client === undefined || useful({ epoch, members }) === undefined) return;
+      const isDecisive = !count(members, false).quorate;
+      // If the proposal failed because the peer has died, the moved vote would contradict `lastVote` (witness-role.ts).
+      const areHolders = members.length > 1 && members.every((id) => client.state.holders.includes(id));
+      if (witness?.optional && areHolders && !isDecisive) return;
       const asked = client.ask({ epoch, members });
-      if (!count(members, false).quorate) await asked;
+      if (isDecisive) await asked;
     },
     promised,
     holdsVote() {

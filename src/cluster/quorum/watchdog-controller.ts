@@ -69,6 +69,8 @@ export interface WatchdogController extends OwnTimer {
   armed(): boolean;
   /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
   isTakingOver(): boolean;
+  /** Whether a feeder process holds the device. */
+  hasFeeder(): boolean;
   /** See WatchdogTerms. */
   guardsDisks(): boolean;
   /** Whether the last device that was open is the timer of the BMC. */
@@ -299,6 +301,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       publisher.follow();
     },
     armed: () => state.device !== undefined,
+    hasFeeder: () => state.settings.hasFeeder === true && !isReleased(),
     isTakingOver: () => isTakenOver && state.settings.strict && deps.joining(),
     guardsDisks: () =>
       (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
