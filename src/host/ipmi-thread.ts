@@ -8,10 +8,10 @@ import type { Millis } from '#src/host/ports.ts';
 
 export interface IpmiThread {
   /**
-   * `request` is the network function, the command and the data. Resolves with the completion code and the data, or
-   * with `socket` if the path is a Unix socket. Rejects with the system error.
+   * `request` is the network function, the command and the data. Resolves with the completion code and the data.
+   * Rejects with the system error.
    */
-  exchange(device: string, request: Uint8Array, within: Millis): Promise<Uint8Array | 'socket'>;
+  exchange(device: string, request: Uint8Array, within: Millis): Promise<Uint8Array>;
 }
 
 /**
@@ -96,7 +96,6 @@ function receive() {
 calls.exchange = (addon, device, request, within) => {
   if (fd === undefined) {
     const stats = fs.statSync(device);
-    if (stats.isSocket()) return 'socket';
     if (!stats.isCharacterDevice() || !isIpmi(stats)) throw failure('ENOTTY', 'it is not an IPMI device');
     libc ??= loadLibc(addon);
     fd = fs.openSync(device, fs.constants.O_RDWR);

@@ -1,10 +1,10 @@
 /**
  * The real LocalBmc: the watchdog timer commands of IPMI 2.0 (chapter 27), sent to the host's own BMC. In labs, a Unix
- * socket can take the place of the kernel's device. It receives one request per connection, and returns the response.
+ * socket outside /dev can take the place of the device. It receives one request per connection, and returns the response.
  */
 import { connect } from 'node:net';
 import { errorCode, hostError } from '#src/host/host-error.ts';
-import { createIpmiThread, type IpmiThread } from '#src/host/ipmi-thread.ts';
+import { createIpmiThread } from '#src/host/ipmi-thread.ts';
 import { type Commands, HostError, type LocalBmc, type Millis } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 
@@ -42,8 +42,9 @@ export function createLocalBmc(commands: Pick<Commands, 'run'>, within = RESPONS
     name: keyof typeof COMMANDS,
     data: readonly number[] = [],
   ): Promise<Buffer> {
+    const exchange = device.startsWith('/dev/') ? thread.exchange : throughSocket;
     const request = Uint8Array.of(APP, COMMANDS[name], ...data);
-    const response = await exchange(thread, device, request, within).catch((error: unknown) => {
+    const response = await exchange(device, request, within).catch((error: unknown) => {
       throw errorCode(error) === 'ETIMEDOUT'
         ? new HostError('ETIMEDOUT', 'the BMC does not respond')
         : hostError(error, `use ${device}`);
@@ -79,14 +80,7 @@ export function createLocalBmc(commands: Pick<Commands, 'run'>, within = RESPONS
   };
 }
 
-async function exchange(
-  thread: IpmiThread,
-  device: string,
-  request: Uint8Array,
-  within: Millis,
-): Promise<Uint8Array> {
-  const response = await thread.exchange(device, request, within);
-  if (response !== 'socket') return response;
+function throughSocket(device: string, request: Uint8Array, within: Millis): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     const socket = connect(device).unref();

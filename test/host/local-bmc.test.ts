@@ -43,8 +43,8 @@ test('a BMC that hangs causes a timeout', async () => {
 
 test.each([
   [`${directory}/missing`, 'ENOENT'],
+  ['/dev/missing-ipmi', 'ENOENT'],
   ['/dev/null', 'ENOTTY'],
-  [directory, 'ENOTTY'],
 ])('%s is rejected with %s', async (device, code) => {
   await expect(local.readTimer(device)).rejects.toMatchObject({
     code,

@@ -1,7 +1,7 @@
 /** Shared by the tests of fast_failover: a cluster as `picket init` configures it, and the assertions for a failover. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
-import { followEvents } from '#test/lab/control.ts';
+import { followEvents, getStatus } from '#test/lab/control.ts';
 import { bmcsFor, bootScript, type Initialized, initialize } from '#test/lab/initialized.ts';
 import { clusterFile, SOCKET } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
@@ -35,6 +35,7 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
   });
   try {
     await duel.place({ a: 'n1', b: 'n2' });
+    if (cluster.bmcWatchdog === true && cluster.released === undefined) await timersAnnounced(duel);
     await run(duel);
     expect(overlaps(await duel.runs())).toEqual([]);
   } catch (error) {
@@ -43,6 +44,15 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
   } finally {
     await duel.destroy();
   }
+}
+
+/** A daemon does not wait for its BMC before it joins. */
+async function timersAnnounced({ lab }: Duel): Promise<void> {
+  const isFed = async (node: string): Promise<boolean> => {
+    const { timing } = await getStatus(await lab.inside(node, SOCKET));
+    return timing?.failover?.every(({ bmcWatchdog }) => bmcWatchdog === 'yes') === true;
+  };
+  for (const node of lab.nodes) await until('the BMC timers', async () => (await isFed(node)) || undefined);
 }
 
 /**

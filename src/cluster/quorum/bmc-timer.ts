@@ -41,7 +41,7 @@ export interface Feeder {
   state(): {
     /** Whether the BMC's timer is being fed, and the last attempt has not failed. */
     readonly isFed: boolean;
-    /** When the last confirmed feeding began. */
+    /** The earliest time at which the BMC can have received the last confirmed feeding. */
     readonly fedAt: Millis;
     readonly timeout: Millis;
     readonly pending: { readonly began: Millis; readonly done: Promise<void> } | undefined;

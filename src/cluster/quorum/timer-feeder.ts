@@ -61,6 +61,7 @@ interface Failure {
 const TOLERATED = 2;
 /** The kernel takes seconds to report each failure of a BMC that hangs. */
 const TOLERATED_MS: Millis = 3_000;
+const FIRST_FEEDING_MS: Millis = 5_000;
 const RETRY_MS: Millis = 2_000;
 /** The time that another program has to set its timer again after the BMC has restarted. */
 const HANDOVER_MS: Millis = 60_000;
@@ -92,7 +93,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
   let timer: Cancel = () => {};
   const gaps = createGapTracker(deps, {
     state: () => ({
-      isFed: fedAt > -Infinity && failure === undefined && !isStopped && !deps.isWatchdog(),
+      isFed: !isFirst() && failure === undefined && !isStopped && !deps.isWatchdog(),
       fedAt,
       timeout: Math.max(timeout, note?.timeout ?? 0),
       pending,
@@ -100,6 +101,8 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
     feedNow: tick,
   });
 
+  /** The first feeding also starts a thread, which takes seconds on a busy host and is no fault of the BMC. */
+  const isFirst = (): boolean => fedAt === -Infinity;
   const isOwn = (shown: LocalTimer): boolean =>
     shown.isRunning && shown.isBySystem && !shown.hasAction && shown.initialMs === timeout;
 
@@ -134,11 +137,12 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
     misses = isShown ? 0 : misses + 1;
     if (!isOwn(shown) && !isStopped) await bmc.setTimer(path, timeout);
     if (isStopped) return undefined;
+    const sentAt = clock.now();
     await bmc.startTimer(path);
-    restartedAt = began;
+    restartedAt = sentAt;
     if (misses > TOLERATED) throw new Error('the BMC accepts the commands, but does not run the timer');
-    gaps.confirmed(began);
-    fedAt = began;
+    gaps.confirmed(isFirst() ? sentAt : began);
+    fedAt = sentAt;
     return undefined;
   }
 
@@ -164,14 +168,15 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
     if (deps.isWatchdog() || (isMissing && !deps.isReadable())) return undefined;
     if (failure !== undefined && (failure.count > TOLERATED || clock.now() - failure.since >= TOLERATED_MS))
       return failure.problem;
-    const isHung = clock.now() - (pending?.began ?? Infinity) >= unfedLimit(deps.config().heartbeat);
+    const limit = unfedLimit(deps.config().heartbeat) + (isFirst() ? FIRST_FEEDING_MS : 0);
+    const isHung = clock.now() - (pending?.began ?? Infinity) >= limit;
     if (!isHung || gaps.warnings().length > 0) return reported === 'fed' ? undefined : failure?.problem;
     return condition('watchdog.timer-not-fed', { cause: 'the BMC does not respond', isMissing: false });
   }
 
   function report(): void {
     const problem = currentProblem();
-    const state = problem?.code ?? (fedAt > -Infinity && failure === undefined ? 'fed' : reported);
+    const state = problem?.code ?? (!isFirst() && failure === undefined ? 'fed' : reported);
     // A slow BMC has its own warning, and would cause two events with every feeding.
     if (state === reported || gaps.warnings().length > 0) return;
     reported = state;

@@ -170,6 +170,17 @@ test('a stall of the daemon during a feeding is a gap, but is not reported as a 
   expect([events, feeder.stalledUntil()]).toEqual([['watchdog.timer-fed'], stalling.now()]);
 });
 
+test('a slow first feeding is neither reported nor treated as a gap', async () => {
+  const { state, events, start, pass } = host();
+  const response = Promise.withResolvers<void>();
+  state.hang = response.promise;
+  const feeder = await start();
+  await pass(3);
+  await turn(response.resolve());
+  await pass(1);
+  expect([events, feeder.stalledUntil()]).toEqual([['watchdog.timer-fed'], -Infinity]);
+});
+
 test('one failure is reported only if it took seconds', async () => {
   const { state, start, pass, problems } = host();
   await start({ config: () => ({ ...CONFIG, heartbeat: { ...HEARTBEAT, keepalive: 2_000 } }) });
