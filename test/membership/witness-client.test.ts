@@ -1,7 +1,11 @@
 /** A node may count the witness vote only while the witness has recently granted it to the same view. */
 import { expect, test } from 'vitest';
 import { createRandom } from '#src/host/random.ts';
+import type { WitnessServer } from '#src/membership/witness/server.ts';
 import { createWitnessClient, type Wish } from '#src/membership/witness-client.ts';
+import { createSealer } from '#src/wire/seal.ts';
+import { decodeWitnessAnswer, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
+import { witnessKeys } from '#src/wire/witness-keys.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '../host/silent-log.ts';
 import { KEYS, settle, wayTo, witnessServer } from '../witness/support.ts';
@@ -10,12 +14,27 @@ import { epoch, member } from './support/samples.ts';
 const KEEPALIVE = 1_000;
 const DEADTIME = 10_000;
 
-function fixture() {
+/** Removes from the responses what witnesses of earlier versions do not report. */
+function withoutHistory(server: WitnessServer): WitnessServer {
+  const sealer = createSealer(witnessKeys(KEYS, 'answer'), createRandom());
+  return {
+    holder: undefined,
+    async answer(packet) {
+      const plain = sealer.open((await server.answer(packet)) ?? new Uint8Array());
+      const decoded = plain && decodeWitnessAnswer(plain);
+      if (decoded === undefined) return undefined;
+      const { history: _, ...answer } = decoded;
+      return sealer.seal(encodeWitnessAnswer(answer));
+    },
+  };
+}
+
+function fixture(adapt = (server: WitnessServer): WitnessServer => server) {
   const clock = manualClock();
   // A stall is time in which no timer fires.
   let stalled = 0;
   const late = { ...clock, now: () => clock.now() + stalled };
-  const server = witnessServer(clock);
+  const server = adapt(witnessServer(clock));
   let up = true;
   let changes = 0;
   const seen: number[] = [];
@@ -162,4 +181,15 @@ test('a view that takes over the vote learns when its former member was last gra
   cut();
   await pass(10);
   expect(survivor.silence(alone.epoch, 2, boot)).toBe(0);
+});
+
+test('with a witness of an earlier version, the time counts from when the view obtained the vote', async () => {
+  const { asking, pass } = fixture(withoutHistory);
+  let wish = { epoch: epoch(1, 1), members: [1, 2] };
+  const survivor = await asking(1, () => wish);
+  await pass(5);
+  wish = { epoch: epoch(2, 1), members: [1] };
+  await pass(4);
+  expect(survivor.lastGrantTo(2)).toBeUndefined();
+  expect(survivor.silence(wish.epoch, 2, member(2).incarnation.boot)).toBe(3_000);
 });
