@@ -452,6 +452,16 @@ const TABLE = {
       reply: json(commands.CommandResult),
       timeout: () => 150_000,
     }),
+    useAllData: operation({
+      route: 'POST /v1/drbd/use-data',
+      access: 'operators',
+      summary: "Use a node's copies of all disks that are waiting for a missing peer",
+      description:
+        'Powers the peer off first, unless `confirmDown` is set. A refusal also returns status 200; see `code`.',
+      request: commands.drbdUseAllDataFields,
+      reply: json(commands.CommandResult),
+      timeout: () => 600_000,
+    }),
   },
   replication: operation({
     route: 'POST /v1/replication',

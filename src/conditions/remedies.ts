@@ -52,6 +52,12 @@ export function restorePower(node: string): Ending {
   };
 }
 
+/** The remedy for a node that has power but sends no heartbeats. */
+export function resetHung(node: string): Ending {
+  const step = whenRepaired(`you have verified that ${node} is hung`, picket('fence', node));
+  return { ...advise`if ${node} is hung, reset it and continue without it: ${step}`, manual: true };
+}
+
 /** The part of a node's fence methods that shows where their passwords are. */
 export type FenceDevices = readonly {
   readonly devices: readonly { readonly attributes: Readonly<Record<string, string>> }[];

@@ -7,6 +7,7 @@ import {
   cancelReturns,
   correctFile,
   freeSpaceAdvice,
+  resetHung,
   restorePower,
   toRun,
 } from './remedies.ts';
@@ -148,6 +149,18 @@ export const WAITS = {
     impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause'>) => lost(facts, facts.cause, confirmsOff(facts)),
   },
+  'fence.booting': {
+    area: 'fencing',
+    meaning: 'After this cluster has started, a missing node is given time to boot before it is fenced.',
+    title: ({ node }) => `${node} has not joined and may still be booting`,
+    impact: () => 'no services are started',
+    render: (facts: LostNode) =>
+      lost(
+        facts,
+        '',
+        `${facts.node} joins, is found off, or is fenced by ${facts.fencer} when the wait expires`,
+      ),
+  },
   'fence.delegated': {
     area: 'fencing',
     meaning: 'Fencing failed on the coordinator, and another member is trying.',
@@ -228,8 +241,12 @@ export const WAITS = {
     severity: 'info',
     area: 'fencing',
     meaning: 'A missing node is being powered on, or is booting.',
-    render: ({ node, isOn }: Named<'node'> & { isOn: boolean }) => ({
-      summary: isOn ? `${node} was off and has been powered on` : `${node} is off and is being powered on`,
+    render: ({ node, stage }: Named<'node'> & { stage: 'requested' | 'on' | 'found' }) => ({
+      summary: {
+        requested: `${node} is off and is being powered on`,
+        on: `${node} was off and has been powered on`,
+        found: `${node} has power and may still be booting`,
+      }[stage],
       ends: [`${node} joins`],
     }),
   },
@@ -243,10 +260,14 @@ export const WAITS = {
   },
   'power.overdue': {
     area: 'daemon',
-    meaning: 'A node was powered on but has not joined.',
-    render: ({ node }: Named<'node'>) => ({
-      summary: `${node} was powered on but has not joined`,
-      ends: [`${node} joins`, manual(advise`check the console of ${node}`)],
+    meaning: 'A node has had time to boot, but has not joined.',
+    render: ({ node, isFound, mayFence }: Named<'node'> & { isFound: boolean; mayFence: boolean }) => ({
+      summary: `${node} ${isFound ? 'has power' : 'was powered on'} but has not joined`,
+      ends: [
+        `${node} joins`,
+        manual(advise`check the console of ${node}`),
+        ...(mayFence ? [resetHung(node)] : []),
+      ],
     }),
   },
   'watchdog.expiring': {
@@ -290,6 +311,19 @@ export const WAITS = {
     ) => ({
       summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'suspended' : 'on hold'} on ${facts.node}: ${facts.cause}`,
       ends: [facts.end],
+    }),
+  },
+  'drbd.undecided': {
+    area: 'storage',
+    meaning:
+      'Services wait for a missing peer, or for an operator to choose the local copies of their disks.',
+    title: ({ node, nodes = [] }) =>
+      `the DRBD copies on ${node} cannot be compared with those on ${nodes.join(', ')}`,
+    render: ({ nodes, choices }: Named<'node' | 'cause'> & Nodes & { choices: readonly Advice[] }) => ({
+      ends: [
+        `${nodes.join(', ')} ${nodes.length === 1 ? 'joins' : 'join'}, in which case no data is lost`,
+        ...choices.map(manual),
+      ],
     }),
   },
   'lockspace.blocked': {

@@ -23,6 +23,7 @@ export interface Equipment {
 }
 
 const PRECHECK_INTERVAL: Millis = 2_000;
+const BOOT_PRECHECK_INTERVAL: Millis = 10_000;
 /** The interval between checks of a postponed attempt. Heartbeats from the target move the turns. */
 const TURN_INTERVAL: Millis = 500;
 /**
@@ -141,7 +142,11 @@ async function precheckDuringDelay(
   for (;;) {
     const found = await checkPower(attempt, await plan(), cancel, refused);
     if (found.kind === 'found' || precheck === 'first' || cancel.aborted) return found;
-    await pause(attempt.clock, PRECHECK_INTERVAL, cancel);
+    await pause(
+      attempt.clock,
+      precheck === 'during-boot' ? BOOT_PRECHECK_INTERVAL : PRECHECK_INTERVAL,
+      cancel,
+    );
   }
 }
 

@@ -152,11 +152,12 @@ export function failureOf(answer: Answer | undefined, error: unknown): Failure {
   return { device: '', reason: `internal error: ${errorMessage(error)}` };
 }
 
-/** Whether a power-on is needed. A target that was found off stays off, unless a reboot was requested. */
+/** Whether a power-on is needed. */
 export function restores(context: FenceContext): boolean {
   if (context.helped !== undefined) return context.helped.confirmation.powerOn;
-  const { action, resumed } = context.request;
-  const wanted = context.proof?.alreadyOff !== true || action === 'reboot' || resumed === true;
+  const { action, resumed, restoresIfOff } = context.request;
+  const wanted =
+    context.proof?.alreadyOff !== true || action === 'reboot' || resumed === true || restoresIfOff === true;
   return wanted && (context.plan?.on.length ?? 0) > 0;
 }
 

@@ -25,8 +25,11 @@ export interface FenceRequest {
    * Whether to read the power first. A target that reads off twice, a second apart, needs no power-off command.
    * With `during-delay`, the power is read only during the delay, because the peer in a fence race relies on the command
    * being sent on time. With `first`, it is read for 5 s or for the whole delay, whichever is longer.
+   * `during-boot` is like `during-delay`, with fewer readings because the delay lasts for minutes.
    */
-  readonly precheck: 'none' | 'during-delay' | 'first';
+  readonly precheck: 'none' | 'during-delay' | 'during-boot' | 'first';
+  /** Whether a target that the precheck finds off is powered on like one that was sent a power-off command. */
+  readonly restoresIfOff?: boolean;
   /**
    * Called between the delay and the first attempt. Returns a reason why this node must not fence, or undefined. It is
    * called again every few seconds while there is a reason. Must not reject.

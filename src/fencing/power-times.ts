@@ -46,3 +46,6 @@ function longest(devices: readonly FenceDevice[], name: string): Millis {
     .filter(Number.isFinite);
   return Math.ceil(1_000 * Math.max(0, ...seconds));
 }
+
+/** How long a host may take from power-on until its daemon sends heartbeats. Servers test their memory before they boot. */
+export const BOOT_TIME: Millis = 6 * 60_000;

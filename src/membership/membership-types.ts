@@ -33,6 +33,8 @@ export interface MembershipDelegate
   > {
   /** The witness has promised its vote to the view that this node would propose now. */
   votePromised?(): boolean;
+  /** An operator has requested the peer's fence, so the first view need not wait for the peer. */
+  isToBeFenced?(peer: NodeId): boolean;
   /** Whether the active view has quorum, which a new view needs in order to record lost nodes. Default: true. */
   quorate?(): boolean;
   /** The daemon restarted so quickly that no peer can have continued without this node. See cluster/fencing/life-sign.ts. */

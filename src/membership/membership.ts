@@ -182,6 +182,7 @@ export class Membership {
       isHeldUnwritable: (peer) => this.isHeldUnwritable(peer),
       heldUntil: (peer) => this.held(peer)?.until,
       confirmedDown: () => this.confirmedDown,
+      isToBeFenced: (peer) => delegate.isToBeFenced?.(peer) === true,
       recheck: () => this.consider(),
       votePromised: () => delegate.votePromised?.() === true,
       mayFenceAtStartUp: () => delegate.mayFenceAtStartUp?.() !== false,

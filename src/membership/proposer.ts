@@ -33,6 +33,8 @@ export interface ProposerDeps extends Pick<AdmissionDeps, 'self' | 'agreement' |
   /** See Membership. */
   readonly isHeldUnwritable: (peer: NodeId) => boolean;
   readonly confirmedDown: () => readonly NodeId[];
+  /** See MembershipDelegate. */
+  readonly isToBeFenced: (peer: NodeId) => boolean;
   /** Triggers a full reevaluation, which calls `consider`. */
   readonly recheck: () => void;
   readonly votePromised: () => boolean;
@@ -182,6 +184,7 @@ export function createProposer(deps: ProposerDeps): Proposer {
       contained: heard.flatMap(({ id, heartbeat }) => (heartbeat?.contained === true ? id : [])),
       unread,
       confirmedDown: deps.confirmedDown(),
+      isToBeFenced: deps.isToBeFenced,
       waited: now - startedAt,
       heldUntil: (id) => (deps.heldUntil(id) ?? -Infinity) - startedAt,
       initdead: config.initdead,

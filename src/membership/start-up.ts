@@ -29,6 +29,8 @@ export interface StartUpInput {
   /** Nodes whose addresses send unreadable datagrams. They are alive but use a different key. */
   readonly unread?: readonly NodeId[];
   readonly confirmedDown: readonly NodeId[];
+  /** Whether an operator has requested that this node fence the missing node. */
+  readonly isToBeFenced?: (node: NodeId) => boolean;
   /** Milliseconds since this daemon started listening. */
   readonly waited: Millis;
   /** When the wait for a node that has announced a daemon restart ends, on the same scale as `waited`. */
@@ -79,6 +81,8 @@ export function decideStartUp(input: StartUpInput): StartUpDecision {
   if (missing.length === 0) return { kind: 'form', why: 'all nodes are present' };
   if (input.quorate !== false && missing.every((id) => input.contained?.includes(id)))
     return { kind: 'form', why: 'the missing nodes are waiting to be fenced again' };
+  if (input.quorate !== false && missing.every((id) => input.isToBeFenced?.(id)))
+    return { kind: 'form', why: 'an operator requested that the missing nodes be fenced' };
   // A live node gets twice the time, because it must not be fenced for being slow to probe its services.
   const arriving = missing.some((id) => input.arriving.includes(id));
   const canJoin = (id: NodeId): boolean => input.arriving.includes(id) && !staysOut(input, id);

@@ -34,6 +34,8 @@ export interface ServiceEntry {
   readonly target: number;
   /** The origin of `target`. It is kept while the service runs where an operator placed it, to prevent failback. */
   readonly targetBy?: 'operator' | 'picket' | undefined;
+  /** `picket shutdown` stopped the service, and it has not run since. */
+  readonly resumes?: true | undefined;
   /** An operator stopped the service (clusvcadm -s). It stays stopped until a node joins or fails, for example. */
   readonly held: boolean;
   readonly frozen: boolean;

@@ -205,8 +205,8 @@ export type Action =
   | { readonly kind: 'resolve-split-brain'; readonly node: At }
   /** An operator mounts or unmounts a cluster file system that Picket does not manage. */
   | { readonly kind: 'mount' | 'unmount'; readonly node: At; readonly resource: string }
-  /** An operator reads the node's status and runs one of the suggested commands verbatim. See advice.ts. */
-  | { readonly kind: 'follow-advice'; readonly node: At }
+  /** An operator reads the node's status and runs one of the suggested commands, or `command`. See advice.ts. */
+  | { readonly kind: 'follow-advice'; readonly node: At; readonly command?: string }
   /** An operator checks that the target is off and confirms it only if that is true. */
   | { readonly kind: 'confirm-down'; readonly node: At; readonly target: At }
   /** An operator confirms without checking, for scenarios in which Picket must refuse. */

@@ -7,6 +7,7 @@
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { useAllData } from './drbd-operator.ts';
 import { type Although, asks, type OperatorParts, type Typed, type } from './operators.ts';
 import { createDice } from './random.ts';
 import type { Invariants } from './rules/invariants.ts';
@@ -27,9 +28,17 @@ const SHORT_MS = 3_000;
 const WALK_MS = 8_000;
 
 /** Returns false if no suggested command can be run. Advice from an error has priority and is followed only once. */
-export function followAdvice(parts: AdviceParts, node: number): boolean {
+export function followAdvice(parts: AdviceParts, node: number, command?: string): boolean {
   const status = asks(parts.world.host(node))?.status();
   if (status === undefined) return false;
+  if (command !== undefined) {
+    const steps = proposedSteps(status).filter((step) => commandLine(step) === command);
+    return followOne(
+      parts,
+      node,
+      steps.map((step) => ({ on: status.node, ...step })),
+    );
+  }
   const refused = parts.refusals.get(node) ?? [];
   parts.refusals.delete(node);
   return followOne(parts, node, refused) || followOne(parts, node, proposedSteps(status));
@@ -72,6 +81,8 @@ function actOf(parts: AdviceParts, node: number, command: readonly string[]): Ac
   const host = world.host(node);
   if (program === 'systemctl' && args.at(-1) === 'picket') return () => restart(host);
   if (program === 'scp') return () => copyKey(world, host, args);
+  if (args[1] === 'use-data' && args.includes('--all'))
+    return () => useAllData(world, node, args.includes('--confirm-down'));
   const what = program === 'picket' ? parseCommand(world, node, args) : undefined;
   const overrides: Although = {
     althoughUnclear: args.includes('--although-unclear'),

@@ -167,7 +167,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'resolve-split-brain':
       return resolveSplitBrains(world, what.node);
     case 'follow-advice':
-      return followAdvice(parts, what.node);
+      return followAdvice(parts, what.node, what.command);
   }
 }
 

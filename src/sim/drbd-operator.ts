@@ -19,6 +19,23 @@ export function useData(world: World, node: number, resource: string): boolean {
   return !device.connected;
 }
 
+/** Runs `picket drbd use-data --all` as the CLI does. Returns false if the node has no daemon that responds. */
+export function useAllData(world: World, node: number, confirmDown: boolean): boolean {
+  const { daemon, name, still } = world.host(node);
+  if (daemon === undefined || still) return false;
+  const command = { node: name, who: 'operator', confirmDown };
+  void daemon.drbd.useAllData({ ...command, dryRun: true }).then(async ({ code }) => {
+    if (code !== 'SUCCESS' || world.host(node).daemon !== daemon) return;
+    const sides = world.drbd.devices.flatMap((device) =>
+      device.connected ? [] : world.drbd.side(device, node),
+    );
+    for (const side of sides)
+      side.chosen ||= side.role !== 'Primary' && ['Consistent', 'UpToDate'].includes(side.disk);
+    await daemon.drbd.useAllData(command);
+  });
+  return true;
+}
+
 /**
  * Resolves each split brain that the node's status reports, with the proposed drbdadm commands. True if there was one.
  */

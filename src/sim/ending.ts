@@ -335,6 +335,7 @@ function wouldWake({ config, host }: World, node: number, other: number): boolea
   const last = lastFenceOf(ledger, other)?.record;
   // An operator may want the other node to be off.
   if (directive(ledger, standbyKey(other)) !== undefined || last?.asked === true) return false;
+  if (standing === 'lost' && last?.staysOff === true) return false;
   const target = config.nodes.find(({ id }) => id === other);
   if (target === undefined) return false;
   // A device that gave a false answer proves nothing.

@@ -118,12 +118,15 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     function requestFence(command: FenceCommand): Promise<CommandResult> {
       // A request with a reason comes from Picket itself.
       if (command.why !== undefined) return fence(command);
-      const target = named(command.node);
+      return recordFence(named(command.node), fence(command));
+    }
+
+    function recordFence(target: SimHost, result: Promise<CommandResult>): Promise<CommandResult> {
       const [hasLostPower, before] = [powerCycle(target), fences.get(target.id)];
       // A reset for another reason does not fulfill the request, which remains in effect until the node has rejoined.
       const isDone = (): boolean =>
         fences.get(target.id) !== before || (hasLostPower() && membersOf(target).length > 0);
-      return record(`fence ${target.id}`, fence(command), (answer, isOver) => {
+      return record(`fence ${target.id}`, result, (answer, isOver) => {
         const isRefused = answer?.code === 'INVAL' || answer?.code === 'QUORUM';
         return isDone() || isRefused || (isOver && membersOf(host).includes(target.id));
       });
@@ -174,6 +177,14 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
         recordPlanned(subject, result);
       return result;
     };
+    const { useAllData } = daemon.drbd;
+    const useAll: typeof useAllData = (command) => {
+      const result = useAllData(command);
+      const peers = command.dryRun || command.confirmDown ? [] : hosts().filter((one) => one !== host);
+      for (const peer of peers) void recordFence(peer, result);
+      return result;
+    };
+    Object.assign(daemon.drbd, { useAllData: useAll });
     const { begin } = daemon.shutdown;
     const shutDown: typeof begin = (command) => {
       const result = begin(command);

@@ -152,6 +152,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
           ? new Promise(() => {})
           : Promise.resolve({ outcome, message: 'because' });
       },
+      useAllData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
       useData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
       synced: (command) => void cluster.received.push({ kind: 'drbd-synced', ...command }),
     },

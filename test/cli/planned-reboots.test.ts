@@ -21,7 +21,9 @@ test('a dry run and a missing confirmation only show the plan', async () => {
   const world = await guestOnEachNode();
   expect(await picket(world, 'reboot node1 --dry-run')).toMatchObject({
     code: 0,
-    stdout: 'Would reboot node1\nDrain node1\n  Migrate live: service:a\n',
+    stdout: expect.stringMatching(
+      /^Would reboot node1\nDrain node1\n {2}Migrate live: service:a\nThere is no witness\. .*\n$/,
+    ),
   });
   expect(JSON.parse((await picket(world, 'reboot --all --dry-run --json')).stdout).nodes).toHaveLength(2);
   expect(await picket(world, 'reboot --all')).toMatchObject({

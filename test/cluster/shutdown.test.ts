@@ -10,15 +10,7 @@ import { change, simAgent } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { problemSections } from '#src/views/status/problems.ts';
-import {
-  asked,
-  confirmDown,
-  isWhole,
-  prefers,
-  runningCluster,
-  serviceOn,
-  statusOf,
-} from './support/cluster.ts';
+import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from './support/cluster.ts';
 
 const UPS = { poweroff: true, within: 60_000 };
 const [WEB, DB] = ['service:web', 'service:db'];
@@ -179,15 +171,13 @@ test('a power failure during the shutdown loses no placement', async () => {
   expect(places(world)).toEqual(DISPLACED);
 });
 
-test('a host that boots alone starts nothing until its peer is confirmed down', async () => {
+test('a host that boots alone powers on its peer, and the services return to their nodes', async () => {
   const world = await displaced();
   await shutDown(world, 1);
   await allOff(world);
   world.host(1).powerOn();
   await world.run(120_000);
-  expect([world.where(WEB), world.power.powerCommands]).toEqual([[], []]);
-  await confirmDown(world, 1, 'node2');
-  await world.until('web runs', () => world.where(WEB).includes(1));
+  expect([places(world), world.power.powerCommands]).toEqual([DISPLACED, ['on node2']]);
 });
 
 test.each([
@@ -328,7 +318,7 @@ test('a blocked shutdown can be canceled, which also ends its deadline', async (
   expect(places(world)).toEqual(DISPLACED);
 });
 
-test('with a deadline, the hosts power off despite a failed stop, and the service stays failed', async () => {
+test('with a deadline, the hosts power off despite a failed stop, and the boot clears that state', async () => {
   const world = await blocked();
   expect(await shutDown(world, 2, { ...UPS, wait: true })).toMatchObject({
     code: 'FAIL',
@@ -336,8 +326,8 @@ test('with a deadline, the hosts power off despite a failed stop, and the servic
   });
   await allOff(world);
   world.powerOnAll();
-  await world.until('db runs', () => world.where(DB).includes(2));
-  expect([serviceOn(world, 1, WEB).state, world.power.powerCommands]).toEqual(['failed', []]);
+  await world.until('db and web run', () => [DB, WEB].every((id) => world.where(id).includes(2)));
+  expect(world.power.powerCommands).toEqual([]);
 });
 
 test('aborts a rolling reboot, which does not resume after the next start', async () => {

@@ -41,8 +41,9 @@ test.skipIf(missing)('an operator chooses the older copy', async () => {
   await lab.powerOff('n2');
   await lab.setBootDelay('n2', 0);
   await hosts.boot('n2');
-  await succeeds('n2', 'confirm-down', 'n1', '--yes');
-  await succeeds('n2', 'drbd', 'use-data', 'g1', 'n2', '--yes');
+  const command = ['drbd', 'use-data', '--all', 'n2', '--confirm-down'];
+  expect(await hosts.statusShows('n2', new RegExp(command.join(' ')), 90_000)).toMatch(/g1: last used on n1/);
+  expect(await hosts.picket('n2', ...command, '--yes')).toMatchObject({ code: 0 });
   await hosts.started('g1', 'n2');
   await hosts.guest('g1').ticks();
 });

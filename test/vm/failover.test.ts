@@ -75,18 +75,15 @@ test('its BMC powers it on again, and it rejoins without taking services back', 
   expect(await ranOn()).toEqual(['n2', 'n1']);
 });
 
-test('a host that is already off receives no power commands, and stays off', async () => {
+test('a host that is already off receives only a power-on command', async () => {
   await statusWhen(lab, 'n2', 'base on n1', (now) => ownerOf(now, 'base') === 'n1');
   // The kernel powers off immediately, so the node cannot leave cleanly.
   await lab.exec('n1', ['sh', '-c', 'systemctl poweroff -ff >/dev/null 2>&1 &']);
   const status = await statusWhen(lab, 'n2', 'web on n2', (now) => ownerOf(now, 'web') === 'n2');
   await runs(['n2', 'n1', 'n2']);
   expect(status.fences[0]).toMatchObject({ node: 'n1', state: 'fenced' });
-  expect(await lab.orders('n1')).toEqual([]);
-  expect(await lab.power('n1')).toBe('off');
-
-  await lab.powerOn('n1');
   boots['n1'] = await lab.reach('n1', boots['n1']);
+  expect((await lab.orders('n1')).map(({ order }) => order)).toEqual(['set power 1']);
   await statusWhen(lab, 'n1', 'a view of both', ({ view }) => view?.members.length === 2);
   expect(await ranOn()).toEqual(['n2', 'n1', 'n2']);
 });

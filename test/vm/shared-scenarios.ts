@@ -181,7 +181,10 @@ export function defineSharedScenarios(design: 'gfs2' | 'clvm'): void {
     await Promise.all(lab.nodes.map((node) => lab.powerOff(node)));
     await lab.powerOn(host);
     guest.boots[host] = await lab.reach(host, guest.boots[host]);
-    await typeWhen(host, `picket confirm-down ${peer}`);
+    await statusWhen(lab, host, 'the wait for a decision', ({ conditions = [] }) =>
+      conditions.some(({ code }) => code === 'drbd.undecided'),
+    );
+    await shell(host, `picket confirm-down ${peer} --yes`);
     expect(await guest.starts()).toBe(starts);
     await typeWhen(host, `picket drbd use-data r0 ${host}`);
     await guest.runsOn(host);

@@ -151,7 +151,10 @@ test('the same file and events give the same result, and no password is in it', 
 
 describe('memory', () => {
   const rm = '<vm name="ci" memory="4096"/><vm name="db" memory="4096"/>';
-  const text = clusterXml({ rm }).replace('<rm>', '<rm overcommit="1.0">');
+  // The host must stay off, because the guest would otherwise return to it.
+  const text = clusterXml({ rm })
+    .replace('<rm>', '<rm overcommit="1.0">')
+    .replaceAll('<fencedevice ', '$&action="off" ');
   const reported = today({ 'vm:ci': 'node1', 'vm:db': 'node2' });
   const memory = { capacityMiB: 16_384, needs: { 'vm:ci': 8_192, 'vm:db': 12_288 } };
   const nodes = reported.nodes.map((node) => ({ ...node, memory }));

@@ -333,7 +333,7 @@ export const FENCING: readonly Sabotage[] = [
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/fencing/power-up.ts',
+        file: 'cluster/ledger/power-intent.ts',
         find: 'if (directive(ledger, standbyKey(node)) !== undefined) return false;',
         replace: '',
       },
@@ -347,13 +347,27 @@ export const FENCING: readonly Sabotage[] = [
     rules: ['L2'],
     patches: [
       {
-        file: 'cluster/fencing/power-up.ts',
-        find: "if (nodeRecord(ledger, self).standing === 'left' && !isRebooted) return false;",
+        file: 'cluster/ledger/power-intent.ts',
+        find: 'if (wasStoppedAlone(ledger, self) && !isRebooted) return false;',
         replace: 'if (isRebooted && node < 0) return false;',
       },
     ],
     seeds: 1,
     scenario: 'sequential-shutdown-stays-off',
+  },
+  {
+    name: 'powers-off-a-booting-host',
+    what: 'After a blackout, a node fences its peer without allowing it time to boot.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/ledger/power-intent.ts',
+        find: 'return directive(ledger, rebootKey(id)) === undefined;',
+        replace: 'return false;',
+      },
+    ],
+    seeds: 0,
+    scenario: 'left-node-and-a-reboot-with-a-witness',
   },
   {
     name: 'old-boot-trusted',

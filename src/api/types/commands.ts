@@ -276,6 +276,16 @@ export const drbdSyncedFields = {
   handler: optional(shortText('The DRBD handler that was called'), ''),
 };
 
+export type DrbdUseAllDataCommand = Fields<typeof drbdUseAllDataFields>;
+export const drbdUseAllDataFields = {
+  node: shortText('Node whose copies are to be used. It must be the node that receives the request'),
+  who: optional(operatorName, ''),
+  confirmDown: optional(
+    flag('The operator has verified that the missing peers are off, so they are not fenced'),
+  ),
+  dryRun: optional(flag('Only report the obstacles and the risk')),
+};
+
 export type DrbdUseDataCommand = Fields<typeof drbdUseDataFields>;
 export const drbdUseDataFields = {
   resource: drbdResource,

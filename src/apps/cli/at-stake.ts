@@ -20,7 +20,7 @@ export function confirmDownWarning(status: StatusDocument, node: string): string
 
 /** The warning that `picket drbd use-data` shows. `cost` is the daemon's description of the consequences. */
 export function useDataWarning(cost: string): string {
-  return `${cost}.\nAnything written to the other copy after that is lost. Picket will not use that copy again until it has been resynced.`;
+  return `${cost}.\nAny writes that reached only the other copy are lost. Picket will not use that copy again until it has been resynced.`;
 }
 
 /** Describes the affected services. A node without quorum can only report their last known state. */

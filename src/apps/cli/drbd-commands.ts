@@ -9,19 +9,55 @@ import { report } from './service-command.ts';
 import type { End } from './subcommand.ts';
 import { user } from './user.ts';
 
+const UNCHECKED =
+  'Continue only if you have verified that the peer is powered off or unplugged. If it is still running, its services will run twice.';
+
 export function declareDrbd(program: Command, end: End): void {
   program
     .command('drbd')
     .description('recover DRBD replicated disks, or change their link')
     .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
-    .command('use-data <resource> <node>')
+    .command('use-data [resource] [node]')
+    .usage('[options] <resource> <node> | --all <node>')
     .description("use a node's copy of the data when its peer does not return after a power failure")
+    .option('--all', 'power off the missing peer, and use the copies of all disks that are waiting for it')
+    .option(
+      '--confirm-down',
+      'with --all: confirm that the peer is off, if its fence device does not respond',
+    )
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExample:\n  picket drbd use-data r0 node2')
-    .action((resource: string, node: string, _options: unknown, command: Command) =>
-      end(command, (client) => useData(client, resource, node, command.opts())),
+    .addHelpText('after', '\nExamples:\n  picket drbd use-data --all node2\n  picket drbd use-data r0 node2')
+    .action(
+      (first: string | undefined, second: string | undefined, options: UseDataOptions, command: Command) => {
+        if (options.all === true && first !== undefined && second === undefined)
+          return end(command, (client) => useAllData(client, first, options));
+        if (options.all === true)
+          return command.error('error: --all takes only a node: picket drbd use-data --all NODE');
+        if (options.confirmDown === true) return command.error('error: --confirm-down requires --all');
+        if (first === undefined || second === undefined)
+          return command.error(
+            `error: missing required argument '${first === undefined ? 'resource' : 'node'}'`,
+          );
+        return end(command, (client) => useData(client, first, second, options));
+      },
     );
+}
+
+interface UseDataOptions extends AskOptions {
+  readonly all?: boolean;
+  readonly confirmDown?: boolean;
+}
+
+async function useAllData(client: ControlClient, wanted: string, options: UseDataOptions): Promise<number> {
+  const node = requireNode(await client.status(), wanted);
+  const confirmDown = options.confirmDown === true;
+  const decision = { node, who: user(), confirmDown };
+  const { code, message } = await client.drbd.useAllData({ ...decision, dryRun: true });
+  if (code !== 'SUCCESS') throw new CliError(message);
+  const check = confirmDown ? `\n${UNCHECKED}` : '';
+  await askForName(node, options, `${useDataWarning(message)}${check}`);
+  return report(await client.drbd.useAllData(decision), '', 'use-data', options.json === true);
 }
 
 async function useData(

@@ -13,7 +13,7 @@ import {
   namedStarts,
   validConfirmations,
 } from '#src/cluster/ledger/down-confirmations.ts';
-import { repeatedFence } from '#src/cluster/ledger/records.ts';
+import { fenceKey, lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
@@ -32,7 +32,7 @@ export interface NodeCommandsDeps extends NodeContext {
 }
 
 /** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
-const POWER_READ_TIMEOUT_MS: Millis = 10_000;
+export const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 
 export interface ConfirmDown {
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
@@ -85,9 +85,11 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     if (alive !== undefined) return alive;
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
     const renew = needsNewProof(node);
-    coordinator.fences.leaveOff(node.id);
-    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew)
+    if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew) {
+      keepOff(deps, node.id);
       return recordedAsDown(node, recorded.why);
+    }
+    coordinator.fences.leaveOff(node.id);
     const why = confirmationReason(command);
     const committed = coordinator.fences.confirmDown(node.id, why, renew);
     if (committed === undefined)
@@ -169,6 +171,15 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     confirmed: (acceptances) => validConfirmations(confirmed, acceptances, deps.self),
     seen: (peer) => void confirmed.delete(peer),
   };
+}
+
+/** Records that an operator wants a fenced node to stay off. Returns true if it was being powered on. */
+export function keepOff({ coordinator, ledger }: NodeCommandsDeps, node: NodeId): boolean {
+  if (coordinator()?.fences.leaveOff(node) === true) return true;
+  const last = nodeRecord(ledger(), node).standing === 'fenced' ? lastFenceOf(ledger(), node) : undefined;
+  if (last?.record.state === 'fenced')
+    coordinator()?.facts.store(fenceKey(last.id), { ...last.record, leftOff: true, staysOff: true });
+  return false;
 }
 
 export function signOfLifeOf(

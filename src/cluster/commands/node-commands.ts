@@ -10,18 +10,26 @@ import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
 import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { mayFenceWithoutView, votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
+import { readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId } from '#src/membership/types.ts';
-import { type ConfirmDown, createConfirmDown, type NodeCommandsDeps, signOfLifeOf } from './confirm-down.ts';
+import {
+  type ConfirmDown,
+  createConfirmDown,
+  keepOff,
+  type NodeCommandsDeps,
+  POWER_READ_TIMEOUT_MS,
+  signOfLifeOf,
+} from './confirm-down.ts';
 
 export interface NodeCommands extends ConfirmDown {
   fence(command: FenceCommand): Promise<CommandResult>;
@@ -30,6 +38,8 @@ export interface NodeCommands extends ConfirmDown {
    * longer sufficient proof. Does nothing if that record has been replaced.
    */
   fenceAgain(node: NodeId, since: Millis): void;
+  /** As coordinator, resets a node that is recorded as fenced and has power. Never rejects. */
+  resetHung(node: NodeConfig, why: string): Promise<void>;
   /** See MergeContext. */
   readonly outdatedProofs: ReadonlyMap<NodeId, Millis>;
   wish(node: NodeId): RequestedFenceAction | undefined;
@@ -52,6 +62,8 @@ interface FenceRequest {
   readonly drill: true | undefined;
   /** ID of the node's last fence at the time of this request. */
   readonly before: string | undefined;
+  /** The `since` of the node's record, if that already showed the node as fenced. */
+  readonly fencedSince: Millis | undefined;
 }
 
 export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
@@ -59,18 +71,27 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
   const confirmations = createConfirmDown(deps);
   const outdatedProofs = new Map<NodeId, Millis>();
 
+  /** With `mayOverride`, the node is fenced even if this node has no view, or if it is already recorded as fenced. */
   async function fenceHere(
     node: NodeConfig,
     { action: wish, why, drill }: FenceCommand,
+    mayOverride = why === undefined && drill === undefined,
   ): Promise<CommandResult> {
     const membership = deps.membership();
+    const hasPower =
+      mayOverride &&
+      isFencedAndSilent(node) &&
+      (await readsOn(deps.ports, node, POWER_READ_TIMEOUT_MS)) !== undefined;
     const { activeView, ledger } = membership.agreement;
-    if (activeView === undefined) return notYet(node);
+    if (activeView === undefined && !(mayOverride && mayFenceAtStartUp(node))) return notYet(node);
     if (deviceMethods(node).length === 0) return noFenceDevice(node);
     const record = nodeRecord(ledger, node.id);
-    if (record.standing !== 'member' && record.standing !== 'lost' && record.standing !== 'held') {
+    const isRepeated = hasPower && isFencedAndSilent(node);
+    const isPresent = ['member', 'lost', 'held'].includes(record.standing);
+    // The first view treats every missing node as lost, whatever its record is.
+    if (activeView !== undefined && !isPresent && !isRepeated) {
       const standing = `${record.standing}: ${record.why}`;
-      const isStopped = wish === 'off' && deps.coordinator()?.fences.leaveOff(node.id) === true;
+      const isStopped = wish === 'off' && keepOff(deps, node.id);
       const remedy =
         record.standing === 'fenced'
           ? `It is recorded as off${isStopped ? ', and Picket has stopped trying to power it on' : ''}; power it on with its BMC or power button`
@@ -82,11 +103,39 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
     // A drill's request can be withdrawn, so it must not replace another one.
     if (drill && requests.has(node.id)) return result('AGAIN', `${node.name} is already being fenced`);
-    const request = { incarnation, wish, why, drill, before: lastFenceOf(ledger, node.id)?.id };
+    const before = lastFenceOf(ledger, node.id)?.id;
+    const fencedSince = record.standing === 'fenced' ? record.since : undefined;
+    const request = { incarnation, wish, why, drill, before, fencedSince };
     // The request excludes the node from the next view, where it becomes lost and is fenced like any lost node.
     requests.set(node.id, request);
+    if (isRepeated) fenceAgain(node.id, record.since);
     membership.consider();
     return outcome(node, request);
+  }
+
+  /** Whether this node coordinates a view that records the node as fenced. The node may have hung in its next boot. */
+  function isFencedAndSilent(node: NodeConfig): boolean {
+    if (deps.coordinator() === undefined || deviceMethods(node).length === 0) return false;
+    return nodeRecord(deps.ledger(), node.id).standing === 'fenced' && signOfLifeOf(node, deps) === undefined;
+  }
+
+  /**
+   * Whether this node is one of two, and has waited in vain for its peer. It does not fence on its own, because the peer
+   * may be running services behind a partition. It is as safe as any other fence if an operator accepts that outage.
+   */
+  function mayFenceAtStartUp(node: NodeConfig): boolean {
+    const { decision } = deps.membership().waiting;
+    const isWaiting = decision.kind === 'start-up' && decision.decision.kind === 'wait-for-all';
+    return isWaiting && mayFenceWithoutView(deps.config()) && signOfLifeOf(node, deps) === undefined;
+  }
+
+  function fenceAgain(node: NodeId, since: Millis): void {
+    const { agreement } = deps.membership();
+    const record = nodeRecord(agreement.ledger, node);
+    if (record.standing !== 'fenced' || record.since !== since || !quorumWithout(node).quorate) return;
+    if (repeatedFence(agreement.ledger, node) !== undefined) return;
+    outdatedProofs.set(node, since);
+    agreement.abandonView();
   }
 
   /** Refuses to fence without a view, because other nodes may be in a view with the target. */
@@ -116,7 +165,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
    * Evaluates whether the active view would have quorum without that node, assuming that the witness grants its vote.
    */
   function quorumWithout(node: NodeId): QuorumVerdict {
-    const members = deps.membership().agreement.activeView?.members ?? [];
+    const members = deps.membership().agreement.activeView?.members ?? [{ id: deps.self }];
     const others = members.map(({ id }) => id).filter((id) => id !== node);
     return judgeQuorum(votesOf(deps.config()), others, true);
   }
@@ -140,7 +189,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       }
       const ledger = committedLedger(agreement);
       const record = nodeRecord(ledger, node.id);
-      if (coordinator !== undefined && record.standing === 'fenced') {
+      if (coordinator !== undefined && record.standing === 'fenced' && record.since !== request.fencedSince) {
         return result('SUCCESS', `${node.name} is ${record.why}`);
       }
       const state = coordinator?.fences.job(node.id)?.state;
@@ -180,14 +229,13 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
       }
       return fenceHere(node, command);
     },
-    fenceAgain(node, since) {
-      const { agreement } = deps.membership();
-      const record = nodeRecord(agreement.ledger, node);
-      if (record.standing !== 'fenced' || record.since !== since || !quorumWithout(node).quorate) return;
-      if (repeatedFence(agreement.ledger, node) !== undefined) return;
-      outdatedProofs.set(node, since);
-      agreement.abandonView();
+    async resetHung(node, why) {
+      await fenceHere(node, { node: node.name, action: 'reboot', why }, true);
+      if (requests.get(node.id)?.why !== why) return;
+      requests.delete(node.id);
+      deps.membership().consider();
     },
+    fenceAgain,
     outdatedProofs,
     wish: (node) => requests.get(node)?.wish,
     whyWished(node) {

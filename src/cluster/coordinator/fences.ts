@@ -25,7 +25,14 @@ export interface ViewFencesDeps
   extends Pick<NodeContext, 'clock' | 'self' | 'config' | 'emit'>,
     Pick<
       FenceControllerDeps,
-      'powerOn' | 'startFence' | 'agentsGone' | 'answersPing' | 'isHostSilent' | 'evidence' | 'changed'
+      | 'powerOn'
+      | 'startFence'
+      | 'agentsGone'
+      | 'answersPing'
+      | 'isHostSilent'
+      | 'bootTimeLeft'
+      | 'evidence'
+      | 'changed'
     > {
   readonly view: View;
   /** The ledger that all members have stored. */

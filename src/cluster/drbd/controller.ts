@@ -38,11 +38,13 @@ import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
 import { createProvenOff } from './proven-off.ts';
 import type { StartGuard } from './start-guard.ts';
-import { createUseData } from './use-data.ts';
+import { createUseAllData, type UseAllDataDeps } from './use-all-data.ts';
+import { createUseData, type UseData } from './use-data.ts';
 import { routeUseData } from './use-data-routing.ts';
 
 export interface DrbdControllerDeps
-  extends Omit<DrbdClaimingDeps, 'self' | 'began'>,
+  extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'operators'>,
+    Pick<UseAllDataDeps, 'power'>,
     OffNowDeps,
     Pick<OpenCallsDeps, 'suspect'>,
     Pick<CallRunnerDeps, 'readsOn' | 'nextChange'>,
@@ -50,6 +52,8 @@ export interface DrbdControllerDeps
     Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
+  readonly operators: () => ReturnType<DrbdClaimingDeps['operators']> &
+    ReturnType<UseAllDataDeps['operators']>;
   readonly quorum: () => QuorumVerdict;
   /** Access to DRBD; undefined on a host without it. */
   readonly drbd: Drbd | undefined;
@@ -75,7 +79,10 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   readonly cutOff: LivePeerDeps['cutOff'];
   /** Fences a member that yields. */
   readonly yielded: CallHandlers['drbd-yield'];
+  /** The calls that wait for a fence. */
   waits(): readonly Condition[];
+  /** The wait for an operator to choose the local copies. */
+  undecided(): readonly Condition[];
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -99,12 +106,19 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const copies = createCopyTracker({ ...deps, known });
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, kernelStatus, callsOf: calls.of, open: openMissed });
-  const choice = createUseData({
+  const allCopies = createUseAllData({
+    ...deps,
+    known,
+    copies,
+    choice: () => choice,
+    lastInSync: inSync.last,
+  });
+  const choice: UseData = createUseData({
     ...deps,
     promotionRefused: missed.promotionRefused,
     copies,
     whyOff: (node) => whyOff(deps, node, ending.signal),
-    lastInSync: inSync.last,
+    history: allCopies.history,
   });
   const factsDeps = {
     ...deps,
@@ -262,6 +276,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       for (const call of calls.all()) if (call.note.resource === resource) call.poke();
     },
     useData: (command) => routeUseData(deps, choice, command),
+    useAllData: allCopies.decide,
+    undecided: allCopies.waits,
     provenOff: createProvenOff({ ...deps, names: offFor }),
     whyNotStart: (resource) =>
       choice.isChosen(resource)
@@ -269,7 +285,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         : copies.whyStale(resource),
     promotionRefused: missed.promotionRefused,
     copies: { follow, unready: copies.unready },
-    decided: (command) => choice.decide(command),
+    decided: (command) => choice.decide([command.resource], command),
     claimed: (claim) => claiming.heard(claim),
     outdate,
     cutOff: deps.cutOff,

@@ -116,7 +116,7 @@ function havePeersReported({ peers }: Copies, state: ReplicaState): boolean {
 }
 
 /** A peer whose copy may have data that this node's copy lacks. */
-function rivalOf(copies: Copies): Copy | undefined {
+export function rivalOf(copies: Copies): Copy | undefined {
   return copies.peers.find(
     (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, copies.own, peer),
   );

@@ -75,6 +75,7 @@ export interface CopyTracker {
   endAlone(resource: string): void;
   /** Whether this copy may have data that its peers lack. */
   isAhead(resource: string): boolean;
+  copiesOf(resource: string): Copies;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -221,6 +222,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     endAlone(resource) {
       if (announced.delete(resource)) follow();
     },
+    copiesOf,
     isAhead: (resource) => isAhead(copiesOf(resource)),
     warnings() {
       const splits = known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []);

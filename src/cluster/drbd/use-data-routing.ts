@@ -17,7 +17,7 @@ export async function routeUseData(
   command: DrbdUseDataCommand,
 ): Promise<CommandResult> {
   const node = findNode(deps.config().nodes, command.node);
-  if (node?.id === deps.self.id) return local.decide(command);
+  if (node?.id === deps.self.id) return local.decide([command.resource], command);
   const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === node?.id);
   if (member === undefined) {
     const why = node === undefined ? 'is not a node in cluster.xml' : 'is not a member and cannot be reached';

@@ -6,44 +6,61 @@
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
 import { type Drbd, type DrbdConnection, type DrbdResource, type Millis, pause } from '#src/host/ports.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { missingDiskRemedy, timeText } from './copy-rules.ts';
+import { missingDiskRemedy } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
 import type { MissedCalls } from './missed-calls.ts';
 import { findDrbdPeer } from './peer.ts';
+
+type WhyOff = (node: NodeConfig) => Promise<string | undefined>;
+
+/** A copy that may be chosen, and the facts on which the operator decides. */
+interface Candidate {
+  readonly found: DrbdResource;
+  readonly facts: string;
+}
 
 export interface UseDataDeps extends Pick<NodeContext, 'clock' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   readonly drbd: Drbd | undefined;
   /** Returns proof that the node is off, or undefined if it may be powered on. */
-  readonly whyOff: (node: NodeConfig) => Promise<string | undefined>;
+  readonly whyOff: WhyOff;
   readonly copies: Pick<CopyTracker, 'choose' | 'withdraw' | 'whyStale'>;
   readonly quorum: () => QuorumVerdict;
-  readonly lastInSync: (resource: string) => Millis | undefined;
+  /** Describes what is known about the copies of the resource, and what a decision would lose. */
+  readonly history: (resource: string) => string;
   readonly promotionRefused: MissedCalls['promotionRefused'];
 }
 
 export interface UseData {
   /** Executes the decision on this node. With `dryRun`, only reports the objections and what is at stake. */
-  decide(command: DrbdUseDataCommand): Promise<CommandResult>;
+  decide(
+    resources: readonly string[],
+    command: Pick<DrbdUseDataCommand, 'who' | 'dryRun'>,
+  ): Promise<CommandResult>;
+  /** The peers that must be off before this copy can be chosen, or why it cannot be chosen at all. */
+  missingPeers(resource: string): Promise<string | readonly NodeConfig[]>;
   /** Whether an operator has chosen this copy of the resource and the decision is being applied to DRBD. */
   isChosen(resource: string): boolean;
 }
 
 /** The timeout of the promotion. It is longer than the time that DRBD waits for its handler. */
 const PROMOTION_MS: Millis = 90_000;
+const NOT_STORED =
+  'the decision could not be stored in the ledger; check picket status, upgrade all members to this version, and try again';
 const TRY_AGAIN_MS: Millis = 300;
 /** DRBD's refusal codes after a failure of its handler, for a Consistent copy and for an UpToDate copy. */
 const PEER_NOT_FENCED: ReadonlySet<number> = new Set([-2, -7]);
 
 export function createUseData(deps: UseDataDeps): UseData {
-  const { self, config, drbd, whyOff, copies, lastInSync, emit, clock } = deps;
+  const { self, config, drbd, whyOff, copies, emit, clock } = deps;
   const chosen = new Set<string>();
 
   /** Returns the resource, or why its state is unavailable. */
@@ -54,25 +71,35 @@ export function createUseData(deps: UseDataDeps): UseData {
     return found ?? `${self.name} has no DRBD resource ${name}`;
   }
 
-  /**
-   * Returns the proof that each disconnected peer is off, or why there is no such proof. A connected peer needs none,
-   * because DRBD has compared its copy with the local one.
-   */
-  async function provePeersOff({ name, connections }: DrbdResource): Promise<string | readonly string[]> {
-    const proofs: string[] = [];
+  /** A connected peer needs no proof, because DRBD has compared its copy with the local one. */
+  async function disconnectedPeers({
+    name,
+    connections,
+  }: DrbdResource): Promise<string | readonly NodeConfig[]> {
+    const peers: NodeConfig[] = [];
     const connected = connections.filter(isConnected).map((one) => nodeOfHost(config().nodes, one.name)?.id);
     const hosts = (await drbd?.hosts(name)) ?? [];
     const isOwn = (host: string): boolean => nodeOfHost(config().nodes, host)?.id === self.id;
     for (const host of hosts.filter((one) => !isOwn(one))) {
       const peer = findDrbdPeer(config().nodes, self.id, { names: [host], address: '' });
       if ('problem' in peer) return peer.problem;
-      if (connected.includes(peer.id)) continue;
-      const off = await whyOff(peer);
+      if (!connected.includes(peer.id)) peers.push(peer);
+    }
+    return peers.length === 0 ? `drbdadm does not list any other host for ${name}` : peers;
+  }
+
+  /** Returns the proof that each disconnected peer is off, or why there is no such proof. */
+  async function provePeersOff(found: DrbdResource, isOff: WhyOff): Promise<string | readonly string[]> {
+    const peers = await disconnectedPeers(found);
+    if (typeof peers === 'string') return peers;
+    const proofs: string[] = [];
+    for (const peer of peers) {
+      const off = await isOff(peer);
       if (off === undefined)
         return `${peer.name} may be powered on and have newer data: bring it back, or power it off and run picket confirm-down ${peer.name}`;
       proofs.push(`${peer.name} is off (${off})`);
     }
-    return proofs.length === 0 ? `drbdadm does not list any other host for ${name}` : proofs;
+    return proofs;
   }
 
   /**
@@ -86,14 +113,12 @@ export function createUseData(deps: UseDataDeps): UseData {
     }
   }
 
-  /** Stores the decision and has DRBD accept it. Resolves with the reason if that failed. */
-  async function execute({ name, role }: DrbdResource, who: string): Promise<string | undefined> {
-    if (!(await copies.choose(name, who)))
-      return 'the decision could not be stored in the ledger; check picket status, upgrade all members to this version, and try again';
+  /** Has DRBD accept a decision that is stored. Resolves with the reason if that failed. */
+  async function execute({ name, role }: DrbdResource, isOff: WhyOff): Promise<string | undefined> {
     // A peer that has booted in the meantime may already be using its copy.
     const found = await query(name);
     if (typeof found === 'string') return found;
-    const proofs = peerObjection(found) ?? (await provePeersOff(found));
+    const proofs = peerObjection(found) ?? (await provePeersOff(found, isOff));
     if (typeof proofs === 'string') return proofs;
     if (role === 'Primary') return undefined;
     // The promotion makes DRBD mark the copy as up to date. The service promotes it again later.
@@ -109,38 +134,77 @@ export function createUseData(deps: UseDataDeps): UseData {
     return cause === undefined ? failure.reason : `${cause}: ${failure.reason}`;
   }
 
-  return {
-    isChosen: (resource) => chosen.has(resource),
-    async decide({ resource, who, dryRun }) {
-      const found = await query(resource);
-      if (typeof found === 'string') return result('FAIL', found);
-      const isStale = copies.whyStale(resource) !== undefined;
-      const others = config().nodes.filter(({ id }) => id !== self.id);
-      const peer = others.length === 1 ? others[0]?.name : undefined;
-      const proofs =
-        peerObjection(found, peer) ?? localObjection(found, isStale) ?? (await provePeersOff(found));
-      if (typeof proofs === 'string') return result('FAIL', proofs);
-      const { quorate, reason } = deps.quorum();
-      if (!quorate) return result('FAIL', `${self.name} has no quorum (${reason}); see picket status`);
-      if (chosen.has(resource)) return result('FAIL', `another use-data for ${resource} is in progress`);
-      const since = lastInSync(resource);
-      const age =
-        since === undefined
-          ? 'never seen in sync with its peer'
-          : `last seen in sync with its peer at ${timeText(since)}`;
-      const facts = `${proofs.join(', ')}; the copy of ${resource} on ${self.name} was ${age}`;
-      if (dryRun === true) return result('SUCCESS', facts);
-      chosen.add(resource);
-      const why = await execute(found, who);
+  /** Returns the resource and the proofs that its peers are off, or why its copy cannot be chosen. */
+  async function check(resource: string, isOff: WhyOff): Promise<string | Candidate> {
+    const found = await usable(resource);
+    if (typeof found === 'string') return found;
+    const proofs = await provePeersOff(found, isOff);
+    if (typeof proofs === 'string') return proofs;
+    const { quorate, reason } = deps.quorum();
+    if (!quorate) return `${self.name} has no quorum (${reason}); see picket status`;
+    return { found, facts: `${proofs.join(', ')}; ${deps.history(resource)}` };
+  }
+
+  async function usable(resource: string): Promise<string | DrbdResource> {
+    const found = await query(resource);
+    if (typeof found === 'string') return found;
+    const isStale = copies.whyStale(resource) !== undefined;
+    const others = config().nodes.filter(({ id }) => id !== self.id);
+    const peer = others.length === 1 ? others[0]?.name : undefined;
+    return peerObjection(found, peer) ?? localObjection(found, isStale) ?? found;
+  }
+
+  /** Resolves with the reason for each resource whose copy was not chosen. */
+  async function chooseAll(candidates: readonly Candidate[], who: string): Promise<readonly string[]> {
+    const names = candidates.map(({ found }) => found.name);
+    const busy = names.find((name) => chosen.has(name));
+    if (busy !== undefined) return [`another use-data for ${busy} is in progress`];
+    for (const name of names) chosen.add(name);
+    const stored = await Promise.all(names.map((name) => copies.choose(name, who)));
+    const isOff = oncePerNode();
+    const failures = candidates.map(async ({ found, facts }, index) => {
+      const { name: resource } = found;
+      const why = stored[index] ? await execute(found, isOff) : NOT_STORED;
       if (why !== undefined) copies.withdraw(resource);
       chosen.delete(resource);
-      if (why !== undefined) return result('FAIL', why);
+      if (why !== undefined) return names.length === 1 ? why : `${resource}: ${why}`;
       const message = `${who} chose the copy of DRBD ${resource} on ${self.name}: ${facts}`;
       emit({ name: 'drbd.data-chosen', node: self.name, message, data: { resource, who } });
-      return result(
-        'SUCCESS',
-        `the copy of ${resource} on ${self.name} is now the current one; services that use it will start automatically`,
-      );
+      return [];
+    });
+    return (await Promise.all(failures)).flat();
+  }
+
+  /** A fence device is slow and allows few sessions, so all resources share one reading. */
+  function oncePerNode(): WhyOff {
+    const readings = new Map<NodeId, ReturnType<WhyOff>>();
+    return (node) => {
+      const reading = readings.get(node.id) ?? whyOff(node);
+      readings.set(node.id, reading);
+      return reading;
+    };
+  }
+
+  return {
+    isChosen: (resource) => chosen.has(resource),
+    async missingPeers(resource) {
+      const found = await usable(resource);
+      return typeof found === 'string' ? found : disconnectedPeers(found);
+    },
+    async decide(resources, { who, dryRun }) {
+      const isOff = oncePerNode();
+      const checked = await Promise.all(resources.map((resource) => check(resource, isOff)));
+      const objection = checked.find((one) => typeof one === 'string');
+      if (objection !== undefined) return result('FAIL', objection);
+      const candidates = checked.filter((one) => typeof one !== 'string');
+      if (dryRun === true) return result('SUCCESS', candidates.map(({ facts }) => facts).join('; '));
+      const failures = await chooseAll(candidates, who);
+      if (failures.length > 0) return result('FAIL', failures.join('; '));
+      const what =
+        resources.length === 1
+          ? `the copy of ${listed(resources)} on ${self.name} is now the current one; services that use it`
+          : `the copies of ${listed(resources)} on ${self.name} are now the current ones; services that use them`;
+      return result('SUCCESS', `${what} will start automatically`);
     },
   };
 }

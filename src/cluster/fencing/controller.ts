@@ -63,6 +63,8 @@ export interface FenceControllerDeps
   /** Resolves when `delay` can be called, which takes a few seconds at most. */
   readonly ready?: () => Promise<void>;
   readonly delay: (node: NodeId) => Delay;
+  /** See PowerUp.bootTimeLeft. */
+  readonly bootTimeLeft?: (node: NodeId) => Millis;
   /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
   readonly turns?: Turns;
@@ -234,9 +236,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       return;
     }
     const asked = deps.asked(node);
-    const { why, ...wait } = asked === undefined ? deps.delay(node) : { delay: 0, why: '' };
-    const waits = wait.delay > 0 ? 'during-delay' : 'none';
-    const precheck = run.record.lookFirst && asked === undefined ? 'first' : waits;
+    const { why, ...wait } = waitBeforeFence(node, run.record);
     const { turns } = deps;
     const request: FenceRequest = {
       id: run.id,
@@ -245,7 +245,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       action: wishFor(node, run),
       ...wait,
       delayWhy: why,
-      precheck,
+      restoresIfOff: run.record.staysOff !== true,
       async announce() {
         if (run.record.attempts > 0 && asked === undefined) await turns?.feedBeforeFence();
         return !stopped && announce(run);
@@ -262,6 +262,20 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     };
     run.job = deps.startFence(request, (progress) => void observe(node, run, progress));
     deps.changed();
+  }
+
+  function waitBeforeFence(node: NodeId, record: FenceRecord): Delay & Pick<FenceRequest, 'precheck'> {
+    if (deps.asked(node) !== undefined) return { delay: 0, why: '', precheck: 'none' };
+    const usual = deps.delay(node);
+    const boot = record.mayBeBooting === true && !record.asked ? (deps.bootTimeLeft?.(node) ?? 0) : 0;
+    if (boot <= usual.delay)
+      return { ...usual, precheck: record.lookFirst ? 'first' : usual.delay > 0 ? 'during-delay' : 'none' };
+    const shortcut = async (cancel: AbortSignal): Promise<string | undefined> => {
+      while (deps.asked(node) === undefined && !cancel.aborted)
+        await pause(deps.clock, deps.config().heartbeat.keepalive, cancel);
+      return cancel.aborted ? undefined : 'an operator requested fencing';
+    };
+    return { delay: boot, why: 'it may still be booting', shortcut, precheck: 'during-boot' };
   }
 
   /**
@@ -390,7 +404,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     const due =
       progress.powerOn && wish !== 'off'
         ? { restore: wish }
-        : progress.verified && { leftOff: true as const };
+        : progress.verified && { leftOff: true as const, ...(wish === 'off' && { staysOff: true as const }) };
     const found = progress.alreadyOff ? ({ alreadyOff: true } as const) : {};
     const took = run.orderedAt === undefined ? {} : { offMs: Math.round(now - checkMs - run.orderedAt) };
     const measured = wasOn(run) ? ({ wasOn: true } as const) : undefined;

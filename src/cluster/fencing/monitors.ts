@@ -19,10 +19,10 @@ import { createHostWatch, type HostWatch } from './host-watch.ts';
 import { createLifeSign, type LifeSign } from './life-sign.ts';
 import { createLivenessChecks, type LivenessChecks } from './liveness.ts';
 import { createLoopGuard, type LoopGuard } from './loop-guard.ts';
-import { createPowerUp, type PowerUp } from './power-up.ts';
+import { createPowerUp, type PowerUp, type PowerUpDeps } from './power-up.ts';
 import { silenceOf } from './race-weights.ts';
 
-export interface FencingMonitorsDeps extends NodeContext {
+export interface FencingMonitorsDeps extends NodeContext, Pick<PowerUpDeps, 'coordinator' | 'operators'> {
   readonly node: NodeDeps;
   readonly quorate: () => boolean;
   /** See QuorumController.mayAct. */
@@ -80,7 +80,14 @@ export function createFencingMonitors(deps: FencingMonitorsDeps): FencingMonitor
     evidence,
     tests: createFenceTests({ ...deps, catalog, dmiDirectory, tried: devices.tried }),
     loops: createLoopGuard(deps),
-    powerUp: createPowerUp({ ...deps, agents, isHeard, liveness: liveness.of }),
+    powerUp: createPowerUp({
+      ...deps,
+      incarnation: node.incarnation,
+      agents,
+      isHeard,
+      liveness: liveness.of,
+      ping: hosts.ask,
+    }),
     unfence: createUnfenceController({
       ...deps,
       nodeName: deps.nodeName(self),

@@ -100,7 +100,7 @@ export function createPowerRestorer(deps: RestoringDeps): PowerRestorer {
     },
     leaveOff(node) {
       if (running.has(node)) stops.get(node)?.abort();
-      return finish(node, { leftOff: true });
+      return finish(node, { leftOff: true, staysOff: true });
     },
     isLeftOff: (node) => !hasEnded && !running.has(node),
     stop() {

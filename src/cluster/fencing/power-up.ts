@@ -1,38 +1,44 @@
 /**
- * Powers on the nodes that this node needs, and waits for them. No service starts until they have joined. This applies
- * in two cases: when this node is the first to boot after all nodes were off, because the others may have newer
- * ledgers, and when this node is left without a majority.
+ * Powers on the nodes that services are waiting for, and allows them time to boot. This applies in three cases: when
+ * this node is the first to boot after all nodes were off, because the others may have newer ledgers; when it is left
+ * without a majority; and when a service cannot start without a node that is recorded as down.
  *
- * Each node is powered on only once, and only if the fence devices report every missing node as off. A node that was
- * deliberately left off is not powered on.
+ * Each node is powered on only once. In the first two cases, the fence devices must also report every missing node as
+ * off. A node that an operator has turned off is not powered on (ledger/power-intent.ts).
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
-import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-records.ts';
-import { lastFenceOf } from '#src/cluster/ledger/records.ts';
-import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
+import { isWanted, mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
+import { lastFenceOf, powerOnOf } from '#src/cluster/ledger/records.ts';
+import { shutdownOf, wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { Liveness, PowerOnResult } from '#src/fencing/fence-types.ts';
 import { powerOnWith } from '#src/fencing/one-round.ts';
-import { readPower } from '#src/fencing/power-state.ts';
-import { landingTime } from '#src/fencing/power-times.ts';
+import { type Power, readPower } from '#src/fencing/power-state.ts';
+import { BOOT_TIME, landingTime } from '#src/fencing/power-times.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import type { Incarnation, NodeId, View } from '#src/membership/types.ts';
+import { awaitedNodes, type Placing } from './awaited-nodes.ts';
 import { poweredOn } from './messages.ts';
 
 export interface PowerUpDeps extends NodeContext {
+  readonly incarnation: Incarnation;
   readonly agents: NodeContext['ports'] & { readonly catalog: AgentCatalog };
   readonly quorate: () => boolean;
   /** Whether any traffic arrives from the node. */
   readonly isHeard: (node: NodeId) => boolean;
   readonly liveness: (node: NodeId) => Liveness;
+  /** See HostWatch.ask. */
+  readonly ping: (node: NodeId) => Promise<string | undefined>;
+  readonly coordinator: () => Placing | undefined;
+  readonly operators: () => { resetHung(node: NodeConfig, why: string): Promise<void> };
 }
 
 export interface PowerUp extends Monitor {
@@ -40,13 +46,18 @@ export interface PowerUp extends Monitor {
   booting(): ReadonlySet<NodeId>;
   /** The missing nodes that a fence device recently reported as on, with that evidence as text. */
   powered(): ReadonlyMap<NodeId, string>;
+  /** The latest power reading of a missing node, if there is one. */
+  reading(node: NodeId): Power['is'] | undefined;
+  /** How much longer the node may take to boot. It may have begun with this daemon, or when it was last seen off. */
+  bootTimeLeft(node: NodeId): Millis;
+  /** Whether status reports that the node is being powered on or may be booting. */
+  isExpected(node: NodeId): boolean;
 }
 
 /** The intervals between checks for missing nodes, and between readings of their power state. */
 const CHECK_EVERY: Millis = 1_000;
 const READ_EVERY: Millis = 10_000;
-/** How long a node may take to appear. Servers test their memory before they boot. */
-const BOOT_TIMEOUT: Millis = 10 * 60_000;
+const HUNG = 'it has power but has not joined in time, and a service is waiting for it';
 
 /** Outcome of powering on a node. */
 interface Outcome {
@@ -56,11 +67,18 @@ interface Outcome {
 }
 
 export function createPowerUp(deps: PowerUpDeps): PowerUp {
-  const { clock, config, membership } = deps;
+  const { clock, config, membership, ledger } = deps;
+  const self = { id: deps.self, incarnation: deps.incarnation };
   const results = new Map<NodeId, Outcome>();
-  const powered = new Map<NodeId, string>();
+  const readings = new Map<NodeId, Power>();
   /** Nodes that are being powered on for the first time, and since when (wall-clock ms). */
   const inProgress = new Map<NodeId, Millis>();
+  /** The latest time at which each node may have begun to boot, monotonic ms. The default is `startedAt`. */
+  const bootsFrom = new Map<NodeId, Millis>();
+  /** The fence after which each awaited node was first checked. */
+  const fenceSeen = new Map<NodeId, string>();
+  const wasReset = new Set<NodeId>();
+  const startedAt = clock.now();
   const { start, stop, stopped } = createLoop(clock, check);
   /** Since when this node coordinates a view without a majority, monotonic ms. */
   let minoritySince: Millis | undefined;
@@ -73,22 +91,52 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
       : undefined;
   }
 
+  const hasView = (): boolean => membership().agreement.activeView !== undefined;
+  const mayAct = (): boolean => hasView() && deps.quorate();
+
   function wasLeaving(node: NodeId): boolean {
     const { state, unwritable } = membership().peer(node)?.heartbeat ?? {};
     // The ledger does not record the departure of a node that cannot write.
     return state === 'leaving' || (state === 'left' && unwritable === true);
   }
 
-  /** The nodes that block this node until they return or an operator intervenes. */
+  function isShuttingDown(): boolean {
+    const isSameBoot = nodeRecord(ledger(), self.id).incarnation?.boot === deps.boot;
+    return shutdownOf(ledger(), [self]) !== undefined || (isSameBoot && wasPoweringOff(ledger(), self.id));
+  }
+
+  /** The nodes that block services until they return or an operator intervenes. */
   function missing(): readonly NodeConfig[] {
     const { nodes } = config();
     const minority = minorityView();
     if (minority !== undefined)
       return nodes.filter(({ id }) => !minority.members.some((one) => one.id === id));
+    const coordinator = deps.coordinator();
+    if (coordinator !== undefined)
+      return awaitedNodes(config(), ledger(), coordinator).filter(
+        ({ id }) => !deps.isHeard(id) && powerOnOf(ledger(), id) !== 'pending' && isNeeded(id),
+      );
     const { decision } = membership().waiting;
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return [];
     const ids = decision.decision.missing;
     return nodes.filter(({ id }) => ids.includes(id));
+  }
+
+  function isNeeded(id: NodeId): boolean {
+    return !wasLeaving(id) && !isShuttingDown() && isWanted(ledger(), self.id, id);
+  }
+
+  /** Whether the node's last fence has powered it on. If the node is off again, an operator is probably at work. */
+  function wasRestored(id: NodeId): boolean {
+    const isFenced = nodeRecord(ledger(), id).standing === 'fenced';
+    return (
+      isFenced && lastFenceOf(ledger(), id)?.record.method !== 'self' && powerOnOf(ledger(), id) === undefined
+    );
+  }
+
+  function isDue({ id }: NodeConfig): boolean {
+    const isDone = results.has(id) && results.get(id)?.failure === undefined;
+    return !isDone && isNeeded(id) && !(mayAct() && wasRestored(id));
   }
 
   /** Whether to wait, because the other nodes may be fencing each other and late commands may still take effect. */
@@ -98,30 +146,67 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     return minoritySince !== undefined && clock.now() - minoritySince < landingTime(methods);
   }
 
+  function forgetReturned(): void {
+    for (const { id } of config().nodes.filter((node) => deps.isHeard(node.id)))
+      for (const known of [results, wasReset]) known.delete(id);
+  }
+
   /** Resolves with the delay until the next check. */
   async function check(): Promise<Millis> {
     const nodes = missing();
-    for (const id of results.keys()) if (deps.isHeard(id)) results.delete(id);
-    const due = nodes.filter(({ id }) => results.get(id)?.failure !== undefined || !results.has(id));
-    const wanted = due.filter(({ id }) => !wasLeaving(id) && isWanted(deps.ledger(), deps.self, id));
-    if (isEarly() || wanted.length === 0 || nodes.some(({ id }) => deps.isHeard(id))) {
+    forgetReturned();
+    const isNew = nodes.every(({ id }) => nodeRecord(ledger(), id).standing === 'never');
+    const isIdle = isNew || (minorityView() !== undefined && !nodes.some(isDue));
+    if (isEarly() || isIdle || nodes.some(({ id }) => deps.isHeard(id))) {
       // Earlier readings may be out of date.
-      powered.clear();
+      readings.clear();
       return CHECK_EVERY;
     }
-    // A node that is on may have a reason to keep another node off, so in that case none is powered on.
-    const read = await Promise.all(
-      nodes.map(async (node) => {
-        const doubted = doubtedDevices(config().nodes, deps.ledger(), node);
-        const power = await readPower(deps.agents, node, stopped, doubted, deps.liveness(node.id));
-        if (power.is === 'on') powered.set(node.id, `its fence device ${power.device} reports power on`);
-        else powered.delete(node.id);
-        return power;
-      }),
-    );
-    const isCanceled = stopped.aborted || missing().length < nodes.length;
-    if (read.every(({ is }) => is === 'off') && !isCanceled) await Promise.all(wanted.map(powerOnNode));
+    const couldAct = mayAct();
+    if (couldAct) nodes.forEach(noteFence);
+    await Promise.all(nodes.map(read));
+    const isSame = mayAct() === couldAct && nodes.every(({ id }) => missing().some((one) => one.id === id));
+    if (stopped.aborted || !isSame) return CHECK_EVERY;
+    const off = nodes.filter(({ id }) => readings.get(id)?.is === 'off');
+    // Without quorum, a node that is on may have a reason to keep another node off, so in that case none is powered on.
+    if (couldAct || off.length === nodes.length) await Promise.all(off.filter(isDue).map(powerOnNode));
+    if (couldAct) await Promise.all(nodes.filter(isHung).map(reset));
     return READ_EVERY;
+  }
+
+  /** A fence may have restarted the node, unless it was only a timeout during the node's boot. */
+  function noteFence({ id }: NodeConfig): void {
+    const last = lastFenceOf(ledger(), id);
+    if (last === undefined || fenceSeen.get(id) === last.id) return;
+    fenceSeen.set(id, last.id);
+    if (last.record.method !== 'self' || last.record.mayBeBooting !== true) bootsFrom.set(id, clock.now());
+  }
+
+  async function read(node: NodeConfig): Promise<void> {
+    const doubted = doubtedDevices(config().nodes, ledger(), node);
+    const power = await readPower(deps.agents, node, stopped, doubted, deps.liveness(node.id));
+    // A node that stays off although it was powered on must become overdue.
+    const wasOff = readings.get(node.id)?.is === 'off' && !results.has(node.id);
+    if (wasOff && power.is !== 'off') bootsFrom.set(node.id, clock.now());
+    readings.set(node.id, power);
+  }
+
+  /** Whether the node has been on for too long, and no fence has reset it yet. */
+  function isHung({ id }: NodeConfig): boolean {
+    const last = lastFenceOf(ledger(), id)?.record;
+    if (nodeRecord(ledger(), id).standing !== 'fenced' || wasReset.has(id)) return false;
+    const wasNotReset = last?.method === 'self' || last?.alreadyOff === true;
+    return wasNotReset && readings.get(id)?.is === 'on' && bootTimeLeft(id) <= 0;
+  }
+
+  async function reset(node: NodeConfig): Promise<void> {
+    const { id } = node;
+    // A host that replies has booted, and a reset would not start its daemon.
+    if ((await deps.ping(id)) !== undefined || stopped.aborted || !missing().some((one) => one.id === id))
+      return;
+    wasReset.add(id);
+    await deps.operators().resetHung(node, HUNG);
+    results.delete(id);
   }
 
   async function powerOnNode(node: NodeConfig): Promise<void> {
@@ -131,13 +216,15 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     // During a retry, status must keep showing the failure and its remedies.
     const isFirst = !results.has(id);
     if (isFirst) {
-      report('fence.restoring', `powering on ${name}: it is off, and this node cannot continue without it`);
+      const need = mayAct() ? 'a service is waiting for it' : 'this node cannot continue without it';
+      report('fence.restoring', `powering on ${name}: it is off, and ${need}`);
       inProgress.set(id, clock.wall());
     }
     const isOver = (): boolean => deps.isHeard(id) || !missing().some((one) => one.id === id);
     let result: PowerOnResult = { kind: 'failed', reason: `${name} has no fence method` };
     // The action is always `reboot`, because a device that is configured to leave nodes off would not power one on.
     const request = { id: 'start-up', target: { id, name }, methods: fence, action: 'reboot' } as const;
+    bootsFrom.set(id, clock.now());
     for (const method of fence) {
       result = await powerOnWith(request, method.name, deps.agents, {
         stop: stopped,
@@ -152,46 +239,54 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     if (result.kind === 'on') report('fence.powered-on', poweredOn(name, result.verified));
     else if (isFirst) report('fence.power-on-failed', `${name} could not be powered on: ${failure}`);
     results.set(id, { at: clock.wall(), failure });
+    bootsFrom.set(id, clock.now());
+  }
+
+  const bootTime = (): Millis => Math.max(BOOT_TIME, config().fencing.postJoinDelay ?? 0);
+
+  function bootTimeLeft(id: NodeId): Millis {
+    return (bootsFrom.get(id) ?? startedAt) + bootTime() - clock.now();
   }
 
   function isBooting(id: NodeId): boolean {
     if (inProgress.has(id)) return true;
-    const result = results.get(id);
-    return result !== undefined && result.failure === undefined && clock.wall() < result.at + BOOT_TIMEOUT;
+    return results.has(id) && results.get(id)?.failure === undefined && bootTimeLeft(id) > 0;
+  }
+
+  /** Whether a node that this monitor has not powered on is on, and has a reason to be booting. */
+  function isFoundOn(id: NodeId): boolean {
+    return readings.get(id)?.is === 'on' && (mayAct() || (!hasView() && mayFollowBlackout(ledger(), self)));
+  }
+
+  function waitFor({ id, name }: NodeConfig): readonly Condition[] {
+    const requestedAt = inProgress.get(id);
+    if (requestedAt !== undefined)
+      return [condition('power.starting', { node: name, stage: 'requested', since: requestedAt })];
+    const { at, failure } = results.get(id) ?? {};
+    const isFound = isFoundOn(id) && (at === undefined || failure !== undefined);
+    if (!isFound && at === undefined) return [];
+    const until = Math.round(clock.wall() + bootTimeLeft(id));
+    const since = isFound || at === undefined ? until - bootTime() : at;
+    if (!isFound && failure !== undefined)
+      return [condition('power.failed', { node: name, cause: failure, since })];
+    if (bootTimeLeft(id) > 0)
+      return [condition('power.starting', { node: name, stage: isFound ? 'found' : 'on', since, until })];
+    return [condition('power.overdue', { node: name, isFound, mayFence: mayAct(), since })];
   }
 
   return {
     start,
-    powered: () => powered,
+    powered: () =>
+      new Map(
+        [...readings].flatMap(([id, power]) =>
+          power.is === 'on' ? [[id, `its fence device ${power.device} reports power on`] as const] : [],
+        ),
+      ),
+    reading: (id) => readings.get(id)?.is,
     booting: () => new Set([...inProgress.keys(), ...results.keys()].filter(isBooting)),
-    waits() {
-      return missing().flatMap(({ id, name }): readonly Condition[] => {
-        const requestedAt = inProgress.get(id);
-        if (requestedAt !== undefined)
-          return [condition('power.starting', { node: name, isOn: false, since: requestedAt })];
-        const result = results.get(id);
-        if (result === undefined) return [];
-        const { at: since, failure } = result;
-        if (failure !== undefined) return [condition('power.failed', { node: name, cause: failure, since })];
-        if (!isBooting(id)) return [condition('power.overdue', { node: name, since })];
-        return [condition('power.starting', { node: name, isOn: true, since, until: since + BOOT_TIMEOUT })];
-      });
-    },
+    bootTimeLeft,
+    isExpected: (id) => isBooting(id) || (isFoundOn(id) && bootTimeLeft(id) > 0),
+    waits: () => missing().flatMap(waitFor),
     stop,
   };
-}
-
-/** Whether, according to the local ledger, the node was in use when it went down and was not left off deliberately. */
-function isWanted(ledger: Ledger, self: NodeId, node: NodeId): boolean {
-  if (wasPoweringOff(ledger, self)) return false;
-  // If this node left the cluster, the other nodes kept running and may have been shut down deliberately since. This
-  // does not apply if it left only to reboot, which is too short for that.
-  const isRebooted = directive(ledger, rebootKey(self)) !== undefined;
-  if (nodeRecord(ledger, self).standing === 'left' && !isRebooted) return false;
-  const { standing } = nodeRecord(ledger, node);
-  const last = lastFenceOf(ledger, node)?.record;
-  if (directive(ledger, standbyKey(node)) !== undefined) return false;
-  if (standing === 'fenced') return last?.restore !== undefined;
-  const isAsked = last?.asked === true && standing === 'lost';
-  return !isAsked && (standing === 'member' || standing === 'lost' || standing === 'held');
 }

@@ -12,7 +12,7 @@ import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { countedOn, fencesItself, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { correctFile, correctPassword } from '#src/conditions/remedies.ts';
+import { correctFile, correctPassword, resetHung } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -139,6 +139,10 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
       cause,
       helper: nameOfNode(config.nodes, helper),
     });
+  if (attempts === 0 && state === 'waiting' && run.mayBeBooting === true && retryAt !== null && !isAlive) {
+    const remedies = [resetHung(name), manualConfirmation(id, input)];
+    return condition('fence.booting', { ...facts, remedies, until: retryAt });
+  }
   if (attempts === 0)
     return state === 'waiting'
       ? condition('fence.delayed', { ...facts, cause, until: retryAt })

@@ -30,6 +30,7 @@ import { inMaintenance } from './directive-records.ts';
 import { FROM_CONFIG } from './directive-versions.ts';
 import { withForeignFields } from './kept-fields.ts';
 import { mergeWithDirectives } from './merge-directives.ts';
+import { isKeptOff, isWanted, mayFollowBlackout } from './power-intent.ts';
 import {
   awaitsFence,
   FENCE_HISTORY,
@@ -403,12 +404,14 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
       why: silent ? SILENT_LOSS : whyLost(id, input, context, base),
       silent,
       ...silenceOf(id, context, base),
+      ...(!refuted && powerIntent(id, input, context, base)),
     };
     return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;
   });
   const repeated = again.map((id) => {
     const how = {
       ...askedFor(id, context, base),
+      ...powerIntent(id, input, context, base),
       lookFirst: true,
       repeats: nodeRecord(base, id).since,
       resumed: mayBePoweredOff(id, base),
@@ -418,6 +421,22 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
     return [fenceKey(fenceId(number, id)), newFence(id, proposer, how, context.now)] as const;
   });
   return new Map([...fencesOver(input, [...lost, ...again], context, base), ...begun, ...repeated]);
+}
+
+/** Whether the node may be booting, and whether it stays off. A fence continued under a new ID inherits this. */
+function powerIntent(
+  id: NodeId,
+  { members, startUp }: MergeInput,
+  { config }: MergeContext,
+  base: Ledger,
+): Pick<FenceRecord, 'mayBeBooting' | 'staysOff'> {
+  const { standing } = nodeRecord(base, id);
+  const wasBooting = standing === 'lost' && lastFenceOf(base, id)?.record.mayBeBooting === true;
+  // post_join_delay replaces the default time for a boot.
+  const isAllowedTime = startUp && standing !== 'never' && config.fencing.postJoinDelay === undefined;
+  const hasBootedToo = isAllowedTime && members.every((one) => mayFollowBlackout(base, one));
+  const staysOff = startUp ? !members.some((one) => isWanted(base, one.id, id)) : isKeptOff(base, id);
+  return { ...((wasBooting || hasBootedToo) && { mayBeBooting: true }), ...(staysOff && { staysOff }) };
 }
 
 /** The time since the node's last heartbeats when it was lost. A fence continued under a new ID inherits this. */
@@ -544,7 +563,7 @@ function applyReports(
     const why = (input.startUp ? context.confirmedDown.get(node) : undefined) ?? record.why;
     return proven ? [{ type: 'owner-fenced', node, why }] : [];
   });
-  events.unshift(...gone);
+  events.unshift(...gone, ...afterFailedStop(entry, reports, input, base));
   const config = context.config.services.find((one) => one.id === service);
   if (config === undefined) return entry;
   const maintenance = inMaintenance(base);
@@ -556,6 +575,21 @@ function applyReports(
   // like any other start.
   const due = after.state === 'starting' && events.find((event) => isStopped(event, after.owner));
   return due ? apply(after, due) : after;
+}
+
+/**
+ * A failed stop ends with the boot in which it failed. The service is treated as stopping again, so it is released only
+ * by its owner's report or by another stop. An unmanaged service must not be stopped, so it needs the report.
+ */
+function afterFailedStop(
+  { state, owner, frozen }: ServiceEntry,
+  reports: ReturnType<typeof reportOf>,
+  { members }: MergeInput,
+  base: Ledger,
+): readonly ServiceEvent[] {
+  if (state !== 'failed' || !members.some((one) => one.id === owner && hasBooted(one, base))) return [];
+  const isReported = reports.some((report) => report.node === owner && report.state === 'stopped');
+  return isReported || !(frozen || inMaintenance(base)) ? [{ type: 'owner-booted', node: owner }] : [];
 }
 
 function isStopped(event: ServiceEvent, node: NodeId): boolean {

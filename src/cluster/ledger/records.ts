@@ -18,6 +18,10 @@ export interface FenceRecord {
   readonly wish?: RequestedFenceAction;
   /** The node was missing at another node's startup and is probably off, so its power state is read first. */
   readonly lookFirst: boolean;
+  /** A member has just booted, so the node may be booting too. It is not powered off before it has had time for that. */
+  readonly mayBeBooting?: true;
+  /** An operator has turned the node off, so Picket does not power it on if it finds it off. See power-intent.ts. */
+  readonly staysOff?: true;
   readonly state: 'waiting' | 'running' | 'retrying' | 'fenced' | 'called-off';
   readonly method: string;
   /** The last device that was sent a command, if any. Older versions omit this field and the following ones. */
@@ -107,6 +111,8 @@ export function newFence(
     | 'drill'
     | 'wish'
     | 'lookFirst'
+    | 'mayBeBooting'
+    | 'staysOff'
     | 'resumed'
     | 'refuted'
     | 'repeats'

@@ -62,6 +62,13 @@ export function withCurrentShutdown(merged: Ledger, { acceptances, members, epoc
   return new Map(merged).set(SHUTDOWN, { key: SHUTDOWN, stamp: { epoch, version: 0 }, value });
 }
 
+/** Whether the node's last daemon took part in a shutdown of the whole cluster, even one that is over. */
+export function wasShutDownWithCluster(ledger: Ledger, id: NodeId): boolean {
+  const { incarnation } = nodeRecord(ledger, id);
+  const { members = [], cancels } = stored(ledger) ?? {};
+  return incarnation !== undefined && cancels === undefined && includesMember(members, { id, incarnation });
+}
+
 /** Whether the cluster was being powered off when the node was last a member. */
 export function wasPoweringOff(ledger: Ledger, id: NodeId): boolean {
   const { incarnation } = nodeRecord(ledger, id);

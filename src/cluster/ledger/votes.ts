@@ -10,3 +10,8 @@ export function votesOf({ nodes, quorum }: ClusterConfig): Votes {
     ...(quorum.witness && { witness: quorum.witness.votes }),
   };
 }
+
+/** Whether an operator may have a node without a view fence its peer. Only one of two nodes has quorum on its own. */
+export function mayFenceWithoutView(config: ClusterConfig): boolean {
+  return config.nodes.length === 2 && votesOf(config).twoNode;
+}

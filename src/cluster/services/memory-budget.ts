@@ -100,9 +100,17 @@ export function createMemoryBudget(
     return { ...memory, needs: Object.fromEntries(needs) };
   }
 
+  /** After a shutdown, a node may run again what it ran before, unless it has taken over a guest of another node. */
+  function resumesOn({ resumes, owner, lastOwner, target }: ServiceEntry, node: NodeId): boolean {
+    if (resumes !== true || owner !== 0 || lastOwner !== node || target !== node) return false;
+    return index()
+      .on(node)
+      .every(({ id }) => !needsMemory(id) || index().entry(id)?.lastOwner === node);
+  }
+
   function objections(service: ServiceConfig, node: NodeId): readonly Objection[] {
     const own = index().entry(service.id);
-    if (!isEnforced() || own === undefined || own.owner === node) return [];
+    if (!isEnforced() || own === undefined || own.owner === node || resumesOn(own, node)) return [];
     if (own.owner === 0 && own.lastOwner === 0 && deps.awaitsMemory(service))
       return [
         { kind: 'memory', message: 'the memory of the guest has not been reported yet', passing: true },

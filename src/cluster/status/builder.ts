@@ -25,10 +25,12 @@ import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
+import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -146,7 +148,7 @@ function allWaits(input: StatusInput): readonly Condition[] {
   const { view, doubtSince } = input;
   // Only a reboot ends the containment, so the remedies of the waits would mislead.
   if (input.isContained === true) return [];
-  return [
+  const waits = [
     ...startUpWaits(input),
     // Leaving comes before the directives, because systemd shows the first wait while the daemon stops.
     ...(input.leavers ?? []),
@@ -160,6 +162,23 @@ function allWaits(input: StatusInput): readonly Condition[] {
     ...migrationWaits(input),
     ...waitsOfServices(input),
   ];
+  return withOneCommand(waits, input);
+}
+
+/** `picket confirm-down` alone starts nothing if every service uses DRBD, so only the command that does both is offered. */
+function withOneCommand(waits: readonly Condition[], { config }: StatusInput): readonly Condition[] {
+  if (!waits.some((wait) => hasCode(wait, 'drbd.undecided'))) return waits;
+  const needsDrbd = (service: ServiceConfig): boolean =>
+    service.depend.length > 0 || startOrder(service).some(({ type }) => type === 'drbd');
+  if (!config.services.every(needsDrbd)) return waits;
+  return waits.map((wait) => (hasCode(wait, 'drbd.undecided') ? wait : withoutConfirmation(wait)));
+}
+
+function withoutConfirmation(wait: Condition): Condition {
+  const isConfirmation = (step: Step): boolean => step.condition?.kind === 'node-is-off';
+  if (!wait.steps.some(isConfirmation)) return wait;
+  const ends = (wait.ends ?? []).filter(({ steps }) => !steps.some(isConfirmation));
+  return { ...wait, ends, steps: ends.flatMap(({ steps }) => steps) };
 }
 
 /**
@@ -169,11 +188,9 @@ function allWaits(input: StatusInput): readonly Condition[] {
 function withoutEarlyConfirmation(wait: Condition, { quorum }: StatusInput): Condition {
   const isScheduled = hasCode(wait, 'fence.delayed') && typeof wait.until === 'number';
   if (!quorum.quorate || !(isScheduled || hasCode(wait, 'fence.running'))) return wait;
-  const ends = (wait.ends ?? []).filter(
-    ({ steps }) => !steps.some((step) => step.condition?.kind === 'node-is-off'),
-  );
-  return { ...wait, ends, steps: ends.flatMap(({ steps }) => steps) };
+  return withoutConfirmation(wait);
 }
+
 function allWarnings(input: StatusInput): readonly Condition[] {
   const all = [
     ...unstoredWarnings(input),

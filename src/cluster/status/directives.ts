@@ -24,6 +24,9 @@ import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
 export interface DirectiveStatusInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
+  readonly self?: NodeId;
+  /** The boot ID of this host. */
+  readonly boot?: string;
   /** The services that remain on a node in standby; undefined except on the coordinator. */
   readonly left?: ((node: NodeId) => Left) | undefined;
 }
@@ -73,7 +76,12 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Condition[
   if (lock !== undefined) waits.push(condition('cluster.locked', issuedBy(lock)));
   for (const { id, name } of config.nodes) {
     const reboot = directive(ledger, rebootKey(id));
-    if (reboot !== undefined)
+    // Until this node has joined, its ledger still lists the reboot that it has completed.
+    const isOver =
+      id === input.self &&
+      input.boot !== undefined &&
+      nodeRecord(ledger, id).incarnation?.boot !== input.boot;
+    if (reboot !== undefined && !isOver)
       waits.push(rebootWait(name, reboot, nodeRecord(ledger, id).standing, fenceElsewhere(id, input)));
     const record = standbyDirective(ledger, id);
     if (record !== undefined) waits.push(...standbyWaits(id, name, record, input));

@@ -9,12 +9,15 @@ import {
   signOfLife,
   signOfPower,
 } from '#src/cluster/fencing/signs-of-life.ts';
+import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { condition, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
-import type { Condition } from '#src/conditions/types.ts';
+import { resetHung } from '#src/conditions/remedies.ts';
+import type { Condition, Ending } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -91,7 +94,18 @@ export function startUpWaits(input: StartUpInput): readonly Condition[] {
     missing.map((id) => manualConfirmation(id, input)),
     '; ',
   );
-  return [condition('view.missing-nodes', { ...facts, ends: [untilJoined(missing, input), down] })];
+  const ends = [untilJoined(missing, input), down, ...missing.flatMap((id) => ifHung(id, input))];
+  return [condition('view.missing-nodes', { ...facts, ends })];
+}
+
+/** The remedy for a node that has power but no daemon. It cannot be confirmed down as long as it has power. */
+function ifHung(id: NodeId, input: StartUpInput): readonly Ending[] {
+  const node = input.config.nodes.find((one) => one.id === id);
+  const isSilent = signOfPower(id, input) !== undefined && signOfLife(id, input) === undefined;
+  if (node === undefined || !isSilent || input.booting?.has(id) === true) return [];
+  if (mayFenceWithoutView(input.config) && deviceMethods(node).length > 0) return [resetHung(node.name)];
+  const powerOff = advise`if ${node.name} is hung, reset it or power it off with its BMC or power button`;
+  return [{ ...powerOff, manual: true }];
 }
 
 /** Several nodes that do not respond to ping are described in one sentence. */

@@ -98,6 +98,7 @@ export function coordinate(
     fenceAsked: (node) => parts.operators.wish(node),
     answersPing: parts.watches.hosts.ask,
     isHostSilent: (node) => parts.watches.hosts.silent().has(node),
+    bootTimeLeft: parts.watches.powerUp.bootTimeLeft,
     resumedSince: parts.watches.lifeSign.since,
     knowsPast: () => agreement.knowsPast,
     leaving: () => parts.departure.leavers(),

@@ -51,6 +51,7 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
       const down = networks.find((network) => isDown(network) && network.services.some(isLocal));
       return down === undefined ? sign : faultText(down);
     },
+    power: () => parts.watches().powerUp,
     checkDevices: () => void parts.watches().devices.refresh(POWER_READ_TIMEOUT_MS),
     suspect: (id) => parts.watches().devices.suspect(id),
     powerOff: async (target, cancel) => {

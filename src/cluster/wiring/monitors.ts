@@ -6,7 +6,11 @@ import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier } from '#src/cluster/events/notifier.ts';
 import { createPeerNews } from '#src/cluster/events/peer-news.ts';
-import { createFencingMonitors, type FencingMonitors } from '#src/cluster/fencing/monitors.ts';
+import {
+  createFencingMonitors,
+  type FencingMonitors,
+  type FencingMonitorsDeps,
+} from '#src/cluster/fencing/monitors.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import { createBridgePorts } from '#src/cluster/health/bridge-ports.ts';
 import { createClockWatch } from '#src/cluster/health/clock-watch.ts';
@@ -35,7 +39,7 @@ import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 
-export interface WatchesDeps extends NodeContext {
+export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coordinator' | 'operators'> {
   readonly node: NodeDeps;
   readonly quorum: QuorumController;
   readonly departure: Pick<Departure, 'leavers' | 'wouldLeave'>;
@@ -50,7 +54,7 @@ export interface WatchesDeps extends NodeContext {
 }
 
 /** The life cycle of all monitors, and the monitors that other parts of the node use. */
-export interface Watches extends Required<Monitor>, Omit<FencingMonitors, 'powerUp'> {
+export interface Watches extends Required<Monitor>, FencingMonitors {
   /** Must be called when the reasons that prevent services from running here have changed. */
   prerequisitesChanged(): void;
   readonly networks: UplinkWatch['networks'];

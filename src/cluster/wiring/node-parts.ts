@@ -149,6 +149,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...quorumDelegate(() => quorum),
       report: () => fences.afterAgents(() => orderExecutor.report()),
       resumes: () => watches.lifeSign.since() !== undefined,
+      isToBeFenced: (peer) => operators.wish(peer) !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),

@@ -56,6 +56,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.quorum.waits(),
       ...parts.configManager.waits(),
       ...parts.drbd.waits(),
+      ...parts.drbd.undecided(),
       ...lockspaceWaits,
       ...(state.coordinator?.services.leaveWaits() ?? []),
     ],

@@ -153,7 +153,7 @@ export const FENCE_DAEMON = element({
   post_fail_delay: may(either(choice('-1'), time(0, HOUR)), 'The delay before a lost node is fenced.', '0s'),
   post_join_delay: may(
     either(choice('-1'), time(0, HOUR)),
-    'The additional delay after `initdead` before fencing a node that has not been seen since the cluster started.',
+    'The additional delay after `initdead` before fencing a node that has not been seen since the cluster started. With `0s`, a node that has power is given 6 minutes after the other nodes have booted.',
     '0s',
   ),
   fence_delay: may(

@@ -65,6 +65,8 @@ export type FactEvent =
   | { readonly type: 'forced-off'; readonly forcedOff: ForcedOff }
   /** Proof that the node no longer runs anything: it was fenced, left, was confirmed down, or rebooted and rejoined. */
   | { readonly type: 'owner-fenced'; readonly node: number; readonly why: string }
+  /** The node has joined with a new boot ID, so a stop that failed there is worth another try. */
+  | { readonly type: 'owner-booted'; readonly node: number }
   /** The service was moved to this node outside Picket. It was found before a start or after a failed stop. */
   | { readonly type: 'found-elsewhere'; readonly node: number }
   /** The report of a member that accepted a view. The owner's report must be applied before all others. */

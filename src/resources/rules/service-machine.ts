@@ -302,10 +302,11 @@ export const serviceMachine = serviceSetup.createMachine({
         ],
       },
     },
-    /** A stop failed. `after` keeps the pending action until the owner has been fenced. */
+    /** A stop failed. `after` keeps the pending action until the owner has been fenced or has rebooted. */
     failed: {
       on: {
         'owner-fenced': [{ ...oneIsLeft, target: 'stopping' }, ...released],
+        'owner-booted': { guard: 'ofOwner', target: 'stopping', actions: [order('stop')] },
         disable: { target: 'disabled', actions: [set(update.cleanedUp)] },
       },
     },
@@ -382,6 +383,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     forcedOff,
     evacuation,
     home,
+    resumes,
     clearedFailures = [],
   } = context;
   const origin = {
@@ -395,6 +397,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(forcedOff !== undefined && { forcedOff }),
     ...(evacuation !== undefined && { evacuation }),
     ...(home !== undefined && state !== 'disabled' && !held && { home }),
+    ...(resumes !== undefined && target !== 0 && !runs && { resumes }),
     ...(clearedFailures.length > 0 && { clearedFailures }),
   };
   const where = { state, owner, ...way, lastOwner, after, ...placement };

@@ -66,7 +66,7 @@ export function withdrawn(_: Context, event: EventOf<'withdraw'>): Patch {
 
 /** A pending `disable` is kept. So is a target, because the owner may only be a node that is being probed. */
 export function shuttingDown({ after, owner, target }: Context, { why }: EventOf<'shut-down'>): Patch {
-  return after === 'disable' ? { why } : { after: 'relocate', target: target || owner, why };
+  return after === 'disable' ? { why } : { after: 'relocate', target: target || owner, resumes: true, why };
 }
 
 export function running(entry: Context, event: EventOf<'started'>): Patch {

@@ -1,6 +1,7 @@
 /** The calm profile of the random scenarios: one fault or one operation on a random variant of the reference pair. */
 import { createDice } from '#src/sim/random.ts';
 import type { Outcome } from '#src/sim/scenario/run.ts';
+import { BLACKOUTS } from './blackouts.ts';
 import { NODES, type Wiring } from './config.ts';
 import { FAULTS } from './faults.ts';
 import { OPERATIONS } from './operations.ts';
@@ -14,7 +15,7 @@ export interface CalmScenario {
 
 export function calmScenario(seed: number): CalmScenario {
   const dice = createDice(seed).fork();
-  const trial = dice.pick([...FAULTS, ...OPERATIONS]);
+  const trial = dice.pick([...FAULTS, ...BLACKOUTS, ...OPERATIONS]);
   const witness = trial.needs?.witness ?? dice.chance(0.5);
   const watchdog = dice.pick<Wiring['watchdog']>([
     'bmc',

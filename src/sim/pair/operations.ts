@@ -105,8 +105,6 @@ export const OPERATIONS: readonly Trial[] = [
   },
   {
     name: 'shutdown',
-    // With a witness, the first host to boot fences a peer that takes longer than `initdead`.
-    needs: { witness: false, watchdog: 'bmc' },
     inject: shutDownAndStart,
     own: RESTARTED,
     others: RESTARTED,

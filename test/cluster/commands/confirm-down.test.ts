@@ -112,12 +112,12 @@ describe('a node that has power but sends no heartbeats', () => {
   });
 });
 
-test('a node without a view does not fence, and explains how to continue without its peer', async () => {
+test('a node that has just started does not fence, and explains how to continue without its peer', async () => {
   const world = createWorld(1, PLAN);
   world.power.setMode(1, 'wrong-password');
   world.host(2).powerOn();
   await world.until('node 2 waits for node 1', () =>
-    (world.host(2).daemon?.status().waits ?? []).some(({ until }) => until === null),
+    (world.host(2).daemon?.status().waits ?? []).some(({ what }) => what.startsWith('waiting for node1')),
   );
   const result = await asked(world, world.host(2).daemon?.fence({ node: 'node1', action: 'off' }));
   expect(result).toMatchObject({

@@ -125,7 +125,11 @@ test('refuses a restart unless the operator accepts it, and a dry run changes no
   expect(await drill(world, 1, { allowRestart: true, dryRun: true })).toMatchObject({
     code: 'SUCCESS',
     nodes: [{ node: 'node1', restart: ['service:a'] }],
-    warnings: [expect.any(String), expect.stringContaining('Cannot verify that bmc1 belongs to node1')],
+    warnings: [
+      expect.any(String),
+      expect.stringContaining('Cannot verify that bmc1 belongs to node1'),
+      expect.stringContaining('There is no witness'),
+    ],
   });
   await world.run(30_000);
   expect([powerLosses(world), places(world)]).toEqual([[0, 0], '1']);

@@ -80,9 +80,8 @@ describe('a node that loses power', () => {
     const world = await runningCluster(TWO);
     world.host(1).powerOff();
     await world.run(20_000);
-    // A node that was found off stays off until an operator powers it on.
-    expect(world.host(1).powered).toBe(false);
-    world.host(1).powerOn();
+    // A node that was found off is powered on like any other fenced node.
+    expect(world.power.powerCommands).toEqual(['on node1']);
     await world.until('both are members', () => isWhole(world));
     expect(['a', 'b', 'c'].map((name) => world.where(`service:${name}`))).toEqual([[2], [2], [2]]);
   });

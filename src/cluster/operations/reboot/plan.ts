@@ -2,6 +2,7 @@
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
+import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
 import { inState } from '#src/conditions/format.ts';
@@ -20,8 +21,16 @@ export function planReboot(context: RebootContext, { id, name }: NodeConfig, sto
       ? result('SUCCESS', `Would reboot ${name}`)
       : result('FAIL', `Cannot reboot ${name}: ${objection}`)),
     nodes: [nodePlan(context, id)],
-    warnings: targetFaults(context, id),
+    warnings: [...targetFaults(context, id), ...soleNodeRisk(context)],
   };
+}
+
+/** The risk of taking down one of two nodes that have no witness. */
+export function soleNodeRisk({ config }: RebootContext): readonly string[] {
+  if (!mayFenceWithoutView(config())) return [];
+  return [
+    'There is no witness. If the remaining node hangs while its peer is down, all services stay down until an operator runs picket fence.',
+  ];
 }
 
 export function nodePlan({ coordinator, nodeName }: RebootContext, node: NodeId): NodePlan {

@@ -16,7 +16,7 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, STEP_TIMEOUT_MS, strictObjection } from './plan.ts';
+import { nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -36,9 +36,12 @@ export async function beginRollingReboot(
   const restarts = nodes.some(({ restart }) => restart.length > 0);
   const plan = {
     nodes,
-    warnings: restarts
-      ? ['A service that cannot migrate live restarts whenever its current node is drained.']
-      : [],
+    warnings: [
+      ...(restarts
+        ? ['A service that cannot migrate live restarts whenever its current node is drained.']
+        : []),
+      ...soleNodeRisk(context),
+    ],
   };
   const record: RollingRebootRecord = {
     who,

@@ -1,0 +1,219 @@
+/**
+ * `picket drbd use-data --all`, and the wait that suggests it. The command continues without the missing peers in one
+ * step: it fences them or records the operator's confirmation, and then chooses this node's copy of every waiting disk.
+ */
+import type { CommandResult, DrbdUseAllDataCommand } from '#src/api/types/commands.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
+import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import { lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { listed } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Step } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { findNode, nameOfNode } from '#src/config/node-names.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { QuorumVerdict } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
+import { needsEnable } from '#src/resources/rules/service-record.ts';
+import { isPeerMissing } from './copy-rules.ts';
+import type { CopyTracker } from './copy-tracker.ts';
+import { type CopyHistory, decidingFacts } from './deciding-facts.ts';
+import type { UseData } from './use-data.ts';
+
+export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
+  readonly self: { readonly id: NodeId; readonly name: string };
+  readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
+  readonly copies: Pick<CopyTracker, 'copiesOf' | 'whyStale' | 'isAhead'>;
+  readonly choice: () => UseData;
+  readonly lastInSync: (resource: string) => Millis | undefined;
+  readonly quorum: () => QuorumVerdict;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown'>;
+  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
+}
+
+export interface UseAllData {
+  decide(command: DrbdUseAllDataCommand): Promise<CommandResult>;
+  /** See UseDataDeps.history. */
+  history(resource: string): string;
+  waits(): readonly Condition[];
+}
+
+export function createUseAllData(deps: UseAllDataDeps): UseAllData {
+  const { self, config, membership, copies, clock } = deps;
+  const ledger = (): ReturnType<NodeContext['ledger']> => membership().agreement.ledger;
+  const startedAt = clock.now();
+
+  /** The resources whose local copy is complete, but may not be used without its missing peer. */
+  function undecided(): readonly string[] {
+    const found = deps.known().filter(({ name, replica }) => {
+      if (replica === undefined || replica.connected || replica.writable) return false;
+      if (replica.inconsistent || replica.outdated || !isPeerMissing(copies.copiesOf(name))) return false;
+      return !replica.upToDate || copies.whyStale(name) !== undefined;
+    });
+    return [...new Set(found.map(({ name }) => name))];
+  }
+
+  function entriesOf(resource: string): readonly NonNullable<ReturnType<typeof serviceEntry>>[] {
+    return deps
+      .known()
+      .flatMap(({ name, service }) => (name === resource ? (serviceEntry(ledger(), service) ?? []) : []));
+  }
+
+  function historyOf(resource: string): CopyHistory {
+    const ids = new Set(entriesOf(resource).flatMap(({ owner, lastOwner }) => owner || lastOwner || []));
+    const ranOn = [...ids].map((id) => nameOfNode(config().nodes, id));
+    return { copies: copies.copiesOf(resource), ranOn, lastInSync: deps.lastInSync(resource) };
+  }
+
+  function whyAlive({ id }: NodeConfig): string | undefined {
+    const { activeView: view } = membership().agreement;
+    return signOfLife(id, { self: self.id, config: config(), peers: membership().peers(), view })?.what;
+  }
+
+  /** Without a view, only one of two nodes can continue alone, and only after it has waited for its peer. */
+  function mayContinue(): boolean {
+    if (membership().agreement.activeView !== undefined) return deps.quorum().quorate;
+    const { decision } = membership().waiting;
+    const hasWaited = decision.kind === 'start-up' && decision.decision.kind === 'wait-for-all';
+    return hasWaited && mayFenceWithoutView(config());
+  }
+
+  const command = (...options: readonly string[]): Step => ({
+    ...picket('drbd', 'use-data', '--all', self.name, ...options),
+    on: self.name,
+  });
+
+  function confirmation(peers: readonly NodeConfig[]): Advice {
+    const node = listed(peers.map(({ name }) => name));
+    const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
+    return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
+  }
+
+  function withFence(peers: readonly NodeConfig[]): Advice {
+    const names = listed(peers.map(({ name }) => name));
+    const step: Step = { ...command(), condition: { kind: 'repaired', what: `${names} will not return` } };
+    return advise`if ${names} will not return, power ${peers.length === 1 ? 'it' : 'them'} off and use the copies on ${self.name}: ${step}`;
+  }
+
+  /** Whether the peer's fence device responds. Undefined if that is not known yet. */
+  function canFence(peer: NodeConfig): boolean | undefined {
+    if (deviceMethods(peer).length === 0) return false;
+    const reading = deps.power().reading(peer.id);
+    if (reading !== undefined) return reading !== 'unknown';
+    const { standing, byTime } = nodeRecord(ledger(), peer.id);
+    if (membership().agreement.activeView === undefined) return undefined;
+    if (standing === 'lost')
+      return (lastFenceOf(ledger(), peer.id)?.record.attempts ?? 0) > 0 ? false : undefined;
+    // A recorded proof is sufficient even if the device no longer responds.
+    return standing === 'fenced' && byTime !== true ? true : undefined;
+  }
+
+  /** Whether the peer will probably join or be fenced without an operator. */
+  function isExpected({ id }: NodeConfig): boolean {
+    if (membership().agreement.activeView === undefined) return deps.power().isExpected(id);
+    const last = lastFenceOf(ledger(), id)?.record;
+    if (nodeRecord(ledger(), id).standing !== 'lost')
+      return last?.restore !== undefined || deps.power().isExpected(id);
+    return last?.attempts === 0 && last.staysOff !== true;
+  }
+
+  function waits(): readonly Condition[] {
+    const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));
+    const resources = undecided().filter(isWanted);
+    if (resources.length === 0 || !mayContinue()) return [];
+    const members = membership().agreement.activeView?.members ?? [self];
+    const peers = config().nodes.filter(({ id }) => !members.some((member) => member.id === id));
+    if (peers.some((peer) => whyAlive(peer) !== undefined)) return [];
+    // The choice of a copy that was written alone loses nothing, so there is no reason to wait for the peer.
+    if (peers.some(isExpected) && !resources.every(copies.isAhead)) return [];
+    const devices = peers.map(canFence);
+    return [
+      condition('drbd.undecided', {
+        node: self.name,
+        nodes: peers.map(({ name }) => name),
+        cause: decidingFacts(resources.map(historyOf)),
+        choices: [
+          ...(devices.includes(false) ? [] : [withFence(peers)]),
+          ...(devices.every((can) => can === true) ? [] : [confirmation(peers)]),
+        ],
+        since: Math.round(clock.wall() - (clock.now() - startedAt)),
+      }),
+    ];
+  }
+
+  /** Resolves with the refusal if the peer is not recorded as off afterward. */
+  async function dismiss(
+    peer: NodeConfig,
+    { who, confirmDown }: DrbdUseAllDataCommand,
+  ): Promise<CommandResult | undefined> {
+    if (confirmDown === true) {
+      const confirmed = await deps.operators().confirmDown({ node: peer.name, who });
+      return confirmed.code === 'SUCCESS' ? undefined : confirmed;
+    }
+    const { code, message } = await deps.operators().fence({ node: peer.name, action: 'off' });
+    // The fence is refused for a node that is already recorded as down. The choice then reads its power state.
+    if (code === 'SUCCESS' || (code === 'INVAL' && deviceMethods(peer).length > 0)) return undefined;
+    return result(code, advise`${message}; ${confirmation([peer])}`);
+  }
+
+  async function decide(request: DrbdUseAllDataCommand): Promise<CommandResult> {
+    if (findNode(config().nodes, request.node)?.id !== self.id)
+      return result(
+        'INVAL',
+        `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
+      );
+    const found = await Promise.all(
+      undecided().map(async (resource) => ({ resource, peers: await deps.choice().missingPeers(resource) })),
+    );
+    const usable = found.flatMap(({ resource, peers }) =>
+      typeof peers === 'string' ? [] : [{ resource, peers }],
+    );
+    const skipped = found.flatMap(({ peers }) => (typeof peers === 'string' ? peers : []));
+    if (usable.length === 0)
+      return result(
+        'FAIL',
+        skipped.join('; ') ||
+          `no disk on ${self.name} has a complete copy that is waiting for a missing peer`,
+      );
+    const resources = usable.map(({ resource }) => resource);
+    const peers = config().nodes.filter(({ id }) =>
+      usable.some((one) => one.peers.some((peer) => peer.id === id)),
+    );
+    const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
+    if (alive !== undefined)
+      return result('FAIL', `${alive}; DRBD determines the current copies once it has connected`);
+    if (!mayContinue())
+      return result(
+        'QUORUM',
+        `${self.name} is still waiting for its peers or has no quorum; see picket status`,
+      );
+    const names = listed(peers.map(({ name }) => name));
+    const rest = skipped.map((why) => `; skipped: ${why}`).join('');
+    if (request.dryRun === true) {
+      const step = request.confirmDown === true ? 'recorded as off without a check' : 'powered off';
+      return result('SUCCESS', `${names} will be ${step}. ${decidingFacts(resources.map(historyOf))}${rest}`);
+    }
+    for (const peer of peers) {
+      const refusal = await dismiss(peer, request);
+      if (refusal !== undefined) return refusal;
+    }
+    // A copy may have become usable once its peer was recorded as off.
+    const remaining = resources.filter((resource) => undecided().includes(resource));
+    if (remaining.length === 0)
+      return result('SUCCESS', `${names} is recorded as off, and no copy had to be chosen${rest}`);
+    const chosen = await deps.choice().decide(remaining, request);
+    return { ...chosen, message: `${chosen.message}${rest}` };
+  }
+
+  return { decide, waits, history: (resource) => decidingFacts([historyOf(resource)]) };
+}
