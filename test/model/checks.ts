@@ -3,7 +3,7 @@
 export interface Check {
   readonly name: string;
   /** README.md describes what each model checks. */
-  readonly model: 'picket.pml' | 'rest.pml' | 'race.pml' | 'self-fence.pml';
+  readonly model: 'picket.pml' | 'rest.pml' | 'race.pml' | 'self-fence.pml' | 'witness.pml';
   /** -D options of the model. */
   readonly options: readonly string[];
   /** `exact` stores every state. `bits` stores one bit per state, so it may skip some. */
@@ -130,6 +130,15 @@ function selfFence(switches: string, expect: Check['expect']): Check {
   };
 }
 
+function optionalWitness(switches: string): Check {
+  return {
+    ...selfFence(switches, switches === '' ? 'safe' : 'violation'),
+    name: `optional witness, ${switches || 'all rules'}`,
+    model: 'witness.pml',
+    quick: false,
+  };
+}
+
 /** Node 0 is lost and confirmed down on the isolated node 2. Node 0 boots and joins 1. Later, 1 alone meets 2. */
 const STALE_PROOF: Bounds = { ...script('26 24 13 12 16'), CRASHES: 0, VOUCHES: 1, WORDS: 1 };
 /**
@@ -252,4 +261,7 @@ export const CHECKS: readonly Check[] = [
   selfFence('IDLE_LEASE', 'violation'),
   selfFence('BLIND_OPEN', 'violation'),
   selfFence('NO_LOCK', 'violation'),
+  ...['', 'NO_NEUTRAL', 'NO_WITNESS_CHECK', 'NO_VOTE_FIRST', 'KEEP_AFTER_BOOT', 'TRUST_DEPARTURE'].map(
+    optionalWitness,
+  ),
 ];

@@ -42,7 +42,7 @@ function unplugs(port: (node: number) => Port): Pick<Trial, 'inject' | 'undo'> {
   };
 }
 
-const pullCords = applies(
+export const pullCords = applies(
   (node) => ({ kind: 'device', node, mode: 'shares-power' }),
   (node) => ({ kind: 'power-off', node }),
 );
@@ -81,9 +81,13 @@ async function stallLibvirt({ world, run }: Pair, node: number): Promise<void> {
   monitors('ok');
 }
 
-async function stopAndUnplug(pair: Pair, node: number): Promise<void> {
+export async function stopPicket(pair: Pair, node: number): Promise<void> {
   pair.world.apply({ kind: 'leave', node });
   await pair.until('picketd to stop', () => !pair.world.host(node).hasDaemon, 120_000);
+}
+
+async function stopAndUnplug(pair: Pair, node: number): Promise<void> {
+  await stopPicket(pair, node);
   pullCords(pair, node);
 }
 

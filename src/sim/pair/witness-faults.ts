@@ -1,24 +1,15 @@
 /** Sequences of two faults, which a pair with a witness must survive at least as well as a pair without one. */
 import type { Millis } from '#src/host/ports.ts';
+import { pullCords, stopPicket } from './faults.ts';
 import type { Pair } from './pair.ts';
 import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
 
 const BOOT_MS: Millis = 120_000;
 const SETTLE_MS: Millis = 40_000;
 /** From the start of picketd until the guests run, including `initdead` and a fence by timeout. */
-const START_MS: Millis = 75_000;
+const START_MS: Millis = 45_000;
 
 const peerOf = (node: number): number => 3 - node;
-
-function pullCords({ world }: Pair, node: number): void {
-  world.apply({ kind: 'device', node, mode: 'shares-power' });
-  world.apply({ kind: 'power-off', node });
-}
-
-async function stopPicket(pair: Pair, node: number): Promise<void> {
-  pair.world.apply({ kind: 'leave', node });
-  await pair.until('picketd to stop', () => !pair.world.host(node).hasDaemon, 120_000);
-}
 
 async function unplugWitness({ lan, run }: Pair): Promise<void> {
   lan.set('witness', 'down');
@@ -48,7 +39,6 @@ export const WITNESS_FAULTS: readonly Trial[] = [
     needs: RECOMMENDED,
     async inject(pair, node) {
       pullCords(pair, node);
-      await pair.run(SETTLE_MS);
       await reboot(pair, peerOf(node));
     },
     undo: repair,
@@ -74,12 +64,12 @@ export const WITNESS_FAULTS: readonly Trial[] = [
     needs: RECOMMENDED,
     async inject(pair, node) {
       pullCords(pair, node);
-      await pair.run(2 * SETTLE_MS);
+      await pair.run(SETTLE_MS);
       await unplugWitness(pair);
     },
     undo: repair,
-    own: { ...FAILS_OVER, gap: 60_000 },
-    others: { gap: 60_000 },
+    own: FAILS_OVER,
+    others: { gap: FAILS_OVER.gap },
     off: 'own',
   },
   {
