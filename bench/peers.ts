@@ -6,11 +6,11 @@ import { labMissing } from '#test/lab/lab.ts';
 import { options } from './lib/args.ts';
 import { progress, report, spread } from './lib/stats.ts';
 import type { Contender } from './peers/contender.ts';
-import { crash, type Fault, falseAlarm, powerLoss } from './peers/faults.ts';
+import { crash, type Fault, falseAlarm, powerLoss, pulledCords } from './peers/faults.ts';
 import { heartbeat } from './peers/heartbeat.ts';
-import { defaultPacemakers, quickPacemaker, tunedPacemaker } from './peers/pacemaker.ts';
+import { defaultPacemakers, quickPacemaker, redfishPacemakers, tunedPacemaker } from './peers/pacemaker.ts';
 import { type Peer, peerContender } from './peers/peer.ts';
-import { defaultPickets, tunedPicket } from './peers/picket.ts';
+import { defaultPickets, type Setup, tunedPicket } from './peers/picket.ts';
 import { runRound, type Trial } from './peers/rounds.ts';
 
 const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
@@ -21,14 +21,17 @@ slowest median, so above 1 Picket is faster. overheadMs is Picket's verdictToSta
 
   --runs N   number of rounds (3)
   --rows     (all)
-    As set up by picket init, the time from the failure of either node to the start of its service:
-      power      the host is powered off, and its BMC stays up
-      power-wd   the same, and the BMC has a watchdog
-      watchdog   the kernel crashes, and the BMC has a watchdog
-      crash      the kernel crashes, and the BMC has no watchdog
-    As set up by picket init, the number of rounds in which a node was fenced or a service was restarted:
+    As set up by picket init with a witness, the time from the failure of either node to the start of its service:
+      power        the host is powered off, and its BMC stays up
+      crash        the kernel crashes, and the BMC's timer shows that
+      no-evidence  the kernel crashes, and the host has no access to the BMC's timer
+      redfish      a power-off, with Redfish at 0.8 s per new connection and 0.1 s per further request
+      cords        all power cords are pulled, so the BMC is off too
+    The same without a witness:
+      alone-power, alone-crash, alone-no-evidence
+    With a witness, the number of rounds in which a node was fenced or reset, or a service was restarted:
       stall      the daemon is stopped for 8 s
-      links      all heartbeat links are down for 8 s
+      links      all heartbeat links are down for 8 s, including the link to the witness
       bmc        the BMC restarts, which takes 8 s
     With a timeout of 1 s:
       tuned      time from a crash to the start of one service; Picket uses its built-in fence_ipmi
@@ -37,6 +40,7 @@ slowest median, so above 1 Picket is faster. overheadMs is Picket's verdictToSta
   --peers    (all)
       pacemaker-coordinator  default settings, and the coordinator fails
       pacemaker-member       default settings, and the other node fails
+      redfish-coordinator, redfish-member  the same two with fence_redfish
       pacemaker-tuned        Corosync token 1 s, fence_ipmilan with power_wait=0
       pacemaker-quick        also tuned for two nodes: consensus 100 ms, and the node stays off. Not in hundred
       heartbeat              keepalive 200 ms, deadtime 1 s, external/ipmi. Not in hundred`;
@@ -46,33 +50,41 @@ interface Row {
   /** Rows of one group share their rounds, and the trials that they have in common. */
   readonly group: 'failures' | 'alarms' | 'tuned' | 'hundred';
   readonly fault: Fault;
+  /** Whether Picket is idle for most of the failover, so that its trials can overlap. */
+  readonly waitsForTimeout?: boolean;
   readonly pickets: readonly Contender[];
   readonly peers: readonly Peer[];
 }
 
 const TUNED = [tunedPacemaker, quickPacemaker, heartbeat];
-const PEERS = [...defaultPacemakers, ...TUNED];
-const failure = (name: string, fault: Fault, bmcWatchdog: boolean): Row => ({
+const PEERS = [...defaultPacemakers, ...redfishPacemakers, ...TUNED];
+const RECOMMENDED: Setup = { witness: true, bmcWatchdog: true };
+const ALONE: Setup = { bmcWatchdog: true };
+const failure = (name: string, fault: Fault, setup: Setup, peers = defaultPacemakers): Row => ({
   name,
   group: 'failures',
   fault,
-  pickets: defaultPickets(bmcWatchdog),
-  peers: defaultPacemakers,
+  pickets: defaultPickets(setup),
+  peers,
 });
-/** Picket has a BMC watchdog here, because an unfed watchdog is what could mislead it. */
 const alarm = (name: string, disturbance: Disturbance): Row => ({
   name,
   group: 'alarms',
   fault: falseAlarm(disturbance),
-  pickets: defaultPickets(true).slice(-1),
+  pickets: defaultPickets(RECOMMENDED),
   peers: defaultPacemakers.slice(-1),
 });
 const ipmilan = { fault: crash, pickets: [tunedPicket('fence_ipmilan')] };
 const ROWS: readonly Row[] = [
-  failure('power', powerLoss, false),
-  failure('power-wd', powerLoss, true),
-  failure('watchdog', crash, true),
-  failure('crash', crash, false),
+  failure('power', powerLoss, RECOMMENDED),
+  failure('crash', crash, RECOMMENDED),
+  { ...failure('no-evidence', crash, { witness: true }), waitsForTimeout: true },
+  failure('redfish', powerLoss, { witness: true, redfish: true }, redfishPacemakers),
+  // With only a BMC, Pacemaker never fails over.
+  { ...failure('cords', pulledCords, RECOMMENDED, []), waitsForTimeout: true },
+  failure('alone-power', powerLoss, ALONE),
+  failure('alone-crash', crash, ALONE),
+  { ...failure('alone-no-evidence', crash, {}), waitsForTimeout: true },
   alarm('stall', stallDaemon),
   alarm('links', unplugLinks),
   alarm('bmc', restartBmc),
@@ -102,9 +114,11 @@ for (const [name, why] of Object.entries(skipped)) progress(`${name}: skipped be
 
 /** Pacemaker idles for the first 6 s of a failover and needs 4 s for the rest, so the busy phases do not coincide. */
 const PACEMAKER_OVERLAP_MS = 5_000;
+const PICKET_OVERLAP_MS = 1_000;
 
-function trialOf({ name, group, fault }: Row, contender: Contender, isPeer: boolean): Trial {
-  const overlap = isPeer && group === 'failures' ? PACEMAKER_OVERLAP_MS : undefined;
+function trialOf({ name, group, fault, waitsForTimeout }: Row, contender: Contender, isPeer: boolean): Trial {
+  const ownOverlap = waitsForTimeout ? PICKET_OVERLAP_MS : undefined;
+  const overlap = isPeer && group === 'failures' ? PACEMAKER_OVERLAP_MS : ownOverlap;
   return {
     label: `${name}, ${contender.name}`,
     contender,
@@ -130,7 +144,10 @@ async function compare(rows: readonly Row[]): Promise<readonly object[]> {
     peers: row.peers.filter((peer) => present.includes(peer)).map((peer) => sharedTrial(row, peer)),
   }));
   // Picket's survivors are idle again before the first of the other managers loses a node.
-  const trials = [...plans.flatMap(({ own }) => own), ...shared];
+  const slowFirst = plans.toSorted(
+    (a, b) => Number(b.row.waitsForTimeout ?? 0) - Number(a.row.waitsForTimeout ?? 0),
+  );
+  const trials = [...slowFirst.flatMap(({ own }) => own), ...shared];
   for (let round = 1; round <= numbers.runs; round++) await runRound(round, trials);
   return plans.map(({ row, own, peers }) => summarize(row, own, peers));
 }

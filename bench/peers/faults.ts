@@ -29,9 +29,11 @@ const AFTERMATH_MS = 14_000;
 
 export const powerLoss: Fault = async (cluster) =>
   takeover(cluster, await cluster.lab.powerOff(cluster.holder));
+export const pulledCords: Fault = async (cluster) =>
+  takeover(cluster, await cluster.lab.pullCords(cluster.holder));
 export const crash: Fault = async (cluster) => takeover(cluster, await cluster.lab.kill(cluster.holder));
 
-/** Counts the nodes that were powered off and the services that were started during and after the disturbance. */
+/** Counts the nodes that were powered off or reset, and the services that were started during and after the disturbance. */
 export function falseAlarm(disturb: Disturbance): Fault {
   return async (cluster) => {
     const { lab, holder } = cluster;

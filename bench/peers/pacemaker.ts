@@ -3,11 +3,12 @@ import { readFile } from 'node:fs/promises';
 import { DAEMON_PID } from '#test/lab/disturbances.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { type CibParts, cibOf, corosyncConf, monitor, type Values } from '#test/lab/pacemaker.ts';
+import { SLOW_REDFISH } from './contender.ts';
 import { file, privateDirectory } from './hosts.ts';
 import type { Peer } from './peer.ts';
 
 interface Setup
-  extends Pick<Peer, 'name' | 'settings' | 'bmcs'>,
+  extends Pick<Peer, 'name' | 'settings' | 'hardware'>,
     Omit<CibParts, 'resources' | 'constraints'> {
   /** Whether the services run on the coordinator (DC), which is then the node that fails. */
   readonly onCoordinator: boolean;
@@ -28,7 +29,12 @@ function cib(lab: Lab, setup: Setup, services: number): string {
 function pacemaker(setup: Setup): Peer {
   return {
     ...setup,
-    needs: ['/usr/sbin/corosync', '/usr/sbin/pacemakerd', '/usr/sbin/crm_mon', '/usr/sbin/fence_ipmilan'],
+    needs: [
+      '/usr/sbin/corosync',
+      '/usr/sbin/pacemakerd',
+      '/usr/sbin/crm_mon',
+      `/usr/sbin/${setup.agent ?? 'fence_ipmilan'}`,
+    ],
     boot: (lab, _node, services) =>
       [
         privateDirectory('/etc/corosync'),
@@ -51,14 +57,23 @@ function pacemaker(setup: Setup): Peer {
   };
 }
 
-export const defaultPacemakers: readonly Peer[] = [true, false].map((onCoordinator) =>
-  pacemaker({
-    name: onCoordinator ? 'pacemaker-coordinator' : 'pacemaker-member',
-    settings: `defaults (token 3 s, fence_ipmilan); the failing node is ${onCoordinator ? '' : 'not '}the coordinator`,
-    onCoordinator,
-    bmcs: { smallBmc: {} },
-  }),
-);
+/** Returns one contender for each node that can fail. */
+function withDefaults(name: string, fencing: Required<Pick<Setup, 'agent' | 'hardware'>>): readonly Peer[] {
+  return [true, false].map((onCoordinator) =>
+    pacemaker({
+      name: `${name}-${onCoordinator ? 'coordinator' : 'member'}`,
+      settings: `defaults (token 3 s, ${fencing.agent}); the failing node is ${onCoordinator ? '' : 'not '}the coordinator`,
+      onCoordinator,
+      ...fencing,
+    }),
+  );
+}
+
+export const defaultPacemakers = withDefaults('pacemaker', {
+  agent: 'fence_ipmilan',
+  hardware: { smallBmc: {} },
+});
+export const redfishPacemakers = withDefaults('redfish', { agent: 'fence_redfish', hardware: SLOW_REDFISH });
 
 function tuned(name: string, consensusMs: number, action: 'reboot' | 'off'): Peer {
   return pacemaker({

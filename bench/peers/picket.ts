@@ -1,24 +1,31 @@
 /** Picket as a contender, from its package. */
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
-import { bmcsFor, bootScript, initialize } from '#test/lab/initialized.ts';
+import { bmcsFor, bootScript, bootWitness, type Initialized, initialize } from '#test/lab/initialized.ts';
 import type { Lab } from '#test/lab/lab.ts';
 import { failoverDomain, SOCKET, writeCluster, writeKey } from '#test/lab/picket.ts';
 import { installed } from '../lib/installed.ts';
 import { timing } from '../lib/stage.ts';
-import type { Contender } from './contender.ts';
+import { type Contender, SLOW_REDFISH } from './contender.ts';
 import { equipHosts } from './hosts.ts';
 
 /** The fencing priority of the node that fails. */
 type Priority = 'higher' | 'lower';
 
+/** What `picket init` was given or has found. */
+export type Setup = Pick<Initialized, 'witness' | 'redfish' | 'bmcWatchdog'>;
+
 /** Picket as `picket init` configures it, with one contender for each node that can fail. */
-export function defaultPickets(bmcWatchdog: boolean): readonly Contender[] {
+export function defaultPickets(setup: Setup): readonly Contender[] {
+  const uses = (is: boolean | undefined): string => (is ? 'with' : 'without');
   return (['higher', 'lower'] as const).map((priority) => ({
     name: `picket-${priority}`,
-    settings: `as picket init writes it, ${bmcWatchdog ? 'with' : 'without'} a BMC watchdog; the failing node has the ${priority} fencing priority`,
-    bmcs: bmcsFor({}),
-    ...picket((lab, count) => initialize(lab, { services: services(count, priority), bmcWatchdog })),
+    settings: `as picket init writes it, ${uses(setup.witness)} a witness, ${uses(setup.bmcWatchdog)} the BMC's timer; the failing node has the ${priority} fencing priority`,
+    hardware: { ...bmcsFor(setup), ...(setup.redfish && SLOW_REDFISH) },
+    ...picket(async (lab, count) => {
+      await initialize(lab, { ...setup, services: services(count, priority) });
+      if (setup.witness) await bootWitness(lab, await installed());
+    }),
   }));
 }
 
@@ -56,8 +63,11 @@ function picket(configure: Contender['install']): Omit<Contender, 'name' | 'sett
 
 async function holder(lab: Lab): Promise<string | undefined> {
   const statusOf = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
-  const isSteady = ({ view, services }: StatusDocument): boolean =>
-    view?.members.length === 2 && services.every(({ state }) => state === 'started');
+  const isSteady = ({ view, services, nodes, witness }: StatusDocument): boolean =>
+    view?.members.length === 2 &&
+    services.every(({ state }) => state === 'started') &&
+    // A node publishes the state of its watchdog shortly after it has joined.
+    (witness === undefined || nodes.every(({ fencing }) => fencing?.powerLoss?.survives === 'yes'));
   const seen = await Promise.all(lab.nodes.map(statusOf)).catch(() => []);
   if (!seen.every(isSteady)) return undefined;
   return seen[0]?.services.find(({ id }) => id === 'service:r0')?.owner ?? undefined;

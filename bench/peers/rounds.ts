@@ -26,9 +26,11 @@ const SETTLE_MS = 8_000;
  * The interval between the boots of two clusters. Simultaneous boots overload the machine, and a daemon that has seen a
  * slow BMC or has stalled takes no shortcuts for a while.
  */
-const STAGGER_MS = 3_000;
+const STAGGER_MS = 2_000;
 const BOOT_MS = 180_000;
 const POLL_MS = 500;
+
+const isAlone = ({ overlapAfterMs }: Trial): boolean => overlapAfterMs === undefined;
 
 /** Runs each trial once. A failed trial is reported and skipped, but an unsafe start rejects. */
 export async function runRound(round: number, trials: readonly Trial[]): Promise<void> {
@@ -39,9 +41,11 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
   };
   try {
     const begin = performance.now();
+    // The overlapping trials include Pacemaker's, whose clusters take longest to boot.
+    const order = [...trials.filter((one) => !isAlone(one)), ...trials.filter(isAlone)];
     const clusters = await Promise.all(
-      trials.map(async (one, index) => {
-        await sleep(index * STAGGER_MS);
+      trials.map(async (one) => {
+        await sleep(order.indexOf(one) * STAGGER_MS);
         return boot(one, labs).catch((error) => skip(one, error));
       }),
     );
@@ -53,7 +57,7 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
     for (const [index, trial] of trials.entries()) {
       const cluster = clusters[index];
       if (cluster === undefined) continue;
-      if (trial.overlapAfterMs === undefined) await Promise.all(running);
+      if (isAlone(trial)) await Promise.all(running);
       await sleep(PHASE_MS * Math.random());
       const record = (outcome: Outcome): void => {
         trial.outcomes.push(outcome);
@@ -70,7 +74,7 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
 }
 
 async function boot({ contender, services }: Trial, labs: Lab[]): Promise<Cluster> {
-  const lab = await createLab(contender.bmcs);
+  const lab = await createLab(contender.hardware);
   labs.push(lab);
   await contender.install(lab, services);
   await Promise.all(lab.nodes.map((node) => lab.boot(node)));

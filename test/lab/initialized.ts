@@ -54,7 +54,7 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
       self: witness,
     };
   });
-  const ping = await lab.addRouter();
+  const ping = witness ? undefined : await lab.addRouter();
   const text = clusterText({
     name: 'lab',
     links: LINKS,
