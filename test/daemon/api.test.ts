@@ -90,6 +90,7 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/drbd/r0/fence-peer', { patience: 0 });
   await check(200, '/v1/drbd/r0/synced', {});
   await check(200, '/v1/drbd/r0/use-data', { node: 'n1', dryRun: true });
+  await check(200, '/v1/drbd/use-data', { node: 'n2', dryRun: true });
   await check(200, '/v1/doctor', {});
   await check(404, '/v1/nodes/n9/fence', {});
   await check(200, '/v1/nodes/n2/fence', { action: 'off' }, 'n1');

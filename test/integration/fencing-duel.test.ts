@@ -85,7 +85,7 @@ async function fenceDeadPeer(duel: Duel, n2: Events): Promise<readonly string[]>
   return names.slice(names.lastIndexOf('fence.started')).slice(0, 4);
 }
 
-/** An immediate power-off minimizes the fence delay, which is then too short for a machine that runs all tests. */
+/** With an immediate power-off, the fence delay keeps its minimum in every round. */
 const SHORTEST_TURNS = {
   ...IPMI,
   delay: 'minimal',
