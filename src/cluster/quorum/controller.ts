@@ -24,6 +24,7 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { createNoQuorum } from './no-quorum.ts';
+import { yieldToPeer } from './precedence.ts';
 import { startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch } from './watch.ts';
@@ -117,6 +118,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const watch = createQuorumWatch({
     ...deps,
     changed,
+    yieldToPeer: (): Promise<void> =>
+      yieldToPeer({ ...deps, self: deps.self.id, clock, lastGrantTo: watch.lastGrantTo, cutOff }),
     isTakingOver: () => watchdog?.isTakingOver() === true,
     hasFeeder: () => watchdog?.hasFeeder() === true,
   });
@@ -203,6 +206,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     return peers.some(({ state }) => state === 'up');
   }
 
+  function cutOff(): Promise<CutOff> {
+    return findCutOff({ config: config(), self: deps.self.id, ping, ...ports });
+  }
+
   function runsAnything(): boolean {
     if (config().services.some(({ id }) => deps.local.localState(id) !== 'stopped')) return true;
     // A shared file system stays mounted if an agent wrongly reports that its service has stopped.
@@ -253,7 +260,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     },
     verdict: (view) => (formed.quorate ? watch.judge(view.epoch, idsOf(view.members)) : formed),
     mayAct: () => watch.now().quorate && (formed.quorate || !membership().agreement.isCoordinator),
-    cutOff: () => findCutOff({ config: config(), self: deps.self.id, ping, ...ports }),
+    cutOff,
     permit: isolation.permit,
     afterGrace: isolation.afterGrace,
     peerChanged: isolation.peerChanged,

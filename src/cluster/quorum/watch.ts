@@ -23,6 +23,8 @@ export interface QuorumWatchDeps
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
+  /** Resolves when a vote that decides about quorum may be requested. See precedence.ts. */
+  readonly yieldToPeer: () => Promise<void>;
   /** Whether this daemon has no view yet, and must feed a watchdog that the previous daemon left running. */
   readonly isTakingOver: () => boolean;
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
@@ -207,6 +209,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       // If the proposal failed because the peer has died, the moved vote would contradict `lastVote` (witness-role.ts).
       const areHolders = members.length > 1 && members.every((id) => client.state.holders.includes(id));
       if (witness?.optional && areHolders && !isDecisive) return;
+      if (isDecisive) await deps.yieldToPeer();
       const asked = client.ask({ epoch, members });
       if (isDecisive) await asked;
     },

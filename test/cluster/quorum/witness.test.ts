@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { isWhole, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
+import { isWhole, prefers, runningCluster, serviceOn, statusOf } from '#test/cluster/support/cluster.ts';
 
 const quorum = {
   twoNode: false,
@@ -41,6 +41,27 @@ test.each([1, 2, 3, 4, 5, 6])(
     await world.until('both are members', () => isWhole(world), 120_000);
   },
 );
+
+describe.each([1, 2])('in a partition with the higher fencing priority on node %i', (first) => {
+  const services = ['a', 'b'].map((name) => ({ name, domain: 'home' }));
+  const plan = { ...PAIR, services, domains: [prefers('home', first)] };
+
+  test.each([0, 130, 260, 390])('that node survives a cut after %i ms', async (phase) => {
+    const world = await runningCluster(plan, phase + 1);
+    await world.run(5_000 + phase);
+    world.network.cut(1, 2);
+    await world.run(15_000);
+    expect(powerOffs(world)).toEqual([`off node${3 - first}`]);
+  });
+
+  test('that node is fenced if its links have no carrier', async () => {
+    const world = await runningCluster(plan);
+    await world.run(5_000);
+    for (const link of [0, 1]) world.apply({ kind: 'interface', node: first, link, mode: 'no-carrier' });
+    await allRunOn(world, 3 - first);
+    expect(powerOffs(world)).toEqual([`off node${first}`]);
+  });
+});
 
 test.each([1, 2])('the node that cannot reach the witness is fenced (node %i)', async (lonely) => {
   const world = await runningCluster(PAIR);
