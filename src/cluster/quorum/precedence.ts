@@ -45,6 +45,6 @@ function isCompeting({ config, membership, clock, lastGrantTo }: PrecedenceDeps,
 
 /** The nodes detect the loss up to a keepalive apart. This node has no quorum while it waits, which limits the wait. */
 function stepOf({ heartbeat, quorum, watchdog }: ClusterConfig): Millis {
-  const patience = Math.min(quorum.noQuorumGrace, watchdog?.lease ?? Infinity);
-  return Math.ceil(Math.min(1.5 * heartbeat.keepalive, patience / 6));
+  const timeout = Math.min(quorum.noQuorumGrace, watchdog?.lease ?? Infinity);
+  return Math.ceil(Math.min(1.5 * heartbeat.keepalive, timeout / 6));
 }

@@ -28,6 +28,7 @@ function fixture(config = WITNESSED) {
     isCoordinator: true,
     highestEpoch: 1,
     ledger: new Map(),
+    disk: { state: { view: undefined } },
     abandonView: () => void given++,
     sawEpoch() {},
   };
