@@ -4,7 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { clusterText } from '#src/apps/setup/cluster-text.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { AS_IN_THE_GUIDE, NODES, pairXml } from '#src/sim/pair/config.ts';
+import { AS_IN_THE_GUIDE, NODES, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { FAULTS } from '#src/sim/pair/faults.ts';
 import { OPERATIONS } from '#src/sim/pair/operations.ts';
 import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
@@ -13,9 +13,11 @@ import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 
 describe.each(FAULTS)('$name', (fault) => {
   // The first host is the coordinator. The random scenarios of `npm run sim -- --calm` cover the other combinations.
-  test.each(NODES)('on host %i', async (node) => {
-    const witness = FAULTS.indexOf(fault) % 2 === node - 1;
-    const { violation, log } = await runTrial(fault, { ...AS_IN_THE_GUIDE, witness }, node, node);
+  test.each([
+    ...NODES.map((node) => ({ node, setup: 'the recommended setup', wiring: RECOMMENDED })),
+    { node: 1 + (FAULTS.indexOf(fault) % 2), setup: 'two hosts alone', wiring: AS_IN_THE_GUIDE },
+  ])('on host $node of $setup', async ({ node, wiring }) => {
+    const { violation, log } = await runTrial(fault, wiring, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
   });
 });
@@ -27,9 +29,11 @@ describe.each(WITNESS_FAULTS)('$name', (faults) => {
   });
 });
 
-test.each(OPERATIONS)('$name completes without disturbing the client', async (operation) => {
-  const { violation, log } = await runTrial(operation, AS_IN_THE_GUIDE, 1, 1);
-  expect(violation, log.join('\n')).toBeUndefined();
+describe.each([AS_IN_THE_GUIDE, RECOMMENDED])('with a witness: $witness', (wiring) => {
+  test.each(OPERATIONS)('$name completes without disturbing the client', async (operation) => {
+    const { violation, log } = await runTrial(operation, wiring, 1, 1);
+    expect(violation, log.join('\n')).toBeUndefined();
+  });
 });
 
 describe('the rule', () => {
@@ -69,39 +73,40 @@ describe('the rule', () => {
   });
 });
 
-test.each([
-  AS_IN_THE_GUIDE,
-  { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' as const },
-  { ...AS_IN_THE_GUIDE, cable: false, watchdog: 'none' as const },
-])('the pair has the settings that picket init writes for %j', (wiring) => {
-  const { config } = readSimulationConfig(pairXml(wiring), 'pair.xml');
-  const isFallback = wiring.watchdog === 'fallback';
-  const text = clusterText({
-    name: config.name,
-    links: config.heartbeat.links,
-    replicationLink: wiring.cable ? 'cable' : undefined,
-    nodes: config.nodes.map(({ id, name, addresses }) => ({
-      name,
-      ips: addresses.map(({ ip }) => ip),
-      bmc: {
-        ip: `10.20.1.${id}`,
-        user: 'picket',
-        password: 'secret',
-        methods: [{ agent: 'fence_ipmi', attributes: {} }],
-      },
-      outlets: [],
-      self: isFallback,
-    })),
-    ping: wiring.witness ? undefined : '10.20.0.254',
-    witness: wiring.witness ? '10.20.0.250' : undefined,
-    watchdog: isFallback,
-    bmcWatchdog: wiring.watchdog !== 'none',
-  });
-  const settings = ({ nodes, services: _, heartbeat, watchdog, ...rest }: ClusterConfig): unknown => ({
-    ...rest,
-    heartbeat: { ...heartbeat, auth: '' },
-    watchdog: [watchdog?.timeout, watchdog?.lease],
-    methods: nodes.map(({ fence }) => fence.map(({ devices }) => devices.map(({ action }) => action))),
-  });
-  expect(settings(config)).toEqual(settings(loadConfig(text, 'cluster.xml', agents).config as ClusterConfig));
-});
+test.each([AS_IN_THE_GUIDE, RECOMMENDED, { ...AS_IN_THE_GUIDE, cable: false, watchdog: 'none' as const }])(
+  'the pair has the settings that picket init writes for %j',
+  (wiring) => {
+    const { config } = readSimulationConfig(pairXml(wiring), 'pair.xml');
+    const isFallback = wiring.watchdog === 'fallback';
+    const text = clusterText({
+      name: config.name,
+      links: config.heartbeat.links,
+      replicationLink: wiring.cable ? 'cable' : undefined,
+      nodes: config.nodes.map(({ id, name, addresses }) => ({
+        name,
+        ips: addresses.map(({ ip }) => ip),
+        bmc: {
+          ip: `10.20.1.${id}`,
+          user: 'picket',
+          password: 'secret',
+          methods: [{ agent: 'fence_ipmi', attributes: {} }],
+        },
+        outlets: [],
+        self: isFallback,
+      })),
+      ping: wiring.witness ? undefined : '10.20.0.254',
+      witness: wiring.witness ? '10.20.0.250' : undefined,
+      watchdog: isFallback,
+      bmcWatchdog: wiring.watchdog !== 'none',
+    });
+    const settings = ({ nodes, services: _, heartbeat, watchdog, ...rest }: ClusterConfig): unknown => ({
+      ...rest,
+      heartbeat: { ...heartbeat, auth: '' },
+      watchdog: [watchdog?.timeout, watchdog?.lease],
+      methods: nodes.map(({ fence }) => fence.map(({ devices }) => devices.map(({ action }) => action))),
+    });
+    expect(settings(config)).toEqual(
+      settings(loadConfig(text, 'cluster.xml', agents).config as ClusterConfig),
+    );
+  },
+);

@@ -1,24 +1,20 @@
 /** The reference pair with a witness and self-fencing: which faults reset a host, as its client sees them. */
 import { describe, expect, test } from 'vitest';
-import { AS_IN_THE_GUIDE, NODES, type Wiring } from '#src/sim/pair/config.ts';
+import { NODES, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { FAULTS } from '#src/sim/pair/faults.ts';
 import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
 
-const WIRING: Wiring = { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' };
-
-async function passes(trial: Trial, node: number, wiring = WIRING): Promise<void> {
+async function passes(trial: Trial, node: number, wiring = RECOMMENDED): Promise<void> {
   const { violation, log } = await runTrial(trial, wiring, node, node);
   expect(violation, log.join('\n')).toBeUndefined();
 }
 
-const HARMLESS =
-  /replication cable|LAN cable|switch restarts$|system disk|picketd|then unplugged|witness fails/;
-
-test.each(FAULTS.filter(({ name }) => HARMLESS.test(name)))('no reset: $name', (fault) =>
-  passes(fault, 1 + (FAULTS.indexOf(fault) % 2)),
-);
-
 describe.each(NODES)('on host %i', (node) => {
+  test("the BMC's timer reveals a kernel crash as quickly as without self-fencing", async () => {
+    const crash = FAULTS.find(({ name }) => name === 'a kernel crashes') as Trial;
+    await passes({ ...crash, needs: {} }, node);
+  });
+
   test('no reset: all links fail for 8 s', async () => {
     const paused = { gap: 20_000 };
     const inject: Trial['inject'] = async ({ world, lan, run }) => {
@@ -51,7 +47,7 @@ describe.each(NODES)('on host %i', (node) => {
       others: { gap: 60_000 },
       off: 'own',
     };
-    await passes(trial, node, { ...WIRING, withoutLease: node === 2 });
+    await passes(trial, node, { ...RECOMMENDED, withoutLease: node === 2 });
   });
 
   test('a host whose daemon stays dead is reset before its guests start, if its BMC is unreachable', async () => {

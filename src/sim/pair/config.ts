@@ -20,6 +20,7 @@ export interface Wiring {
 }
 
 export const AS_IN_THE_GUIDE: Wiring = { cable: true, witness: false, watchdog: 'bmc', guests: 2 };
+export const RECOMMENDED: Wiring = { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' };
 
 export const NODES: readonly number[] = [1, 2];
 /** The indexes of the links. */

@@ -249,7 +249,7 @@ export const FAULTS: readonly Trial[] = [
     off: 'own',
   },
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
-  { name: 'the router fails', needs: { witness: false }, ...unplugs(() => 'router'), ...HARMLESS },
+  { name: 'the router fails', ...unplugs(() => 'router'), ...HARMLESS },
 ];
 
 function setDataDisk({ world }: Pair, node: number, dead: boolean): void {

@@ -29,14 +29,14 @@ function repair({ world, lan }: Pair, node: number): void {
   world.apply(host.powered && !host.hasDaemon ? { kind: 'start-daemon', node } : { kind: 'power-on', node });
 }
 
-const RECOMMENDED = { witness: true, watchdog: 'fallback' } as const;
+const SELF_FENCING = { witness: true, watchdog: 'fallback', withoutLease: false } as const;
 const FAILS_OVER: Limit = { gap: 28_000, boots: true, moves: true };
 const REBOOTS: Limit = { gap: BOOT_MS + START_MS, boots: true };
 
 export const WITNESS_FAULTS: readonly Trial[] = [
   {
     name: 'the sole survivor reboots',
-    needs: RECOMMENDED,
+    needs: SELF_FENCING,
     async inject(pair, node) {
       pullCords(pair, node);
       await reboot(pair, peerOf(node));
@@ -48,7 +48,7 @@ export const WITNESS_FAULTS: readonly Trial[] = [
   },
   {
     name: 'a host reboots after its peer has been stopped and unplugged',
-    needs: RECOMMENDED,
+    needs: SELF_FENCING,
     async inject(pair, node) {
       await stopPicket(pair, node);
       pullCords(pair, node);
@@ -61,7 +61,7 @@ export const WITNESS_FAULTS: readonly Trial[] = [
   },
   {
     name: 'the sole survivor loses the witness',
-    needs: RECOMMENDED,
+    needs: SELF_FENCING,
     async inject(pair, node) {
       pullCords(pair, node);
       await pair.run(SETTLE_MS);
@@ -74,7 +74,7 @@ export const WITNESS_FAULTS: readonly Trial[] = [
   },
   {
     name: 'a host is powered off while the witness is down',
-    needs: RECOMMENDED,
+    needs: SELF_FENCING,
     async inject(pair, node) {
       await unplugWitness(pair);
       pair.world.apply({ kind: 'power-off', node });
@@ -86,7 +86,7 @@ export const WITNESS_FAULTS: readonly Trial[] = [
   },
   {
     name: 'Picket is stopped on a host while the witness is down',
-    needs: RECOMMENDED,
+    needs: SELF_FENCING,
     async inject(pair, node) {
       await unplugWitness(pair);
       await stopPicket(pair, node);
