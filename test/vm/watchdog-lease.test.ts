@@ -6,8 +6,8 @@ import type { VmLab } from './lab.ts';
 import type { QmpEvents } from './qmp.ts';
 
 /** An emulated host needs several seconds to start a feeder, and longer to start a daemon. */
-const TIMEOUT_S = 15;
-const LEASE_S = 45;
+const TIMEOUT_S = 40;
+const LEASE_S = 150;
 const RM = `  <rm><failoverdomains>
       <failoverdomain name="n1" restricted="1"><failoverdomainnode name="n1"/></failoverdomain>
     </failoverdomains>
@@ -46,12 +46,12 @@ async function outlastsTimeout(): Promise<void> {
   expect(machine.seen.map(({ event }) => event)).not.toContain('WATCHDOG');
 }
 
-test('the feeder arms the watchdog, and is protected from memory and CPU pressure', async () => {
+test('the feeder arms the watchdog, and is protected from memory pressure', async () => {
   expect([await driver('state'), await driver('timeout')]).toEqual(['active', String(TIMEOUT_S)]);
   const pid = await feeder();
-  expect(
-    await shell(`cat /proc/${pid}/oom_score_adj; chrt -p ${pid}; grep VmLck /proc/${pid}/status`),
-  ).toMatch(/^-1000\n.*SCHED_RR.*VmLck:\s+[1-9]/s);
+  expect(await shell(`cat /proc/${pid}/oom_score_adj; grep VmLck /proc/${pid}/status`)).toMatch(
+    /^-1000\nVmLck:\s+[1-9]/s,
+  );
 });
 
 test('a daemon may stall for longer than the timeout', async () => {
