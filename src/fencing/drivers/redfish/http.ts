@@ -94,6 +94,11 @@ async function exchange(
 ): Promise<Reply> {
   const { ports, settings, learned, held, stop } = channel;
   const { method, path, body, isCommand } = request;
+  const hasIdled = (): boolean =>
+    held.connection?.isOpen() === true && ports.clock.now() - (held.usedAt ?? Infinity) >= IDLE_AFTER;
+  // A slow command must not be mistaken for a dropped connection and sent twice, so a query tests the connection first.
+  if (isCommand && hasIdled()) await exchange(channel, { method: 'GET', path: settings.root }, {});
+  const isIdle = !isCommand && hasIdled();
   const connection = await connect(channel);
   if (isCommand) {
     await ports.confirmed?.();
@@ -102,7 +107,6 @@ async function exchange(
   const headers = { ...HEADERS, ...credentials, ...(body && { 'Content-Type': 'application/json' }) };
   const sent = { method, path, headers, ...(body && { body: JSON.stringify(body) }) };
   const began = ports.clock.now();
-  const isIdle = began - (held.usedAt ?? began) >= IDLE_AFTER;
   const idleTimeout = Math.max(
     method === 'GET' ? IDLE_TIMEOUT.query : IDLE_TIMEOUT.change,
     3 * learned.responseMs,
