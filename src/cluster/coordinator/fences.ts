@@ -49,7 +49,7 @@ export interface ViewFencesDeps
     | 'verdict'
     | 'witness'
     | 'isIndependent'
-    | 'dependsOnWitness'
+    | 'isBoundByTerms'
     | 'permit'
     | 'afterGrace'
     | 'cutOff'
@@ -155,7 +155,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   const selfFences = createSelfFenceTimeouts({
     ...deps,
     fences,
-    dependsOnWitness: (node) => deps.quorum.dependsOnWitness(view, node),
+    isBoundByTerms: (node) => deps.quorum.isBoundByTerms(view, node),
     echoAge: (member, node) => deps.rpc.echoAge(view, member, node),
     witnessSilence: deps.quorum.witnessSilence,
   });

@@ -33,7 +33,7 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly view: View;
   readonly ledger: Ledger;
   /** See QuorumController. */
-  readonly dependsOnWitness: (node: NodeId) => boolean;
+  readonly isBoundByTerms: (node: NodeId) => boolean;
   readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
   /**
    * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
@@ -103,7 +103,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       const ungranted = deps.witnessSilence(view, node, terms.boot);
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
-      if (!deps.dependsOnWitness(node)) {
+      if (!deps.isBoundByTerms(node)) {
         if (recorded !== 'independent')
           fences.awaitingTimeout(node, textFor('independent', name), null, false);
         recorded = 'independent';
@@ -160,7 +160,7 @@ function textFor(recorded: WaitState, name: string, by = ''): string {
     case 'unarmed':
       return `${name} has not reported a suitable armed watchdog, so a timeout cannot prove that it is off`;
     case 'independent':
-      return `${name} may be running without the witness's vote, so a timeout cannot prove that it is off`;
+      return `${name} may have continued on its own without relying on its watchdog, so a timeout cannot prove that it is off`;
     case 'heard':
       return `${by} still receives heartbeats from ${name}, which may rejoin`;
     case 'unanswered':

@@ -9,9 +9,11 @@ import { flag, type Infer, object, onlyTrue, optional, text } from '#src/api/typ
 import { conforms, strict } from '#src/cluster/base/validation.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis, Watchdog } from '#src/host/ports.ts';
+import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { mayBeIndependent } from './witness-role.ts';
+import type { FormerHolder } from '#src/wire/witness-types.ts';
+import { dependsOnWitness, mayBeIndependent } from './witness-role.ts';
 
 const span = strict(v.pipe(v.number(), v.minValue(0)));
 
@@ -122,6 +124,21 @@ export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefin
   const terms = watchdogTerms(ledger, node);
   const { boot } = nodeRecord(ledger, node).incarnation ?? {};
   return terms?.armed === true && terms.strict && terms.boot === boot ? terms : undefined;
+}
+
+/**
+ * Whether the published terms still bind the node, given the former holders that the witness has reported. With the
+ * witness's vote, a node can have run in a later boot, whose watchdog may be unarmed or slower.
+ */
+export function isBoundByTerms(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
+  const published = ledger.get(watchdogKey(node))?.stamp.epoch;
+  const isOfLaterBoot = ({ epoch }: FormerHolder): boolean =>
+    compareEpochs(epoch, published) > 0 &&
+    epoch.proposer === node &&
+    epoch.incarnation.boot !== watchdogTerms(ledger, node)?.boot;
+  return (
+    dependsOnWitness(ledger, node, former) && !former.some((one) => one.node === node && isOfLaterBoot(one))
+  );
 }
 
 /**

@@ -13,7 +13,7 @@ import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/
 import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { dependsOnWitness } from '#src/cluster/ledger/witness-role.ts';
+import { isBoundByTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
@@ -61,8 +61,8 @@ export interface QuorumController
   votePromised(): boolean;
   /** See ledger/witness-role.ts. */
   isIndependent(): boolean;
-  /** For the coordinator: whether the lost node cannot be independent, so that it must fence itself. */
-  dependsOnWitness(view: View, node: NodeId): boolean;
+  /** For the coordinator: whether the lost node must fence itself as its published terms state. */
+  isBoundByTerms(view: View, node: NodeId): boolean;
   /**
    * Whether the view being formed may fence and start services. Throws to abort the first view after a start if it has
    * no quorum and a missing node is unaccounted for, because later views would trust its record of that node.
@@ -249,8 +249,8 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     proposing: (epoch, members) => watch.proposing(epoch, idsOf(members)),
     votePromised: watch.promised,
     isIndependent,
-    dependsOnWitness: ({ epoch }, node) =>
-      dependsOnWitness(membership().agreement.ledger, node, watch.formerHolders(epoch)),
+    isBoundByTerms: ({ epoch }, node) =>
+      isBoundByTerms(membership().agreement.ledger, node, watch.formerHolders(epoch)),
     merged({ epoch, members, startUp }, confirmedDown) {
       formed = watch.judge(epoch, idsOf(members));
       const present = idsOf(members);

@@ -67,7 +67,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinit
     },
     config: () => CONFIG,
     ledger,
-    dependsOnWitness: () => true,
+    isBoundByTerms: () => true,
     fences: {
       lost: () => (waited.fencedAt === undefined ? [3] : []),
       async fencedByTimeout() {

@@ -49,7 +49,7 @@ export function coordinatorOn(
       verdict: () => ({ quorate: true, reason: 'two-node rule', isContested: true }),
       witness: () => undefined,
       isIndependent: () => false,
-      dependsOnWitness: () => true,
+      isBoundByTerms: () => true,
       bmcTimer: eitherTimer([]),
       witnessSilence: () => Infinity,
       permit: () => undefined,
