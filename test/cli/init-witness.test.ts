@@ -52,7 +52,13 @@ function fakeHost(name: string, id: number, facts: Texts, given: Texts = {}) {
   const files = new Map(Object.entries(given));
   const scripts: string[] = [];
   function answer(script: string): readonly string[] {
-    const address = `[{"ifname":"eth0","flags":[],"addr_info":[{"local":"10.0.0.${id}","prefixlen":24}]}]`;
+    const address = JSON.stringify(
+      (facts['cable'] === 'no' ? [0] : [0, 1]).map((link) => ({
+        ifname: `eth${link}`,
+        flags: [],
+        addr_info: [{ local: `10.${link}.0.${id}`, prefixlen: 24 }],
+      })),
+    );
     const names = [...files.keys()].map((path) => path.split('/').at(-1));
     if (script.includes('part name'))
       return [
@@ -156,6 +162,12 @@ test.each<[Texts, string]>([
   expect([fencesItself, config?.watchdog, witness.files.size]).toEqual([[false, false], undefined, 2]);
   expect(output).toMatch(/n2: .*stay down until an operator/s);
   expect(output).toContain(reason);
+});
+
+test('with one link, self-fencing is not the default, because a switch outage would reset both hosts', async () => {
+  const { output, fencesItself } = await init({}, { n2: { cable: 'no' } });
+  expect(fencesItself).toEqual([false, false]);
+  expect(output).toMatch(/n1, n2: with only one heartbeat link.*add --watchdog-fallback/s);
 });
 
 test('the options override the choice of self-fencing', async () => {

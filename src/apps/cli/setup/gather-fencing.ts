@@ -16,6 +16,8 @@ import { chooseSelfFencing } from './self-fencing.ts';
 interface Surroundings {
   /** The witness of a new cluster. */
   readonly witness?: Witness | undefined;
+  /** The number of its heartbeat links. */
+  readonly links?: number;
   /** The cluster to which the hosts are added. */
   readonly existing?: ClusterConfig;
 }
@@ -31,7 +33,7 @@ const NEEDS_WITNESS = 'two nodes need a witness for this. Enter none, and later 
 export async function gatherFencing(
   options: FencingOptions,
   hosts: readonly SetupHost[],
-  { witness, existing }: Surroundings,
+  { witness, links = 0, existing }: Surroundings,
   deps: FencingDeps,
   missing: string[],
 ): Promise<Fencing> {
@@ -67,7 +69,7 @@ export async function gatherFencing(
     const isFenced = (node: string): boolean => bmcs.has(node) || outlets.has(node);
     isFallback = await chooseSelfFencing(
       hosts,
-      { device: DEFAULT_DEVICE, isRequested: false, isFenced },
+      { device: DEFAULT_DEVICE, isRequested: false, isFenced, links },
       deps.report,
     );
   }

@@ -108,7 +108,7 @@ export async function gatherAnswers(
       `--replication-link: unknown network ${options.replicationLink}. Choose from: ${names.join(' ')}`,
       2,
     );
-  const fencing = await gatherFencing(options, hosts, { witness }, deps, missing);
+  const fencing = await gatherFencing(options, hosts, { witness, links: links.length }, deps, missing);
   if (missing.length > 0) {
     const sorted = missing.toSorted((a, b) => Number(a === '--yes') - Number(b === '--yes'));
     throw new CliError(`cannot prompt without a terminal. Missing options: ${sorted.join(', ')}`, 2);

@@ -9,6 +9,10 @@ import { CliError } from '../run.ts';
 import type { SetupHost } from './hosts.ts';
 
 const ARMED_WITHIN: Millis = 15_000;
+const ONE_LINK = {
+  why: 'with only one heartbeat link, a restart of the switch would reset the hosts. Add a direct cable as a second link',
+  mayOverride: true,
+};
 
 /** Reports the result. `isFenced` returns whether a node has another method. Throws CliError if `isRequested` cannot be met. */
 export async function chooseSelfFencing(
@@ -17,16 +21,19 @@ export async function chooseSelfFencing(
     device,
     isRequested,
     isFenced,
+    links,
   }: {
     readonly device: string;
     readonly isRequested: boolean;
     readonly isFenced: (node: string) => boolean;
+    /** The number of heartbeat links. */
+    readonly links: number;
   },
   report: (text: string) => void,
 ): Promise<boolean> {
   const checks = nodes.map(async ({ name, shell }) => {
     const found = isFenced(name)
-      ? await checkSelfWatchdog(shell, device)
+      ? ((await checkSelfWatchdog(shell, device)) ?? (links === 1 ? ONE_LINK : undefined))
       : {
           why: 'it has no other fence method. To rely on its watchdog alone, see docs/watchdog.md',
           mayOverride: false,

@@ -204,6 +204,7 @@ async function wantsSelfFencing(
     {
       device: config.watchdog?.device ?? DEFAULT_DEVICE,
       isRequested: watchdogFallback === true,
+      links: config.heartbeat.links.length,
       isFenced: (name) => (findNode(config.nodes, name)?.fence.length ?? 0) > 0,
     },
     report,
