@@ -133,7 +133,7 @@ function untilTurn(request: FenceRequest): Millis {
 
 /** Repeats the precheck during the delay, because the target may lose power later, or its device may respond later. */
 async function precheckDuringDelay(
-  { precheck }: FenceRequest,
+  { precheck, foundOn }: FenceRequest,
   attempt: AttemptPorts,
   plan: () => Promise<readonly (MethodPlan | UnusableMethod)[]>,
   cancel: AbortSignal,
@@ -141,6 +141,7 @@ async function precheckDuringDelay(
   const refused = new Set<string>();
   for (;;) {
     const found = await checkPower(attempt, await plan(), cancel, refused);
+    if (found.kind === 'nothing' && found.device !== undefined) foundOn?.();
     if (found.kind === 'found' || precheck === 'first' || cancel.aborted) return found;
     await pause(
       attempt.clock,

@@ -30,6 +30,8 @@ export interface FenceRequest {
   readonly precheck: 'none' | 'during-delay' | 'during-boot' | 'first';
   /** Whether a target that the precheck finds off is powered on like one that was sent a power-off command. */
   readonly restoresIfOff?: boolean;
+  /** Called whenever the precheck finds the target powered on. */
+  readonly foundOn?: () => void;
   /**
    * Called between the delay and the first attempt. Returns a reason why this node must not fence, or undefined. It is
    * called again every few seconds while there is a reason. Must not reject.

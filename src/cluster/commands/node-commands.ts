@@ -86,7 +86,9 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     if (activeView === undefined && !(mayOverride && mayFenceAtStartUp(node))) return notYet(node);
     if (deviceMethods(node).length === 0) return noFenceDevice(node);
     const record = nodeRecord(ledger, node.id);
-    const isRepeated = hasPower && isFencedAndSilent(node);
+    // A repeated fence that is already open takes its power action from this request.
+    const isOpen = mayOverride && repeatedFence(ledger, node.id) !== undefined;
+    const isRepeated = isOpen || (hasPower && isFencedAndSilent(node));
     const isPresent = ['member', 'lost', 'held'].includes(record.standing);
     // The first view treats every missing node as lost, whatever its record is.
     if (activeView !== undefined && !isPresent && !isRepeated) {

@@ -1,4 +1,5 @@
 /** Proves that a node is off at this moment, which `picket drbd use-data` requires of every disconnected peer. */
+import { repeatedFence } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -28,6 +29,8 @@ export async function whyOff(
   if (recorded().standing !== 'fenced' || (await deps.hasPower(node))) return undefined;
   // The node may have joined, and even left again, while its power state was being read.
   const { standing, why, byTime } = recorded();
+  // A fence is repeated because the node has been powered on since the recorded proof.
+  if (repeatedFence(deps.membership().agreement.ledger, node.id) !== undefined) return undefined;
   // A fence by timeout is not enough, because the host may still be running, with newer data.
   return standing === 'fenced' && byTime !== true && !isHeard() ? why : undefined;
 }

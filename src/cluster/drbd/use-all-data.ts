@@ -8,7 +8,7 @@ import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
-import { lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -112,7 +112,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     if (reading !== undefined) return reading !== 'unknown';
     const { standing, byTime } = nodeRecord(ledger(), peer.id);
     if (membership().agreement.activeView === undefined) return undefined;
-    if (standing === 'lost')
+    if (awaitsFence(ledger(), peer.id))
       return (lastFenceOf(ledger(), peer.id)?.record.attempts ?? 0) > 0 ? false : undefined;
     // A recorded proof is sufficient even if the device no longer responds.
     return standing === 'fenced' && byTime !== true ? true : undefined;
@@ -122,8 +122,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function isExpected({ id }: NodeConfig): boolean {
     if (membership().agreement.activeView === undefined) return deps.power().isExpected(id);
     const last = lastFenceOf(ledger(), id)?.record;
-    if (nodeRecord(ledger(), id).standing !== 'lost')
-      return last?.restore !== undefined || deps.power().isExpected(id);
+    if (!awaitsFence(ledger(), id)) return last?.restore !== undefined || deps.power().isExpected(id);
     return last?.attempts === 0 && last.staysOff !== true;
   }
 

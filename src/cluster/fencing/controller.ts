@@ -126,6 +126,8 @@ interface Run {
   orderedAt?: Millis | undefined;
   /** Whether the node was sending heartbeats at that time. */
   wasHeard?: boolean;
+  /** Whether a fence device reported the node as on before the first command. */
+  hadPower?: true;
   powerOnError?: string;
   /** Whether the job is being canceled only so that a new one can replace it. */
   isReplacing?: boolean;
@@ -246,6 +248,9 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       ...wait,
       delayWhy: why,
       restoresIfOff: run.record.staysOff !== true,
+      foundOn() {
+        run.hadPower = true;
+      },
       async announce() {
         if (run.record.attempts > 0 && asked === undefined) await turns?.feedBeforeFence();
         return !stopped && announce(run);
@@ -400,7 +405,8 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     offAt.set(node, now);
     const why = `fenced by ${nameOf(deps.self)}${fromWhom(progress)} with ${method}: ${evidence}`;
     // An operator may have requested `off` since the job began.
-    const wish = wishFor(node, run);
+    const wanted = wishFor(node, run);
+    const wish = wanted === 'configured' && staysOff(run) ? 'off' : wanted;
     const due =
       progress.powerOn && wish !== 'off'
         ? { restore: wish }
@@ -425,6 +431,13 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       await (restorer.isLeftOff(node) ? run.job?.cancel() : run.job?.powerOn());
       return run.powerOnError;
     });
+  }
+
+  /** Whether an operator has turned the node off, and nothing indicates that it has been powered on since. */
+  function staysOff({ record, hadPower, wasHeard }: Run): boolean {
+    return (
+      record.staysOff === true && hadPower !== true && wasHeard !== true && record.answered === undefined
+    );
   }
 
   /** Whether the node showed a sign of life at the time of the command that powered it off. */

@@ -187,7 +187,9 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     const power = await readPower(deps.agents, node, stopped, doubted, deps.liveness(node.id));
     // A node that stays off although it was powered on must become overdue.
     const wasOff = readings.get(node.id)?.is === 'off' && !results.has(node.id);
-    if (wasOff && power.is !== 'off') bootsFrom.set(node.id, clock.now());
+    // A node that may be reset gets a whole boot time, because it may have been plugged in just before this reading.
+    const isNewlyOn = mayAct() && power.is === 'on' && readings.get(node.id)?.is !== 'on';
+    if (isNewlyOn || (wasOff && power.is !== 'off')) bootsFrom.set(node.id, clock.now());
     readings.set(node.id, power);
   }
 
@@ -250,6 +252,8 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
   function isBooting(id: NodeId): boolean {
     if (inProgress.has(id)) return true;
+    // The node may have joined and failed again between two checks.
+    if ((membership().peer(id)?.silentFor ?? Infinity) < bootTime() - bootTimeLeft(id)) return false;
     return results.has(id) && results.get(id)?.failure === undefined && bootTimeLeft(id) > 0;
   }
 

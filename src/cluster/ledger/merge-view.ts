@@ -71,6 +71,8 @@ export interface MergeContext {
   readonly whyFenced: (id: NodeId) => WhyFenced | undefined;
   /** Fenced nodes for which DRBD needs a newer proof, each with the `since` of the record that it cannot use. */
   readonly outdatedProofs?: ReadonlyMap<NodeId, Millis>;
+  /** See PowerUp.booting. */
+  readonly booting?: ReadonlySet<NodeId>;
   /** See Refutation.isRefuted. */
   readonly refuted?: (id: NodeId) => boolean;
   /** The incarnation of a node that is currently sending heartbeats, whether or not it is a member. */
@@ -427,7 +429,7 @@ function fences(input: Merge, context: MergeContext, base: Ledger): ReadonlyMap<
 function powerIntent(
   id: NodeId,
   { members, startUp }: MergeInput,
-  { config }: MergeContext,
+  { config, booting }: MergeContext,
   base: Ledger,
 ): Pick<FenceRecord, 'mayBeBooting' | 'staysOff'> {
   const { standing } = nodeRecord(base, id);
@@ -436,7 +438,10 @@ function powerIntent(
   const isAllowedTime = startUp && standing !== 'never' && config.fencing.postJoinDelay === undefined;
   const hasBootedToo = isAllowedTime && members.every((one) => mayFollowBlackout(base, one));
   const staysOff = startUp ? !members.some((one) => isWanted(base, one.id, id)) : isKeptOff(base, id);
-  return { ...((wasBooting || hasBootedToo) && { mayBeBooting: true }), ...(staysOff && { staysOff }) };
+  // A repeated fence does not wait, because the node's DRBD has already connected and a disk is frozen.
+  const wasPoweredOn = booting?.has(id) === true && (startUp || standing !== 'fenced');
+  const mayBeBooting = wasBooting || hasBootedToo || wasPoweredOn;
+  return { ...(mayBeBooting && { mayBeBooting }), ...(staysOff && { staysOff }) };
 }
 
 /** The time since the node's last heartbeats when it was lost. A fence continued under a new ID inherits this. */

@@ -18,9 +18,9 @@ export interface FenceRecord {
   readonly wish?: RequestedFenceAction;
   /** The node was missing at another node's startup and is probably off, so its power state is read first. */
   readonly lookFirst: boolean;
-  /** A member has just booted, so the node may be booting too. It is not powered off before it has had time for that. */
+  /** A member has just booted or has powered the node on. The node is not powered off before it has had time for that. */
   readonly mayBeBooting?: true;
-  /** An operator has turned the node off, so Picket does not power it on if it finds it off. See power-intent.ts. */
+  /** An operator has turned the node off, so Picket powers it on only if it was seen on. See power-intent.ts. */
   readonly staysOff?: true;
   readonly state: 'waiting' | 'running' | 'retrying' | 'fenced' | 'called-off';
   readonly method: string;

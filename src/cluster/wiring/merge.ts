@@ -33,6 +33,7 @@ export function mergeReports(proposal: MergeInput, parts: NodeParts): Merged {
     confirmedDown: confirmed,
     nodeName,
     outdatedProofs: operators.outdatedProofs,
+    booting: parts.watches.powerUp.booting(),
     refuted: parts.refutation.isRefuted,
     whyFenced: operators.whyWished,
     held: (id) => membership.held(id) !== undefined,

@@ -198,7 +198,8 @@ export const BLACKOUTS: readonly Trial[] = [
     needs: WITH_WITNESS,
     async inject(pair, node) {
       await hangInBoot(pair, node);
-      await pair.until('all guests to start', () => areAllRunning(pair), FAST_BOOT_MS + RETURN_MS);
+      // After a fence by timeout, the time for the boot begins again with the next power reading.
+      await pair.until('all guests to start', () => areAllRunning(pair), FAST_BOOT_MS + 2 * RETURN_MS);
     },
     own: AFTER_HANG,
     others: AFTER_HANG,

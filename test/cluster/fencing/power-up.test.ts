@@ -1,9 +1,11 @@
 /** Which nodes Picket powers on after a power loss, and the remedies for a node that has power but does not join. */
 import { describe, expect, test } from 'vitest';
 import type { Action } from '#src/sim/action.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { AS_IN_THE_GUIDE, type Wiring } from '#src/sim/pair/config.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
-import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
+import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 
 const BOOT_MS = 20_000;
 
@@ -67,6 +69,70 @@ test('a guest that lacks memory gets its node back once the BMC has power', asyn
   world.apply({ kind: 'device', node: 2, mode: 'ok' });
   await allRun(pair);
   expect(guests(pair)).toEqual([1, 2]);
+});
+
+test('a host whose cords are plugged in long after its fence is not reset during its boot', async () => {
+  const pair = await runningPair({ witness: true, watchdog: 'fallback' });
+  const { world } = pair;
+  world.apply({ kind: 'memory', node: 1, mebibytes: 5_000 });
+  await apply(pair, { kind: 'device', node: 2, mode: 'shares-power' }, { kind: 'power-off', node: 2 });
+  await world.run(420_000);
+  pair.setBootTime(2, 90_000);
+  world.apply({ kind: 'power-on', node: 2 });
+  await allRun(pair);
+  expect(world.host(2).losses).toBe(1);
+});
+
+test.each([
+  { bmc: 'fails', isOn: false },
+  { bmc: 'ok', isOn: true },
+] as const)(
+  'a startup fence restores a node that has left only if it had power: %o',
+  async ({ bmc, isOn }) => {
+    const pair = await runningPair({ witness: true, watchdog: 'bmc' });
+    const { world } = pair;
+    await apply(pair, { kind: 'leave', node: 2 }, { kind: 'power-off', node: 2 });
+    pair.setBootTime(2, 3_600_000);
+    world.apply({ kind: 'device', node: 2, mode: bmc });
+    if (isOn) world.apply({ kind: 'power-on', node: 2 });
+    world.apply({ kind: 'reset', node: 1 });
+    await world.run(450_000);
+    world.apply({ kind: 'device', node: 2, mode: 'ok' });
+    await pair.until('the fence', () => statusOf(world, 1).nodes[1]?.standing === 'fenced', 180_000);
+    await world.run(10_000);
+    expect(world.host(2).powered).toBe(isOn);
+  },
+);
+
+test.each([1, 3])(
+  'node %i powers on two nodes, and spares the one that boots more slowly',
+  async (survivor) => {
+    const world = createWorldFrom(clusterConfig({ nodes: 3, services: [{ name: 'a' }] }), 1, undefined, {
+      bootTime: (node) => (node === 2 ? 120_000 : BOOT_MS),
+    });
+    for (const host of world.hosts) host.powerOn();
+    await world.until('all nodes to join', () => isWhole(world), 600_000);
+    const losses = world.host(2).losses;
+    for (const host of world.hosts) if (host.id !== survivor) host.powerOff();
+    await world.until('all nodes to return', () => isWhole(world), 600_000);
+    expect(world.host(2).losses).toBe(losses + 1);
+  },
+);
+
+test('picket fence --off applies to a repeated fence that is failing', async () => {
+  const pair = await runningPair();
+  const { world } = pair;
+  // Node 2 boots without joining, and then loses its DRBD links and its BMC.
+  await apply(pair, { kind: 'key', node: 2, file: 'other-cluster' }, { kind: 'power-off', node: 2 });
+  await world.run(60_000);
+  await apply(pair, { kind: 'device', node: 2, mode: 'does-nothing' }, { kind: 'isolate', node: 2 });
+  await world.run(60_000);
+  await apply(pair, { kind: 'device', node: 2, mode: 'fails' });
+  const answer = await asked(world, world.host(1).daemon?.fence({ node: 'node2', action: 'off' }));
+  expect(answer).toMatchObject({ code: 'FAIL', message: expect.stringContaining('retrying') });
+  world.apply({ kind: 'device', node: 2, mode: 'ok' });
+  await world.run(150_000);
+  expect(world.host(2).powered).toBe(false);
 });
 
 describe('picket shutdown', () => {
@@ -167,6 +233,25 @@ describe('picket drbd use-data --all', () => {
     world.host(2).powerOn();
     await pair.run(BOOT_MS + 10_000);
     expect(statusOf(world, 1).lastFailover).toMatchObject({ node: 'node2', confirmed: true });
+  });
+
+  test('does not accept the earlier proof while a repeated fence fails', async () => {
+    const pair = await runningPair();
+    const { world } = pair;
+    pair.setBootTime(2, 3_600_000);
+    await blackOut(pair);
+    const fence: Action = { kind: 'fence', node: 1, target: 2, action: 'reboot' };
+    await apply(pair, fence, { kind: 'device', node: 2, mode: 'does-nothing' }, fence);
+    await apply(pair, { kind: 'device', node: 2, mode: 'fails' });
+    const choice = world.host(1).daemon?.drbd.useData({ resource: 'guest1', node: 'node1', who: 'root' });
+    expect((await asked(world, choice)).message).toContain('node2 may be powered on');
+    expect((await useAll(pair)).message).toContain('--confirm-down');
+    expect(waitOf(pair, 'drbd.undecided')?.steps?.map(({ command }) => command.at(-1))).toEqual([
+      '--confirm-down',
+    ]);
+    world.host(2).powerOff();
+    expect(await useAll(pair, { confirmDown: true })).toMatchObject({ code: 'SUCCESS' });
+    await allRun(pair);
   });
 
   test('refuses to confirm a peer that has power, and has nothing to do in a healthy cluster', async () => {
