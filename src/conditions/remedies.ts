@@ -52,6 +52,22 @@ export function restorePower(node: string): Ending {
   };
 }
 
+/** The remedy for a fence device that does not respond while its node is silent too. */
+export function restoreBmcPower(node: string): Advice {
+  return advise`if ${node} has lost all power, restore it, because a BMC does not respond without power`;
+}
+
+export const START_WITNESS: Ending = {
+  ...advise`start picket-witness on the witness host, and verify that the firewalls allow its UDP port`,
+  manual: true,
+};
+
+/** Two witnesses could each give their vote to a different node, so the old one must stay off. */
+export const REPLACE_WITNESS: Ending = {
+  ...advise`if the witness host is permanently lost, start a new witness at the same address (docs/witness.md, "Start the witness manually"), and never start the old one again`,
+  manual: true,
+};
+
 /** The remedy for a node that has power but sends no heartbeats. */
 export function resetHung(node: string): Ending {
   const step = whenRepaired(`you have verified that ${node} is hung`, picket('fence', node));

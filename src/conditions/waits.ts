@@ -7,8 +7,10 @@ import {
   cancelReturns,
   correctFile,
   freeSpaceAdvice,
+  REPLACE_WITNESS,
   resetHung,
   restorePower,
+  START_WITNESS,
   toRun,
 } from './remedies.ts';
 import { run, type Step } from './step.ts';
@@ -38,6 +40,11 @@ export interface LostNode {
   /** Set if the node has devices and also `<method name="self">`: the seconds of silence that prove it off. */
   readonly resetSeconds?: number | undefined;
 }
+
+const WITNESS_REMEDIES = [
+  START_WITNESS,
+  manual(advise`${REPLACE_WITNESS}. Status then shows how to confirm that a missing node is down`),
+];
 
 export const WAITS = {
   'view.missing-nodes': {
@@ -271,6 +278,7 @@ export const WAITS = {
     }),
   },
   'watchdog.expiring': {
+    severity: 'critical',
     area: 'fencing',
     meaning: 'The watchdog is no longer fed and will reset this node.',
     title: () => 'the watchdog is about to reset this node',
@@ -674,9 +682,9 @@ export const WAITS = {
   'quorum.lost': {
     area: 'quorum',
     meaning: 'The node has no quorum and applies its policy for that case.',
-    render: ({ cause, effect }: Named<'cause' | 'effect'>) => ({
+    render: ({ cause, effect, lacksWitness }: Named<'cause' | 'effect'> & { lacksWitness?: boolean }) => ({
       summary: `quorum lost (${cause}): ${effect}`,
-      ends: ['enough nodes are connected again'],
+      ends: ['enough nodes are connected again', ...(lacksWitness ? WITNESS_REMEDIES : [])],
     }),
   },
   'witness.vote-pending': {
@@ -684,7 +692,10 @@ export const WAITS = {
     meaning: 'The node needs the vote of the witness.',
     render: ({ address, cause, isReachable }: Named<'address' | 'cause'> & { isReachable: boolean }) => ({
       summary: `waiting for the vote of the witness (${address}): ${cause}`,
-      ends: [`the witness ${isReachable ? 'votes for this partition' : 'responds'}, or more nodes join`],
+      ends: [
+        `the witness ${isReachable ? 'votes for this partition' : 'responds'}, or more nodes join`,
+        ...(isReachable ? [] : WITNESS_REMEDIES),
+      ],
     }),
   },
   'operation.running': {
@@ -763,7 +774,9 @@ function lost(
   const reset =
     resetSeconds === undefined
       ? []
-      : [`the watchdog timeout proves that ${node} is off, ${resetSeconds} s after its last heartbeat`];
+      : [
+          `the watchdog timeout proves that ${node} is off, ${resetSeconds} s after its last contact with any node or witness, or after their last restart`,
+        ];
   return {
     cause: parts.filter((part) => part !== '').join('; '),
     ends: [ownLinks, end, ...reset, ...remedies],

@@ -11,6 +11,8 @@ import {
   correctPassword,
   type FenceDevices,
   freeSpaceAdvice,
+  restoreBmcPower,
+  START_WITNESS,
 } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
@@ -104,14 +106,16 @@ export const WARNINGS = {
         canTest: boolean;
         distrusted?: boolean | undefined;
         hasView: boolean;
+        /** The node sends no heartbeats. */
+        isSilent?: boolean;
         configFile: string | undefined;
         fence?: FenceDevices | undefined;
       },
     ) {
       const { node, device, cause, from, canTest, hasView } = facts;
       const test = advise`repair the device, then verify it with: ${picket('fence', node, '--test')}`;
-      const restore = advise`if ${node} has lost all power, restore it, because a BMC does not respond without power`;
-      const ifOffline = hasView && facts.distrusted !== true ? [restore] : [];
+      const ifOffline =
+        (hasView || facts.isSilent) && facts.distrusted !== true ? [restoreBmcPower(node)] : [];
       // Without a view, no configuration can be pushed.
       const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
       return {
@@ -525,7 +529,8 @@ export const WARNINGS = {
     area: 'quorum',
     meaning: 'The witness does not respond.',
     render: ({ address, isSuspended }: Named<'address'> & { isSuspended?: boolean }) => ({
-      summary: `the witness (${address}) does not respond, so ${isSuspended ? 'the two-node rule applies, and no node can fence itself' : 'it cannot vote if the nodes lose contact'}`,
+      summary: `the witness (${address}) does not respond, so ${isSuspended ? 'the two-node rule applies, and no node can fence itself. Without a PDU, a pulled power cord now needs an operator' : 'it cannot vote if the nodes lose contact'}`,
+      remedies: [START_WITNESS],
     }),
   },
   'ping.failed': {

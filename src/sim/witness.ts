@@ -19,6 +19,8 @@ export interface SimWitness {
   readonly isReachable: Reach['includes'];
   /** Restarts the witness. Its stored vote is kept, and the lease restarts. */
   restart(): void;
+  /** Starts a new witness at the same address, without a stored vote. */
+  replace(): void;
   /** Whether the view holds the witness's vote, or held it so recently that the grant is still valid. */
   granted(view: View): boolean;
   /** Whether the vote has passed to a newer view, which need not have become active. */
@@ -64,6 +66,10 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
     setUp: reach.setUp,
     isReachable: reach.includes,
     restart() {
+      server = start();
+    },
+    replace() {
+      disk = undefined;
       server = start();
     },
     granted: ({ epoch }) =>

@@ -42,7 +42,7 @@ export interface World {
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
   readonly hosts: readonly SimHost[];
   readonly pingTarget: Outsider;
-  readonly witness: Outsider;
+  readonly witness: Outsider & { replace(): void };
   readonly log: WorldLog;
   /** All daemon events and ground-truth events, in order. */
   readonly events: readonly WorldEvent[];

@@ -537,7 +537,7 @@ export function createWorldFrom(
     services,
     hosts,
     pingTarget: outsider(config.heartbeat.ping.length > 0, pings.setUp),
-    witness: outsider(config.quorum.witness !== undefined, witness.setUp),
+    witness: { ...outsider(config.quorum.witness !== undefined, witness.setUp), replace: witness.replace },
     log,
     events,
     faults,

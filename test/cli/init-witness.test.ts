@@ -2,6 +2,7 @@
 import { expect, test, vi } from 'vitest';
 import type { Asker } from '#src/apps/cli/setup/ask.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
+import { obstacleOf } from '#src/apps/cli/setup/gather-witness.ts';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
 import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
@@ -196,6 +197,11 @@ test.each<[string, InitOptions, Setting]>([
   expect(fencesItself).toEqual([false, false]);
   expect(output).toContain(reason);
   expect(output).toContain(`picket witness add ${config?.quorum.witness?.host} `);
+});
+
+test('a witness with the name of this cluster is refused because of its key', () => {
+  const facts = { address: undefined, macs: [], installation: undefined, cluster: 'shop', key: otherKey };
+  expect(obstacleOf('pi', facts, { nodes: [], name: 'shop', keys: [] })?.why).toContain('its key differs');
 });
 
 test.each<[string, Setting, string]>([

@@ -7,8 +7,10 @@ const FACTS = { node: 'n2', device: 'bmc', cause: 'timed out', from: 'n1', confi
 test.each([
   [{ canTest: false }, /^if n2 has lost all power/],
   [{ canTest: false, distrusted: true }, /^if the settings/],
+  [{ canTest: false, hasView: false, isSilent: true }, /^if n2 has lost all power/],
+  [{ canTest: false, hasView: false, isSilent: false }, /^if the settings/],
   [{ canTest: true }, /^repair the device/],
 ])('%j', (facts, remedy) => {
-  const { ends } = condition('fence.device-failed', { ...FACTS, ...facts, hasView: true });
+  const { ends } = condition('fence.device-failed', { ...FACTS, hasView: true, ...facts });
   expect(ends?.[0]?.text).toMatch(remedy);
 });

@@ -17,6 +17,7 @@ import { fenceKey, lastFenceOf, repeatedFence } from '#src/cluster/ledger/record
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
+import { REPLACE_WITNESS, START_WITNESS } from '#src/conditions/remedies.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -92,10 +93,24 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     coordinator.fences.leaveOff(node.id);
     const why = confirmationReason(command);
     const committed = coordinator.fences.confirmDown(node.id, why, renew);
-    if (committed === undefined)
+    if (committed === undefined) {
+      const { quorate, reason } = coordinator.quorum();
+      if (!quorate) return noQuorumObjection(node, reason);
       return result('INVAL', `${node.name} is not lost: there is nothing to confirm`);
+    }
     if (await committed) return recordedAsDown(node, why);
     return result('AGAIN', 'the view changed before the confirmation was stored; see picket status');
+  }
+
+  function noQuorumObjection({ name }: NodeConfig, reason: string): CommandResult {
+    const remedy =
+      deps.config().quorum.witness === undefined
+        ? advise`Start or reconnect enough nodes for a majority`
+        : advise`If the witness does not respond, ${START_WITNESS}; or, ${REPLACE_WITNESS}`;
+    return result(
+      'INVAL',
+      advise`cannot record ${name} as down without quorum (${reason}). ${remedy}. Then repeat this command`,
+    );
   }
 
   /** DRBD needs a newer proof if the fence is being repeated, or if a lone node has inherited it from its previous daemon. */

@@ -133,6 +133,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     agreeing,
     exempt: () => membership().state === 'left',
     armed: () => watchdog?.armed() === true,
+    lacksWitness: () => watch.status()?.reachable === false,
     frozen: (id) => isUnmanaged(membership().agreement.ledger, id),
     local: deps.local,
     clock,

@@ -24,6 +24,8 @@ export interface NoQuorumDeps extends Pick<NodeContext, 'clock' | 'log' | 'confi
   readonly exempt: () => boolean;
   /** Whether the watchdog resets this node unless it is fed. */
   readonly armed?: () => boolean;
+  /** Whether a witness is configured but does not respond. */
+  readonly lacksWitness?: () => boolean;
   /** Whether the service is unmanaged, in which case no policy applies to it. */
   readonly frozen: (service: string) => boolean;
   readonly local: Pick<LocalServices, 'stop' | 'localState'>;
@@ -232,18 +234,26 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
       if (!applied && deps.agreeing?.() === true) return [];
       const { reason } = deps.verdict();
       const running = affected().length > 0;
+      // The watchdog's lease can expire before the grace period does.
+      const unlessReset = deps.armed?.() === true ? ', unless its watchdog resets it first' : '';
       const effects = {
         stop: applied
           ? running
             ? 'the services on this node are being stopped'
             : 'the services on this node have been stopped'
-          : 'the services on this node will be stopped',
+          : `the services on this node will be stopped${unlessReset}`,
         freeze: 'the services on this node keep running, but no others are started',
         'self-fence': 'the watchdog will reset this node if it owns services',
       };
       const until = applied || policy() === 'freeze' ? null : wallOf(deadline);
       return [
-        condition('quorum.lost', { cause: reason, effect: effects[policy()], since: wallOf(since), until }),
+        condition('quorum.lost', {
+          cause: reason,
+          effect: effects[policy()],
+          lacksWitness: deps.lacksWitness?.() === true,
+          since: wallOf(since),
+          until,
+        }),
       ];
     },
     warnings: () =>

@@ -186,9 +186,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       client !== undefined && !client.state.reachable && ports.clock.now() - startedAt >= deadtime;
     if (isSilent !== silent) {
       silent = isSilent;
-      const message = silent
-        ? condition('witness.unreachable', { address: place }).text
-        : `the witness (${place}) is responding again`;
+      const { text, summary = text } = condition('witness.unreachable', { address: place });
+      const message = silent ? summary : `the witness (${place}) is responding again`;
       deps.emit({ name: silent ? 'witness.silent' : 'witness.back', message });
     }
     deps.membership().consider();

@@ -33,6 +33,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
@@ -197,7 +198,10 @@ function allWarnings(input: StatusInput): readonly Condition[] {
     ...(input.isContained === true ? [] : falseFenceWarnings(input)),
     ...(input.view === undefined ? [] : powerOnWarnings(input)),
     ...joinWarnings(input),
-    ...deviceWarnings(input),
+    ...deviceWarnings(
+      input,
+      input.peers.flatMap(({ id, state }) => (isHeard(state) ? id : [])),
+    ),
     ...restrictionWarnings(input),
     ...input.warnings,
     ...publishedByPeers(input),

@@ -9,7 +9,7 @@ import { deviceLatencies } from '#src/cluster/ledger/device-records.ts';
 import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { countedOn, resetWithin } from '#src/cluster/ledger/watchdog-terms.ts';
-import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
+import { isIndependent, votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import { leavesRunning } from '#src/config/fencing/storage-agents.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -19,6 +19,7 @@ import type { Latency } from '#src/fencing/drivers/driver.ts';
 import { powerWait } from '#src/fencing/power-times.ts';
 import { ASSUMED_OFF_MS, untilTurn } from '#src/fencing/race.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import { OVERDUE } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -28,6 +29,8 @@ export interface FailoverInput {
   readonly ledger: Ledger;
   /** Whether the node reports that it feeds its BMC's watchdog. */
   readonly feedsBmc: (node: NodeId) => boolean;
+  /** Whether the node is a peer outside the active view. */
+  readonly isAbsent?: (node: NodeId) => boolean;
 }
 
 interface Phases {
@@ -158,7 +161,11 @@ function fenceDelay({ config, ledger }: FailoverInput, self: NodeId, peer: NodeI
   return untilTurn(expectedPace(config, ledger), place, false, 0);
 }
 
-function byWatchdog({ config, ledger }: FailoverInput, node: NodeConfig): Phases | undefined {
+function byWatchdog({ config, ledger, isAbsent }: FailoverInput, node: NodeConfig): Phases | undefined {
+  const { standing, incarnation } = nodeRecord(ledger, node.id);
+  if (isIndependent(ledger, incarnation?.boot)) return undefined;
+  // The terms of an absent node apply only while the cluster is waiting for it.
+  if (isAbsent?.(node.id) === true && standing !== 'lost' && standing !== 'held') return undefined;
   const terms = node.fence.some(({ self }) => self === true) ? countedOn(ledger, node.id) : undefined;
   if (terms === undefined) return undefined;
   const detect = config.heartbeat.deadtime;

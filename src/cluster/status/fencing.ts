@@ -85,8 +85,8 @@ function failedFence(id: NodeId, ledger: Ledger): FenceRecord | undefined {
   return last?.method === 'operator' && last.attempts > 0 ? last : undefined;
 }
 
-/** One warning for each failing device, naming the nodes from which it fails. */
-export function deviceWarnings(input: FencingInput): readonly Condition[] {
+/** One warning for each failing device, naming the nodes from which it fails. `heard` are the peers that send heartbeats. */
+export function deviceWarnings(input: FencingInput, heard: readonly NodeId[]): readonly Condition[] {
   const all = present(input).flatMap((from) => faultsOf(from, input));
   const same = Map.groupBy(all, ({ node, device, why }) => `${device} of ${node}\n${why}`);
   return [...same.values()].flatMap((reports): readonly Condition[] => {
@@ -98,6 +98,7 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
     // A fence test is not possible for a node that is offline or being fenced.
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
     const { view, configFile } = input;
+    const target = input.config.nodes.find(({ name }) => name === node);
     const mayBePassword = !reports.some(({ notPassword, saysOff }) => notPassword ?? saysOff);
     return [
       condition('fence.device-failed', {
@@ -109,8 +110,9 @@ export function deviceWarnings(input: FencingInput): readonly Condition[] {
         since,
         canTest: isMember,
         hasView: view !== undefined,
+        isSilent: !heard.some((id) => id === target?.id),
         configFile,
-        fence: mayBePassword ? input.config.nodes.find(({ name }) => name === node)?.fence : undefined,
+        fence: mayBePassword ? target?.fence : undefined,
       }),
     ];
   });

@@ -121,10 +121,12 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
         (id === node.self.id
           ? parts.quorum.bmcTimer.feedsBmc()
           : membership.peer(id)?.heartbeat?.feedsBmc) === true;
+      const isAbsent = (id: NodeId): boolean =>
+        id !== node.self.id && agreement.activeView?.members.some((member) => member.id === id) !== true;
       const input = { config, ledger: agreement.ledger, feedsBmc };
       return {
         ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
-        failover: expectedFailovers(input),
+        failover: expectedFailovers({ ...input, isAbsent }),
         speedups: speedups(
           input,
           nodesWithout('fast-failover', config.nodes, membership),

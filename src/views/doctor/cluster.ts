@@ -9,7 +9,7 @@ import { explains, fencingStates, statesOf } from '#src/conditions/derived/state
 import { by, listed } from '#src/conditions/format.ts';
 import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
-import { endingText } from '#src/conditions/remedies.ts';
+import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
@@ -210,6 +210,8 @@ function symptomOf(warning: Condition, node: string): Symptom | undefined {
 /** No command restores a node's power or corrects a password file, so such a remedy becomes part of the text. */
 function withManualRemedy(finding: Finding, one: Condition): Finding {
   const { kind, node, ends = [] } = one;
+  const restore = restoreBmcPower(node ?? '').text;
+  if (ends[0]?.text === restore) return { ...finding, text: `${finding.text} (${restore})` };
   if (node === undefined || !hasCode(one, 'fence.failed', 'power.not-restored')) return finding;
   const first = ends.find(({ manual }) => kind === 'warning' || manual);
   if (first === undefined || first.steps.length > 0) return finding;

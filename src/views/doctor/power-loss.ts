@@ -12,12 +12,19 @@ export function powerLossNotes(status: StatusDocument): readonly Note[] {
     .filter(({ survives }) => survives !== 'yes')
     .map(({ survives, nodes, text }) => {
       const hasFault = status.nodes.some(({ name, fencing }) => nodes.includes(name) && fencing?.why !== '');
-      const remedies = [
-        ...(hasFault ? ['repair the fence method that is not working'] : []),
-        ...(status.nodes.length === 2
-          ? [witness.replace('HOST', status.witness?.address ?? 'HOST'), pdu]
-          : [pdu, watchdog]),
-      ];
+      // Self-fencing is suspended while the witness is down, which is reported as a fault of that method.
+      const remedies =
+        hasFault && status.witness?.reachable === false
+          ? [
+              `start picket-witness on ${status.witness.address}, because no node can fence itself without the witness`,
+              pdu,
+            ]
+          : [
+              ...(hasFault ? ['repair the fence method that is not working'] : []),
+              ...(status.nodes.length === 2
+                ? [witness.replace('HOST', status.witness?.address ?? 'HOST'), pdu]
+                : [pdu, watchdog]),
+            ];
       return { area: 'fencing', nodes, text, remedies: survives === 'no' ? remedies : [] };
     });
 }

@@ -67,12 +67,14 @@ function headline(one: Condition): string | readonly string[] {
   return isCritical(one) ? outline(one).title : isShort ? one.text : [];
 }
 
-/** The conditions that determine the verdict. Of the waits, only an operator's restrictions do. */
+/** The conditions that determine the verdict. Of the waits, only the critical ones and an operator's restrictions do. */
 function decisive(status: StatusDocument): readonly Condition[] {
   const warnings = newWarnings(status).filter((one) => !hasCode(one, 'service.frozen'));
   const all = [
     ...warnings.filter(isCritical),
-    ...waitsOf(status).filter((one) => hasCode(one, 'cluster.maintenance', 'cluster.locked')),
+    ...waitsOf(status).filter(
+      (one) => isCritical(one) || hasCode(one, 'cluster.maintenance', 'cluster.locked'),
+    ),
     ...statesOf(status).filter(addsDetail),
     ...warnings.filter((one) => !isCritical(one)),
   ];

@@ -137,7 +137,7 @@ function waitsAndOutages(status: StatusDocument): readonly Rated[] {
   const moving = new Set(status.services.filter(({ state }) => state === 'migrating').map(({ id }) => id));
   const isMoving = ({ service = '' }: Condition): boolean => moving.has(service);
   const levelOf = (wait: Condition): Severity => {
-    if (outages.some((one) => explains(wait, one))) return 'CRITICAL';
+    if (isCritical(wait) || outages.some((one) => explains(wait, one))) return 'CRITICAL';
     return wait.severity === 'info' || isMoving(wait) ? 'INFO' : 'WARNING';
   };
   return [

@@ -45,16 +45,19 @@ test.each<[string, string, Failed, boolean]>([
   expect(JSON.stringify(remedies).includes(ADVICE)).toBe(isAdvised);
 
   const base = clusterConfig({ nodes: 2, services: [] });
-  const warnings = deviceWarnings({
-    config: { ...base, nodes: base.nodes.map((node) => ({ ...node, fence })) },
-    self: 1,
-    view: undefined,
-    ledger: new Map(),
-    devices: {
-      faults: [{ node: 'node2', device: 'bmc', since: 0, why: 'x', ...fact }],
-      wasChecked: () => true,
+  const warnings = deviceWarnings(
+    {
+      config: { ...base, nodes: base.nodes.map((node) => ({ ...node, fence })) },
+      self: 1,
+      view: undefined,
+      ledger: new Map(),
+      devices: {
+        faults: [{ node: 'node2', device: 'bmc', since: 0, why: 'x', ...fact }],
+        wasChecked: () => true,
+      },
     },
-  });
+    [],
+  );
   expect(warnings).toHaveLength(1);
   expect(JSON.stringify(warnings).includes(ADVICE)).toBe(isAdvised);
 });

@@ -77,7 +77,7 @@ function addressesOf({ ips, inventory }: SetupHost): readonly string[] {
   return [...ips, ...(inventory?.interfaces ?? []).flatMap(({ addresses }) => addresses.map(({ ip }) => ip))];
 }
 
-function obstacleOf(
+export function obstacleOf(
   host: string,
   facts: WitnessFacts,
   { name, keys }: WitnessedCluster,
@@ -88,7 +88,11 @@ function obstacleOf(
   if (key === undefined && cluster === undefined) return undefined;
   if (sharesKey(key, keys) && (cluster === undefined || name === undefined || cluster === name))
     return undefined;
-  // Two clusters may have the same name.
+  if (cluster !== undefined && cluster === name)
+    return {
+      why: `${host} is a witness for ${name}, but its key differs from this cluster's key. It has missed a key rotation, or serves another cluster with the same name`,
+      remedy: `If no other cluster uses this witness, run there: ${FORGET_CLUSTER}`,
+    };
   const what = cluster
     ? `is already the witness of another cluster (${cluster})`
     : 'has the files of another cluster';
