@@ -4,6 +4,7 @@ import { loadavg } from 'node:os';
 import { type Disturbance, restartBmc, stallDaemon, unplugLinks } from '#test/lab/disturbances.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { options } from './lib/args.ts';
+import { installed } from './lib/installed.ts';
 import { progress, report, spread } from './lib/stats.ts';
 import type { Contender } from './peers/contender.ts';
 import { crash, type Fault, falseAlarm, powerLoss, pulledCords } from './peers/faults.ts';
@@ -11,7 +12,7 @@ import { heartbeat } from './peers/heartbeat.ts';
 import { defaultPacemakers, quickPacemaker, redfishPacemakers, tunedPacemaker } from './peers/pacemaker.ts';
 import { type Peer, peerContender } from './peers/peer.ts';
 import { defaultPickets, type Setup, tunedPicket } from './peers/picket.ts';
-import { runRound, type Trial } from './peers/rounds.ts';
+import { isAlone, runRound, type Trial } from './peers/rounds.ts';
 
 const HELP = `Usage: npm run bench:peers -- [--runs N] [--rows A,B] [--peers A,B]
 
@@ -143,12 +144,11 @@ async function compare(rows: readonly Row[]): Promise<readonly object[]> {
     own: row.pickets.map((picket) => trialOf(row, picket, false)),
     peers: row.peers.filter((peer) => present.includes(peer)).map((peer) => sharedTrial(row, peer)),
   }));
-  // Picket's survivors are idle again before the first of the other managers loses a node.
-  const slowFirst = plans.toSorted(
-    (a, b) => Number(b.row.waitsForTimeout ?? 0) - Number(a.row.waitsForTimeout ?? 0),
-  );
-  const trials = [...slowFirst.flatMap(({ own }) => own), ...shared];
-  for (let round = 1; round <= numbers.runs; round++) await runRound(round, trials);
+  const trials = [...plans.flatMap(({ own }) => own), ...shared];
+  // Idle clusters use CPU time too, so the trials that run alone get a batch of their own.
+  const batches = [...Map.groupBy(trials, isAlone).values()];
+  for (let round = 1; round <= numbers.runs; round++)
+    for (const batch of batches) await runRound(round, batch);
   return plans.map(({ row, own, peers }) => summarize(row, own, peers));
 }
 
@@ -187,6 +187,8 @@ function summarize({ name, group }: Row, own: readonly Trial[], peers: readonly 
   };
 }
 
+// Otherwise the first clusters would wait for the build, and then all boot simultaneously.
+await installed();
 const before = loadavg()[0];
 const chosen = ROWS.filter(({ name }) => lists.rows.includes(name));
 const rows: object[] = [];

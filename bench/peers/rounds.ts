@@ -26,11 +26,11 @@ const SETTLE_MS = 8_000;
  * The interval between the boots of two clusters. Simultaneous boots overload the machine, and a daemon that has seen a
  * slow BMC or has stalled takes no shortcuts for a while.
  */
-const STAGGER_MS = 2_000;
+const STAGGER_MS = 4_000;
 const BOOT_MS = 180_000;
 const POLL_MS = 500;
 
-const isAlone = ({ overlapAfterMs }: Trial): boolean => overlapAfterMs === undefined;
+export const isAlone = ({ overlapAfterMs }: Trial): boolean => overlapAfterMs === undefined;
 
 /** Runs each trial once. A failed trial is reported and skipped, but an unsafe start rejects. */
 export async function runRound(round: number, trials: readonly Trial[]): Promise<void> {
@@ -41,8 +41,8 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
   };
   try {
     const begin = performance.now();
-    // The overlapping trials include Pacemaker's, whose clusters take longest to boot.
-    const order = [...trials.filter((one) => !isAlone(one)), ...trials.filter(isAlone)];
+    // Pacemaker's trials come last, but its clusters take longest to boot.
+    const order = trials.some(isAlone) ? trials : trials.toReversed();
     const clusters = await Promise.all(
       trials.map(async (one) => {
         await sleep(order.indexOf(one) * STAGGER_MS);
