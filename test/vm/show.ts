@@ -20,7 +20,9 @@ async function show(design: DesignName | 'pair'): Promise<void> {
   console.log(
     'Creating two virtual hosts. QEMU emulates them, so everything is about ten times slower than on real hosts.',
   );
-  const { lab } = await (design === 'pair' ? createVirtualPair(step) : createDrbdGuest(design, step));
+  const { lab } = await (design === 'pair'
+    ? createVirtualPair('alone', step)
+    : createDrbdGuest(design, step));
   const over = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => over.abort());
   try {

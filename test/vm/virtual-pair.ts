@@ -1,5 +1,6 @@
 /** The reference pair on virtual hosts, set up with the commands of examples/guest-per-drbd. */
 import { installPicket } from '#test/lab/install.ts';
+import { WITNESS } from '#test/lab/lab.ts';
 import {
   GUEST_DISK_MIB,
   GUEST_MEMORY_MIB,
@@ -48,12 +49,20 @@ function pairOf(lab: VmLab): VirtualPair {
 }
 
 /** `step` is called after each step of the setup. */
-export async function createVirtualPair(step: (what: string) => void = () => {}): Promise<VirtualPair> {
-  const lab = await createBareHosts({ kvm: true });
+export async function createVirtualPair(
+  setup: 'alone' | 'recommended',
+  step: (what: string) => void = () => {},
+): Promise<VirtualPair> {
+  const recommended = setup === 'recommended';
+  const lab = await createBareHosts({ kvm: true, recommended });
   try {
     step('both hosts have booted');
     await installGuest(lab.shared);
-    await initCluster(lab);
+    // By default, init sets up self-fencing only on physical hosts.
+    await initCluster(
+      lab,
+      recommended ? `--witness ${lab.address(WITNESS, 'lan0')} --watchdog-fallback` : '',
+    );
     step('picket init');
     await asOperator(lab, `picket disk init ${DEVICE} --yes`);
     step('picket disk init');

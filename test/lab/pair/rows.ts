@@ -5,14 +5,16 @@ import { bmcAddress } from '../network.ts';
 import { HOSTS, type Pair, peerOf } from './pair.ts';
 import { bridgeLines, ipBatch } from './wiring.ts';
 
-export interface Row {
+export interface Row<Hosts extends Pair = Pair> {
   readonly number: number;
   readonly fault: string;
   /** What happens to the guest of the affected host. The peer's guest always stays. */
   readonly guest: 'stays' | 'migrates' | 'stays or migrates' | 'restarts';
-  inject(pair: Pair, host: string): Promise<unknown>;
+  inject(pair: Hosts, host: string): Promise<unknown>;
+  /** Restarts the peer, and thus both guests, after they have served their clients during the fault. */
+  restartPeer?(pair: Hosts, peer: string): Promise<unknown>;
   /** Omitted if the fault ends within `inject`. */
-  undo?(pair: Pair, host: string): Promise<unknown>;
+  undo?(pair: Hosts, host: string): Promise<unknown>;
 }
 
 const setCable = (pair: Pair, state: 'up' | 'down'): Promise<unknown> =>
@@ -37,6 +39,9 @@ const daemonRows = (program: string, unit: string): readonly Row[] => [
     inject: (pair, host) => pair.shell(host, `${signal(unit, 'STOP')}; sleep 8; ${signal(unit, 'CONT')}`),
   },
 ];
+
+export const rowsNumbered = (...numbers: readonly number[]): readonly Row[] =>
+  ROWS.filter(({ number }) => numbers.includes(number));
 
 export const ROWS: readonly Row[] = [
   {

@@ -64,9 +64,9 @@ async function lostWrites(pair: Pair, guest: string, client: Client): Promise<nu
 }
 
 /** Rejects if a guest does not serve its client during the fault, or if the cluster does not recover after it. */
-export async function runTrial(
-  pair: Pair,
-  row: Row,
+export async function runTrial<Hosts extends Pair>(
+  pair: Hosts,
+  row: Row<Hosts>,
   host: string,
   writesDuringFault = WRITES_DURING_FAULT,
 ): Promise<Outcome> {
@@ -90,6 +90,10 @@ export async function runTrial(
     await writes(WRITES_AROUND_FAULT, 'before the fault');
     await row.inject(pair, host);
     await writes(writesDuringFault, 'during the fault');
+    if (row.restartPeer !== undefined) {
+      await row.restartPeer(pair, peer);
+      await writes(writesDuringFault, `after the restart of ${peer}`);
+    }
     const onPeer = await guestsOn(pair, peer);
     await row.undo?.(pair, host);
     await failoverReady(pair);

@@ -1,0 +1,124 @@
+/** The faults of the recommended setup whose outcome depends on a real kernel and its watchdog drivers. */
+import { expect } from 'vitest';
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import { followEvents } from '#test/lab/control.ts';
+import { silence } from '#test/lab/faults.ts';
+import { guestsOn, HOSTS, peerOf } from '#test/lab/pair/pair.ts';
+import type { Row } from '#test/lab/pair/rows.ts';
+import { until } from '#test/lab/until.ts';
+import type { VirtualPair } from './virtual-pair.ts';
+
+/** The host stays in the panic instead of rebooting. The delay lets the SSH command return first. */
+const PANIC = 'echo 0 >/proc/sys/kernel/panic; (sleep 1; echo c >/proc/sysrq-trigger) >/dev/null 2>&1 &';
+const FENCE_MS = 120_000;
+
+/** Runs `fault`, which resolves when it has taken effect. Resolves with the peer's events until it has fenced the host. */
+async function fenceAfter(
+  { lab }: VirtualPair,
+  host: string,
+  what: string,
+  fault: () => Promise<unknown>,
+): Promise<(name: string) => ClusterEvent | undefined> {
+  const peer = peerOf(host);
+  const since = Number(await lab.must(peer, ['date', '+%s%3N']));
+  const events = followEvents(lab.socket(peer));
+  try {
+    await fault();
+    const failed = Date.now();
+    const fenced = await events.wait(
+      'the fence',
+      ({ name, at }) => name === 'node.fenced' && at >= since,
+      FENCE_MS,
+    );
+    console.log(`figure: fenced ${Date.now() - failed} ms after ${what}: ${fenced.message}`);
+    return (wanted) => events.seen.find(({ name, at }) => name === wanted && at >= since);
+  } finally {
+    events.close();
+  }
+}
+
+/** Pulls or plugs in the cables of the host and of its BMC. The direct cable loses its carrier at both ends. */
+async function setCables(pair: VirtualPair, host: string, state: 'up' | 'down'): Promise<void> {
+  await silence(pair.prefix, state === 'up' ? [] : [pair.lab.bmcAddress(host)]);
+  await Promise.all([
+    pair.setLink(host, 'lan0', state),
+    ...HOSTS.map((one) => pair.setLink(one, 'lan1', state)),
+  ]);
+}
+
+const PULLED_CORDS: Row<VirtualPair> = {
+  number: 3,
+  fault: 'all power cords of a host are pulled',
+  guest: 'restarts',
+  async inject(pair, host) {
+    const event = await fenceAfter(pair, host, 'the power loss', async () => {
+      // The BMC goes first, so that it never reports off.
+      await silence(pair.prefix, [pair.lab.bmcAddress(host)]);
+      await pair.powerOff(host);
+      await pair.setLink(peerOf(host), 'lan1', 'down');
+    });
+    expect.soft(event('node.fenced')?.message).toContain('reset by its watchdog');
+  },
+  async undo(pair, host) {
+    await silence(pair.prefix, []);
+    await pair.setLink(peerOf(host), 'lan1', 'up');
+    await pair.powerOn(host);
+  },
+};
+
+export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
+  PULLED_CORDS,
+  {
+    number: 2,
+    fault: 'a kernel crashes',
+    guest: 'restarts',
+    async inject(pair, host) {
+      const { length } = await pair.lab.console(host);
+      const hasPanicked = async () =>
+        (await pair.lab.console(host)).includes('Kernel panic', length) || undefined;
+      const event = await fenceAfter(pair, host, 'the panic', async () => {
+        await pair.shell(host, PANIC);
+        await until('the panic', hasPanicked, pair.deadline);
+      });
+      expect.soft(event('peer.dead')?.data?.['evidence']).toMatch(/BMC watchdog/);
+      expect((await pair.orders(host)).map(({ order }) => order)).toContain('set power 0');
+    },
+    undo: (pair, host) => pair.powerOn(host),
+  },
+  {
+    ...PULLED_CORDS,
+    number: 14,
+    fault: 'the sole survivor is reset',
+    async restartPeer({ lab }, peer) {
+      await lab.reset(peer);
+      await lab.reach(peer);
+    },
+  },
+  {
+    // The peer cannot distinguish this from a power loss.
+    number: 3,
+    fault: 'a running host and its BMC are cut off from all networks',
+    guest: 'restarts',
+    async inject(pair, host) {
+      const peer = peerOf(host);
+      const own = await guestsOn(pair, peer);
+      const machine = await pair.lab.machineEvents(host);
+      try {
+        await fenceAfter(pair, host, 'the reset', async () => {
+          await setCables(pair, host, 'down');
+          const cut = Date.now();
+          expect((await machine.wait('WATCHDOG', FENCE_MS)).data).toEqual({ action: 'reset' });
+          await machine.wait('RESET', FENCE_MS);
+          console.log(`figure: reset ${Date.now() - cut} ms after the cables were pulled`);
+          expect(await guestsOn(pair, peer), 'the guests of the peer after the reset').toEqual(own);
+        });
+      } finally {
+        machine.close();
+      }
+    },
+    async undo(pair, host) {
+      await setCables(pair, host, 'up');
+      await pair.lab.reach(host);
+    },
+  },
+];
