@@ -6,7 +6,7 @@ import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-recor
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
-import { mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
+import { isIndependent, mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
@@ -156,7 +156,8 @@ function works(method: FenceMethod, from: NodeConfig, target: NodeConfig, input:
 }
 
 function canSelfFence({ id }: NodeConfig, { ledger }: FencingInput): boolean {
-  return countedOn(ledger, id) !== undefined;
+  const terms = countedOn(ledger, id);
+  return terms !== undefined && !isIndependent(ledger, terms.boot);
 }
 
 function hasChecked(target: NodeConfig, { devices }: FencingInput): boolean {
