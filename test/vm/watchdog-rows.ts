@@ -1,6 +1,7 @@
 /** The faults of the recommended setup whose outcome depends on a real kernel and its watchdog drivers. */
 import { expect } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import { followEvents } from '#test/lab/control.ts';
 import { silence } from '#test/lab/faults.ts';
 import { guestsOn, HOSTS, peerOf } from '#test/lab/pair/pair.ts';
@@ -11,6 +12,7 @@ import type { VirtualPair } from './virtual-pair.ts';
 /** The host stays in the panic instead of rebooting. The delay lets the SSH command return first. */
 const PANIC = 'echo 0 >/proc/sys/kernel/panic; (sleep 1; echo c >/proc/sysrq-trigger) >/dev/null 2>&1 &';
 const FENCE_MS = 120_000;
+const SLOW_BMC_MS = 300_000;
 
 /** Runs `fault`, which resolves when it has taken effect. Resolves with the peer's events until it has fenced the host. */
 async function fenceAfter(
@@ -35,6 +37,15 @@ async function fenceAfter(
   } finally {
     events.close();
   }
+}
+
+/** A busy emulated host feeds its BMC slowly, and then withdraws the timer as evidence for five minutes. */
+async function timerIsAnnounced(pair: VirtualPair, host: string): Promise<void> {
+  const isAnnounced = async () => {
+    const status = await pair.status(host);
+    return (status && !conditionsOf(status).some(({ code }) => code.startsWith('watchdog.'))) || undefined;
+  };
+  await until(`the watchdog warnings of ${host} to clear`, isAnnounced, 2 * SLOW_BMC_MS);
 }
 
 /** Pulls or plugs in the cables of the host and of its BMC. The direct cable loses its carrier at both ends. */
@@ -73,6 +84,7 @@ export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
     fault: 'a kernel crashes',
     guest: 'restarts',
     async inject(pair, host) {
+      await timerIsAnnounced(pair, host);
       const { length } = await pair.lab.console(host);
       const hasPanicked = async () =>
         (await pair.lab.console(host)).includes('Kernel panic', length) || undefined;
