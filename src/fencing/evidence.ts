@@ -23,6 +23,7 @@ export type Evidence =
 export interface NoEvidence {
   readonly kind: 'none';
   readonly wait: Millis;
+  readonly reason: string;
 }
 
 export interface EvidenceQuery {
@@ -35,7 +36,7 @@ export interface EvidenceQuery {
   readonly silence: () => PeerSilence | undefined;
 }
 
-const NONE: NoEvidence = { kind: 'none', wait: Infinity };
+const none = (reason: string, wait = Infinity): NoEvidence => ({ kind: 'none', wait, reason });
 
 /** Never rejects, and is bounded by the devices' timeouts. */
 export async function findEvidence(
@@ -49,13 +50,14 @@ export async function findEvidence(
     .find(({ off }) => off.every((step) => step.cutsPower && step.doubted !== true));
   if (plan !== undefined) {
     const devices = plan.off.map(({ device }) => device);
-    if (devices.some((device) => mayLockAccount(query, device))) return NONE;
+    if (devices.some((device) => mayLockAccount(query, device)))
+      return none('the last check of its fence device failed');
     const askedAt = ports.clock.now();
     const early = { ...ports, isLate: () => true };
     const reading = await readAll(attemptPorts(early, node.name, undefined), plan.off, cancel);
     if (reading.kind === 'off')
       return (await findFeeding(query, cancel)) ?? { kind: 'off', askedAt, devices };
-    if (reading.kind === 'unreadable') return NONE;
+    if (reading.kind === 'unreadable') return none('its power state cannot be read');
   }
   return readWatchdog(query, cancel);
 }
@@ -76,17 +78,22 @@ async function findFeeding(query: EvidenceQuery, cancel: AbortSignal): Promise<N
   if (typeof timer === 'string') return undefined;
   const { shown, sure } = sinceFeeding(timer);
   const { keepalive } = query.timing;
-  return sure > keepalive ? undefined : { kind: 'none', wait: Math.max(0, keepalive - shown) };
+  return sure > keepalive
+    ? undefined
+    : none("its BMC reports off, but the BMC's timer is still fed", Math.max(0, keepalive - shown));
 }
 
 async function readWatchdog(query: EvidenceQuery, cancel: AbortSignal): Promise<Evidence | NoEvidence> {
   // A node that announces no limit does not expect to be fenced before the deadtime.
-  if (query.silence()?.unfedLimit === undefined) return NONE;
+  const unannounced = none("its last heartbeat did not announce the BMC's timer");
+  if (query.silence()?.unfedLimit === undefined) return unannounced;
   const askedAt = query.ports.clock.now();
   const timer = await query.readTimer(query.node, cancel);
   const silence = query.silence();
-  if (typeof timer === 'string' || silence === undefined) return NONE;
+  if (typeof timer === 'string') return none(timer);
+  if (silence === undefined) return unannounced;
   const verdict = judgeTimer(timer, silence, query.timing);
   if (verdict.kind === 'unfed') return { ...verdict, askedAt };
-  return verdict.kind === 'open' ? { kind: 'none', wait: verdict.wait } : NONE;
+  const reason = `its BMC's timer was fed ${sinceFeeding(timer).shown} ms ago, and its last heartbeat arrived ${Math.round(silence.silentFor)} ms ago`;
+  return none(reason, verdict.kind === 'open' ? verdict.wait : Infinity);
 }

@@ -92,7 +92,8 @@ export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
         await pair.shell(host, PANIC);
         await until('the panic', hasPanicked, pair.deadline);
       });
-      expect.soft(event('peer.dead')?.data?.['evidence']).toMatch(/BMC watchdog/);
+      const log = await pair.shell(peerOf(host), 'journalctl -u picket -o short-precise -n 60');
+      expect.soft(event('peer.dead')?.data?.['evidence'], log).toMatch(/BMC watchdog/);
       expect((await pair.orders(host)).map(({ order }) => order)).toContain('set power 0');
     },
     undo: (pair, host) => pair.powerOn(host),

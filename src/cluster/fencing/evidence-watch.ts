@@ -27,7 +27,7 @@ export interface EvidenceWatch extends Monitor {
 }
 
 export interface EvidenceWatchDeps
-  extends Pick<NodeContext, 'self' | 'config' | 'membership'>,
+  extends Pick<NodeContext, 'self' | 'config' | 'membership' | 'log'>,
     Pick<EvidenceQuery, 'readTimer'> {
   readonly ports: EvidenceQuery['ports'] & { readonly probes?: Probes };
   /** Whether the witness responds and grants its vote to this node's view, or is not needed. */
@@ -147,17 +147,21 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     began.set(node.id, since);
     const isOpen = (): boolean => !stopped.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
     let hasSessions = false;
+    let reason = 'its kernel responds';
     // A TLS handshake takes longer than the probe of the kernel.
     devices.connect(node.name);
     for (let round = 0; round < MAX_ROUNDS && isOpen(); round += 1) {
       let wait = ROUND_PAUSE;
       if (!(await responds(node)) && isOpen()) {
-        if (!hasSessions && !takeBudget(node.id)) return;
+        if (!hasSessions && !takeBudget(node.id)) {
+          reason = `its BMC has already been read ${BUDGET} times in the last minute`;
+          break;
+        }
         // With open sessions, the readings and the fence need no login.
         if (!hasSessions) await devices.logIn(node.name);
         hasSessions = true;
         const result = await findEvidence(queryFor(node), stopped);
-        if (result.kind === 'none') wait = Math.min(wait, result.wait);
+        if (result.kind === 'none') [wait, reason] = [Math.min(wait, result.wait), result.reason];
         else if ((await liveness.signOfLife(node, stopped)) === undefined && isOpen()) {
           found.set(node.id, { evidence: result, of: incarnationOf(node.id) });
           if (membership().declareDead(node.id, evidenceText(result))) return;
@@ -165,7 +169,10 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
       }
       if (isOpen()) await pause(clock, wait, stopped);
     }
-    if (hasSessions && !stopped.aborted && !isSilentSince(node.id, since)) devices.checkOpen(node.name);
+    if (stopped.aborted) return;
+    if (isSilentSince(node.id, since))
+      deps.log.info({ node: node.name, reason }, 'no evidence for a fast failover');
+    else if (hasSessions) devices.checkOpen(node.name);
   }
 
   return {
