@@ -17,7 +17,7 @@ import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
 type Nodes = { readonly nodes: readonly string[] };
-type Deviceless = { readonly deviceless?: readonly string[] };
+type Unfenceable = { readonly unfenceable?: readonly string[] };
 type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };
 /** `subject` is the name of the node, or `this node`. */
 type Leaver = Named<'node' | 'subject'>;
@@ -348,17 +348,17 @@ export const WAITS = {
     area: 'storage',
     meaning: 'GFS2 has withdrawn on a node, and its journal can only be replayed after a fence.',
     title: ({ resource }) => `lockspace ${resource} is blocked`,
-    render({ nodes, deviceless = [] }: Named<'resource' | 'cause'> & Nodes & Deviceless) {
+    render({ nodes, unfenceable = [] }: Named<'resource' | 'cause'> & Nodes & Unfenceable) {
       const commands = nodes
-        .filter((node) => !deviceless.includes(node))
+        .filter((node) => !unfenceable.includes(node))
         .map((node) => advise`${picket('fence', node, '--reboot')}`.text);
       const fence = advise`to fence now, run on another node: ${commands.join(' and ')}`;
-      const reset = advise`reset ${deviceless.join(' and ')} manually, because Picket cannot do so without a fence device`;
+      const reset = advise`reset ${unfenceable.join(' and ')} manually, because a fence requires a fence device, and quorum among the other nodes`;
       return {
         ends: [
-          `${nodes.join(', ')} is ${deviceless.length === 0 ? 'fenced' : 'reset'}`,
+          `${nodes.join(', ')} is ${unfenceable.length === 0 ? 'fenced' : 'reset'}`,
           ...(commands.length === 0 ? [] : [manual(fence)]),
-          ...(deviceless.length === 0 ? [] : [manual(reset)]),
+          ...(unfenceable.length === 0 ? [] : [manual(reset)]),
         ],
       };
     },

@@ -13,7 +13,6 @@ import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import type { FenceDevice } from '#src/config/model.ts';
-import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
@@ -372,7 +371,7 @@ function liftDirectives(world: World): void {
 
 /**
  * Fences nodes whose file system has withdrawn and whose reset was canceled or is impossible. On older kernels, such a
- * node blocks the file system until an operator fences it, or resets it manually if it has no fence device.
+ * node blocks the file system until an operator fences it, or resets it manually if status says so.
  */
 function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument): void {
   for (const wait of conditions.filter((one) => hasCode(one, 'lockspace.needs-fence'))) {
@@ -381,9 +380,9 @@ function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument
       const other = nodes.find((one) => one.name !== name && one.standing === 'member');
       if (target === undefined || other === undefined) continue;
       world.exempt('withdrawn-node');
-      if (world.config.nodes.some((one) => one.id === target.id && deviceMethods(one).length === 0))
-        world.apply({ kind: 'reset', node: target.id });
-      else world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
+      if (wait.ends?.some(({ text }) => text.includes(`picket fence ${name} `)))
+        world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
+      else world.apply({ kind: 'reset', node: target.id });
     }
   }
 }

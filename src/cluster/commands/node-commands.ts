@@ -160,7 +160,10 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
 
   function noQuorum(node: NodeConfig, { reason }: QuorumVerdict): CommandResult {
     const message = `without ${node.name} there is no quorum (${reason}), and fencing requires quorum`;
-    return result('QUORUM', `${message}; its power state was not changed`);
+    return result(
+      'QUORUM',
+      `${message}; its power state was not changed. To reset it anyway, use its BMC or power button`,
+    );
   }
 
   /**

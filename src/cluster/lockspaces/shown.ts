@@ -24,8 +24,8 @@ export interface ShownInput {
   /** Why the view cannot make decisions. Undefined if it can. */
   readonly undecided: string | undefined;
   readonly nodeName: (id: NodeId) => string;
-  /** The nodes without a fence device, which `picket fence` cannot reset. */
-  readonly deviceless?: readonly NodeId[];
+  /** The nodes that `picket fence` cannot reset, because they have no fence device or are needed for quorum. */
+  readonly unfenceable?: readonly NodeId[];
   /** Wall-clock ms. */
   readonly now: Millis;
   /** The previous status, possibly from an earlier view. An unchanged state keeps its `since`. */
@@ -98,14 +98,14 @@ function whyBlocked(
 function waitOf(
   { name: resource, since, why: cause }: LockspaceStatus,
   { waitsFor, evicted, withdrawn, cannotReplay }: LockspacePlan,
-  { nodeName, deviceless = [] }: ShownInput,
+  { nodeName, unfenceable = [] }: ShownInput,
 ): Condition {
   const facts = { resource, since, cause };
   if (cannotReplay.length > 0)
     return condition('lockspace.needs-fence', {
       ...facts,
       nodes: withdrawn.map(nodeName),
-      deviceless: withdrawn.filter((id) => deviceless.includes(id)).map(nodeName),
+      unfenceable: withdrawn.filter((id) => unfenceable.includes(id)).map(nodeName),
     });
   const areEvicted = evicted.length > 0;
   return condition('lockspace.blocked', {
