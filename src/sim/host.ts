@@ -110,7 +110,7 @@ export function createHost(deps: HostDeps): SimHost {
     () => {
       note(`the watchdog resets ${self.name}`);
       deps.bitten();
-      host.powerOff('shot');
+      host.powerOff('fence');
       host.powerOn();
     },
     () => hostGate.still,

@@ -25,7 +25,7 @@ export interface Powered {
   /** The watchdog timer of the host's BMC; undefined while none runs. */
   bmcTimer(): BmcTimer | undefined;
   /** `shot` means that the fence device powered the host off. Otherwise mains power is lost. */
-  powerOff(how?: 'mains' | 'shot'): void;
+  powerOff(how?: 'mains' | 'fence'): void;
   powerOn(): void;
 }
 
@@ -167,7 +167,7 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
       switching.delete(target.id);
       if (action !== 'on' && target.powered) {
         landed?.();
-        target.powerOff('shot');
+        target.powerOff('fence');
       }
       if (action !== 'off' && (target.mains || mode(target.id) !== 'shares-power')) target.powerOn();
     });
@@ -189,7 +189,7 @@ export function createPowerWorld({ timeline, dice, verifyDice, hosts, witness }:
     const wasCut = areAllOff();
     if (wasCut && action !== 'on' && target.powered) {
       landed?.();
-      target.powerOff('shot');
+      target.powerOff('fence');
     }
     if (action !== 'off') {
       off.delete(outlet);

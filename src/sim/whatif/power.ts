@@ -136,7 +136,7 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
 
   function cut(target: SimHost): void {
     crashed.delete(target.id);
-    target.powerOff('shot');
+    target.powerOff('fence');
   }
 
   function switchOff(target: SimHost, sort: Sort, outlet: string): void {
@@ -205,7 +205,7 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
     crash(target) {
       if (!target.powered) return;
       const timer = target.bmcTimer();
-      target.powerOff('shot');
+      target.powerOff('fence');
       crashed.set(target.id, { at: now(), timer });
     },
     off(target, how) {
