@@ -68,7 +68,7 @@ test('after the loss of a host and the witness, a new witness and confirm-down r
     expect.stringContaining('(if node1 has lost all power, restore it'),
   );
 
-  const remedy = /start picket-witness.*new witness at the same address.*never start the old one/s;
+  const remedy = /start picket-witness.*verify that it is off.*new witness at the same address/s;
   expect(endings(await reported(pair, 'quorum.lost'))).toMatch(remedy);
   expect(endings(await reported(pair, 'witness.vote-pending'))).toMatch(remedy);
   const { code, message } = await confirmDown(world, 2, 'node1');
