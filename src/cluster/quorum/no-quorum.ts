@@ -110,7 +110,9 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
       freeze: 'no further services will be started on this node',
       'self-fence': `this node will stop feeding its watchdog in ${left} s and be reset`,
     }[policy()];
-    const message = `no quorum: ${deps.verdict().reason}; unless quorum returns, ${then}`;
+    const hasLease = deps.armed?.() === true && deps.config().watchdog?.lease !== undefined;
+    const sooner = hasLease ? "; the watchdog's lease can end sooner and reset this node" : '';
+    const message = `no quorum: ${deps.verdict().reason}; unless quorum returns, ${then}${sooner}`;
     emit({
       name: 'quorum.lost',
       message,
