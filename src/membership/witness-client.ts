@@ -73,7 +73,7 @@ export interface WitnessClient {
    * For how long the witness has certainly granted nothing to a node that is not in that view. The result is 0 unless the
    * view holds the vote, because only its reservation covers the time since the last response.
    */
-  silence(epoch: Epoch, node: NodeId, boot: string): Millis;
+  silence(epoch: Epoch, node: NodeId): Millis;
   useKeys(keys: ClusterKeys): void;
   /** The fingerprint of the key with which the witness responds; undefined while it is unreachable. */
   key(): number | undefined;
@@ -293,14 +293,9 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     formerHolders: (epoch) => (granted(epoch) ? (grant?.former ?? []) : []),
     grantedAt: () => grantedAt,
     lastGrantTo,
-    silence(epoch, node, boot) {
+    silence(epoch, node) {
       if (grant === undefined || !granted(epoch)) return 0;
-      // After a reboot, the node may have started services with the vote. It needs time to stop them for lack of quorum.
-      const hasRebooted = report?.history?.grants.some(
-        (one) => one.node === node && one.incarnation.boot !== boot,
-      );
-      const reported = lastGrantTo(node) ?? grant.heldSince;
-      return clock.now() - (hasRebooted === true ? Math.max(reported, grant.heldSince) : reported);
+      return clock.now() - (lastGrantTo(node) ?? grant.heldSince);
     },
     key: () => (isReachable() ? lastKey : undefined),
     useKeys(keys) {

@@ -3048,9 +3048,6 @@ export namespace picket {
         /** LastGrant node. */
         node: number;
 
-        /** LastGrant incarnation. */
-        incarnation?: (picket.Incarnation.$Properties|null);
-
         /** LastGrant age. */
         age: number;
 
@@ -3080,9 +3077,6 @@ export namespace picket {
 
             /** LastGrant node */
             node?: (number|null);
-
-            /** LastGrant incarnation */
-            incarnation?: (picket.Incarnation.$Properties|null);
 
             /** LastGrant age */
             age?: (number|null);
@@ -3120,6 +3114,9 @@ export namespace picket {
         /** FormerHolder epoch. */
         epoch?: (picket.Epoch.$Properties|null);
 
+        /** FormerHolder boots. */
+        boots: picket.GrantedBoot.$Properties[];
+
         /**
          * Encodes the specified FormerHolder message. Does not implicitly {@link picket.FormerHolder.verify|verify} messages.
          * @param message FormerHolder message or plain object to encode
@@ -3150,11 +3147,77 @@ export namespace picket {
             /** FormerHolder epoch */
             epoch?: (picket.Epoch.$Properties|null);
 
+            /** FormerHolder boots */
+            boots?: (picket.GrantedBoot.$Properties[]|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a FormerHolder. */
         type $Shape = picket.FormerHolder.$Properties;
+    }
+
+    /**
+     * Properties of a GrantedBoot.
+     * @deprecated Use picket.GrantedBoot.$Properties instead.
+     */
+    interface IGrantedBoot extends picket.GrantedBoot.$Properties {
+    }
+
+    /** Represents a GrantedBoot. */
+    class GrantedBoot {
+
+        /**
+         * Constructs a new GrantedBoot.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: picket.GrantedBoot.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** GrantedBoot boot. */
+        boot: Uint8Array;
+
+        /** GrantedBoot view. */
+        view: number;
+
+        /**
+         * Encodes the specified GrantedBoot message. Does not implicitly {@link picket.GrantedBoot.verify|verify} messages.
+         * @param message GrantedBoot message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: picket.GrantedBoot.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a GrantedBoot message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {picket.GrantedBoot & picket.GrantedBoot.$Shape} GrantedBoot
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): picket.GrantedBoot & picket.GrantedBoot.$Shape;
+    }
+
+    namespace GrantedBoot {
+
+        /** Properties of a GrantedBoot. */
+        interface $Properties {
+
+            /** GrantedBoot boot */
+            boot?: (Uint8Array|null);
+
+            /** GrantedBoot view */
+            view?: (number|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a GrantedBoot. */
+        type $Shape = picket.GrantedBoot.$Properties;
     }
 }

@@ -7904,7 +7904,6 @@ export const picket = $root.picket = (() => {
          * Properties of a LastGrant.
          * @typedef {Object} picket.LastGrant.$Properties
          * @property {number|null} [node] LastGrant node
-         * @property {picket.Incarnation.$Properties|null} [incarnation] LastGrant incarnation
          * @property {number|null} [age] LastGrant age
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
@@ -7946,14 +7945,6 @@ export const picket = $root.picket = (() => {
         LastGrant.prototype.node = 0;
 
         /**
-         * LastGrant incarnation.
-         * @member {picket.Incarnation.$Properties|null|undefined} incarnation
-         * @memberof picket.LastGrant
-         * @instance
-         */
-        LastGrant.prototype.incarnation = null;
-
-        /**
          * LastGrant age.
          * @member {number} age
          * @memberof picket.LastGrant
@@ -7979,8 +7970,6 @@ export const picket = $root.picket = (() => {
                 throw $Error("max depth exceeded");
             if (message.node != null && $Object.hasOwnProperty.call(message, "node") && message.node !== 0)
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.node);
-            if (message.incarnation != null && $Object.hasOwnProperty.call(message, "incarnation"))
-                $root.picket.Incarnation.encode(message.incarnation, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.age != null && $Object.hasOwnProperty.call(message, "age") && message.age !== 0)
                 writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.age);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
@@ -8036,12 +8025,6 @@ export const picket = $root.picket = (() => {
                             delete message.node;
                         continue;
                     }
-                case 2: {
-                        if (wireType !== 2)
-                            break;
-                        message.incarnation = $root.picket.Incarnation.decode(reader, reader.size(), $undefined, _depth + 1, message.incarnation);
-                        continue;
-                    }
                 case 3: {
                         if (wireType !== 0)
                             break;
@@ -8078,6 +8061,7 @@ export const picket = $root.picket = (() => {
          * @typedef {Object} picket.FormerHolder.$Properties
          * @property {number|null} [node] FormerHolder node
          * @property {picket.Epoch.$Properties|null} [epoch] FormerHolder epoch
+         * @property {Array.<picket.GrantedBoot.$Properties>|null} [boots] FormerHolder boots
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -8103,6 +8087,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
         const FormerHolder = function (properties) {
+            this.boots = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -8126,6 +8111,14 @@ export const picket = $root.picket = (() => {
         FormerHolder.prototype.epoch = null;
 
         /**
+         * FormerHolder boots.
+         * @member {Array.<picket.GrantedBoot.$Properties>} boots
+         * @memberof picket.FormerHolder
+         * @instance
+         */
+        FormerHolder.prototype.boots = $util.emptyArray;
+
+        /**
          * Encodes the specified FormerHolder message. Does not implicitly {@link picket.FormerHolder.verify|verify} messages.
          * @function encode
          * @memberof picket.FormerHolder
@@ -8145,6 +8138,9 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.node);
             if (message.epoch != null && $Object.hasOwnProperty.call(message, "epoch"))
                 $root.picket.Epoch.encode(message.epoch, writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
+            if (message.boots != null && message.boots.length)
+                for (let i = 0; i < message.boots.length; ++i)
+                    $root.picket.GrantedBoot.encode(message.boots[i], writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8204,6 +8200,14 @@ export const picket = $root.picket = (() => {
                         message.epoch = $root.picket.Epoch.decode(reader, reader.size(), $undefined, _depth + 1, message.epoch);
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.boots && message.boots.length))
+                            message.boots = [];
+                        message.boots.push($root.picket.GrantedBoot.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -8222,6 +8226,162 @@ export const picket = $root.picket = (() => {
         };
 
         return FormerHolder;
+    })();
+
+    picket.GrantedBoot = (function() {
+
+        /**
+         * Properties of a GrantedBoot.
+         * @typedef {Object} picket.GrantedBoot.$Properties
+         * @property {Uint8Array|null} [boot] GrantedBoot boot
+         * @property {number|null} [view] GrantedBoot view
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a GrantedBoot.
+         * @memberof picket
+         * @interface IGrantedBoot
+         * @augments picket.GrantedBoot.$Properties
+         * @deprecated Use picket.GrantedBoot.$Properties instead.
+         */
+
+        /**
+         * Shape of a GrantedBoot.
+         * @typedef {picket.GrantedBoot.$Properties} picket.GrantedBoot.$Shape
+         */
+
+        /**
+         * Constructs a new GrantedBoot.
+         * @memberof picket
+         * @classdesc Represents a GrantedBoot.
+         * @constructor
+         * @param {picket.GrantedBoot.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const GrantedBoot = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * GrantedBoot boot.
+         * @member {Uint8Array} boot
+         * @memberof picket.GrantedBoot
+         * @instance
+         */
+        GrantedBoot.prototype.boot = $util.newBuffer([]);
+
+        /**
+         * GrantedBoot view.
+         * @member {number} view
+         * @memberof picket.GrantedBoot
+         * @instance
+         */
+        GrantedBoot.prototype.view = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        /**
+         * Encodes the specified GrantedBoot message. Does not implicitly {@link picket.GrantedBoot.verify|verify} messages.
+         * @function encode
+         * @memberof picket.GrantedBoot
+         * @static
+         * @param {picket.GrantedBoot.$Properties} message GrantedBoot message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        GrantedBoot.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.boot != null && $Object.hasOwnProperty.call(message, "boot") && message.boot.length)
+                writer.uint32(/* id 1, wireType 2 =*/10).bytes(message.boot);
+            if (message.view != null && $Object.hasOwnProperty.call(message, "view") && (typeof message.view === "object" ? message.view.low || message.view.high : message.view !== 0))
+                writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.view);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a GrantedBoot message from the specified reader or buffer.
+         * @function decode
+         * @memberof picket.GrantedBoot
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {picket.GrantedBoot & picket.GrantedBoot.$Shape} GrantedBoot
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        GrantedBoot.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.picket.GrantedBoot();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.boot = value;
+                        else
+                            delete message.boot;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.view = value;
+                        else
+                            delete message.view;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return GrantedBoot;
     })();
 
     return picket;

@@ -1,5 +1,6 @@
 /** Encodes and decodes witness datagrams. Decoding never throws, and returns undefined for invalid input. */
 import {
+  bootBytes,
   readEpoch,
   readIncarnation,
   readNumber,
@@ -9,7 +10,7 @@ import {
   writeIncarnation,
 } from './epochs.ts';
 import { picket } from './messages.js';
-import type { WitnessAnswer, WitnessRequest } from './witness-types.ts';
+import type { FormerHolder, WitnessAnswer, WitnessRequest } from './witness-types.ts';
 
 const NAME_BYTES = 16;
 /** More nodes than a cluster has. */
@@ -63,13 +64,13 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     why,
     holder: holder === undefined ? null : writeEpoch(holder.epoch),
     holders: [...(holder?.members ?? [])],
-    former: former.map((one) => ({ node: one.node, epoch: writeEpoch(one.epoch) })),
-    uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
-    grants: (history?.grants ?? []).map((one) => ({
+    former: former.map((one) => ({
       node: one.node,
-      incarnation: writeIncarnation(one.incarnation),
-      age: writeAge(one.age),
+      epoch: writeEpoch(one.epoch),
+      boots: (one.boots ?? []).map(({ boot, view }) => ({ boot: bootBytes(boot), view })),
     })),
+    uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
+    grants: (history?.grants ?? []).map((one) => ({ node: one.node, age: writeAge(one.age) })),
   }).finish();
 }
 
@@ -78,11 +79,7 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
     const wire = picket.WitnessAnswer.decode(bytes);
     const witness = readName(wire.witness);
     if (witness === '') throw new WireError('reply without a witness name');
-    const grants = wire.grants.map(({ node, incarnation, age }) => ({
-      node: node ?? 0,
-      incarnation: readIncarnation(incarnation),
-      age: age ?? 0,
-    }));
+    const grants = wire.grants.map(({ node, age }) => ({ node: node ?? 0, age: age ?? 0 }));
     return {
       node: wire.node,
       incarnation: readIncarnation(wire.incarnation),
@@ -91,12 +88,19 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       granted: wire.granted,
       why: wire.why,
       holder: wire.holder ? { epoch: readEpoch(wire.holder), members: readIds(wire.holders) } : undefined,
-      former: wire.former.flatMap(({ node, epoch }) =>
-        node && epoch ? { node, epoch: readEpoch(epoch) } : [],
-      ),
+      former: wire.former.flatMap(readFormerHolder),
       ...(wire.uptime > 0 && { history: { uptime: wire.uptime, grants } }),
     };
   });
+}
+
+function readFormerHolder({ node, epoch, boots }: picket.FormerHolder.$Properties): readonly FormerHolder[] {
+  if (!node || !epoch) return [];
+  const granted = (boots ?? []).map(({ boot, view }) => ({
+    boot: readIncarnation({ boot: boot ?? null }).boot,
+    view: readNumber(view ?? 0),
+  }));
+  return [{ node, epoch: readEpoch(epoch), ...(granted.length > 0 && { boots: granted }) }];
 }
 
 function writeAge(age: number): number {

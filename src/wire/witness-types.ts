@@ -40,15 +40,19 @@ export interface WitnessAnswer {
 /** When the witness last granted each node a request. A node that is not listed has had no grant for `uptime`. */
 export interface GrantHistory {
   readonly uptime: Millis;
-  readonly grants: readonly {
-    readonly node: NodeId;
-    readonly incarnation: Incarnation;
-    readonly age: Millis;
-  }[];
+  readonly grants: readonly { readonly node: NodeId; readonly age: Millis }[];
 }
 
 /** A node that no longer holds the vote, and the last view with that node that was granted the vote. */
 export interface FormerHolder {
   readonly node: NodeId;
   readonly epoch: Epoch;
+  /** The last boots in which the node was granted a request. Older witnesses report none. */
+  readonly boots?: readonly GrantedBoot[];
+}
+
+export interface GrantedBoot {
+  readonly boot: string;
+  /** The number of the first view for which this boot was granted a request. */
+  readonly view: number;
 }

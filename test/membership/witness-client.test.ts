@@ -167,20 +167,17 @@ test('a view that takes over the vote learns when its former member was last gra
   ];
   let wish = both;
   const [survivor, lost] = [await asking(1, () => wish), await asking(2, () => both)];
-  const { boot } = member(2).incarnation;
   await pass(3);
   lost.stop();
   await pass(5);
   expect([lost.grantedAt(), survivor.lastGrantTo(2)]).toEqual([3_000, 3_000]);
-  expect(survivor.silence(alone.epoch, 2, boot)).toBe(0);
+  expect(survivor.silence(alone.epoch, 2)).toBe(0);
   wish = alone;
   await pass(2);
-  expect(survivor.silence(alone.epoch, 2, boot)).toBe(7_000);
-  // If the grant went to a later boot, the time counts from the takeover.
-  expect(survivor.silence(alone.epoch, 2, 'an earlier boot')).toBe(1_000);
+  expect(survivor.silence(alone.epoch, 2)).toBe(7_000);
   cut();
   await pass(10);
-  expect(survivor.silence(alone.epoch, 2, boot)).toBe(0);
+  expect(survivor.silence(alone.epoch, 2)).toBe(0);
 });
 
 test('with a witness of an earlier version, the time counts from when the view obtained the vote', async () => {
@@ -191,5 +188,5 @@ test('with a witness of an earlier version, the time counts from when the view o
   wish = { epoch: epoch(2, 1), members: [1] };
   await pass(4);
   expect(survivor.lastGrantTo(2)).toBeUndefined();
-  expect(survivor.silence(wish.epoch, 2, member(2).incarnation.boot)).toBe(3_000);
+  expect(survivor.silence(wish.epoch, 2)).toBe(3_000);
 });

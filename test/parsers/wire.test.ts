@@ -21,6 +21,10 @@ const head = {
   witness: fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('hex')),
 };
 const members = fc.array(nodeId, { maxLength: 16 });
+const grantedBoots = fc.array(
+  fc.record({ boot: incarnation.map(({ boot }) => boot), view: fc.maxSafeNat() }),
+  { minLength: 1, maxLength: 2 },
+);
 const request: fc.Arbitrary<WitnessRequest> = fc.record({
   ...head,
   vote: fc.option(fc.record({ epoch, members, lease: fc.nat() }), { nil: undefined }),
@@ -30,7 +34,10 @@ const answer: fc.Arbitrary<WitnessAnswer> = fc.record({
   granted: fc.boolean(),
   why: shortText,
   holder: fc.option(fc.record({ epoch, members }), { nil: undefined }),
-  former: fc.array(fc.record({ node: nodeId, epoch }), { maxLength: 8 }),
+  former: fc.array(
+    fc.record({ node: nodeId, epoch, boots: grantedBoots }, { requiredKeys: ['node', 'epoch'] }),
+    { maxLength: 8 },
+  ),
 });
 
 test('witness requests and responses are read as they were written', () => {

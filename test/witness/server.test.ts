@@ -57,12 +57,12 @@ function fixture(store?: (vote: StoredVote) => Promise<void>) {
   };
 }
 
-test('the vote is stored before it is given, and once for each view', async () => {
+test('the vote is stored before it is given, and once for each view and boot', async () => {
   const { ask, written } = fixture();
   expect(await ask(1, 1, [1, 2])).toMatchObject({ granted: true, why: '', holder: { members: [1, 2] } });
   expect(written).toMatchObject([{ epoch: { number: 1, proposer: 1 }, members: [1, 2], lease: LEASE }]);
-  expect(await ask(2, 1, [1, 2])).toMatchObject({ granted: true });
-  expect(written).toHaveLength(1);
+  for (const node of [2, 1, 2]) expect(await ask(node, 1, [1, 2])).toMatchObject({ granted: true });
+  expect(written).toHaveLength(2);
 });
 
 test('the first request is only an introduction and changes nothing', async () => {
@@ -98,9 +98,22 @@ test('the last vote of a former holder is reported, also after a restart', async
   restart();
   expect((await ask(1, 7))?.former).toEqual([{ node: 2, epoch: epoch(5, 1) }]);
   clock.advance(LEASE + 1);
-  expect((await ask(2, 8))?.former).toEqual([{ node: 1, epoch: epoch(7, 1) }]);
+  expect((await ask(2, 8))?.former).toMatchObject([{ node: 1, epoch: epoch(7, 1) }]);
   clock.advance(LEASE + 1);
-  expect((await ask(1, 9))?.former).toEqual([{ node: 2, epoch: epoch(8, 2) }]);
+  expect((await ask(1, 9))?.former).toMatchObject([{ node: 2, epoch: epoch(8, 2) }]);
+});
+
+test('the last two boots of a former holder are reported, also after a restart', async () => {
+  const { ask, asker, request, send, restart } = fixture();
+  const boots = ['1', '2', '3'].map((digit) => incarnation(2).boot.replace(/^./, digit));
+  await ask(1, 5, [1, 2]);
+  for (const [index, boot] of [...boots, boots[1] as string].entries())
+    await send(asker.seal({ ...request(2, 5 + index, [1, 2]), incarnation: { boot, count: 1 } }));
+  restart();
+  expect((await ask(1, 9))?.former[0]?.boots).toEqual([
+    { boot: boots[1], view: 6 },
+    { boot: boots[2], view: 7 },
+  ]);
 });
 
 test('a replayed request gets no reply and does not keep its sender alive', async () => {

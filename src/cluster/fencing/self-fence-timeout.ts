@@ -40,7 +40,7 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
    */
   readonly echoAge: (member: Member, node: NodeId) => Promise<Millis | undefined>;
   /** See QuorumWatch.witnessSilence. */
-  readonly witnessSilence: (view: View, node: NodeId, boot: string) => Millis;
+  readonly witnessSilence: (view: View, node: NodeId) => Millis;
 }
 
 interface Silence {
@@ -100,7 +100,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     let recorded: WaitState = 'nothing';
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
       // This is read first, so that it covers a period that ends when the members' periods end.
-      const ungranted = deps.witnessSilence(view, node, terms.boot);
+      const ungranted = deps.witnessSilence(view, node);
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
       if (!deps.isBoundByTerms(node)) {

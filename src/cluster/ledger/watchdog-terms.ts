@@ -132,10 +132,11 @@ export function countedOn(ledger: Ledger, node: NodeId): WatchdogTerms | undefin
  */
 export function isBoundByTerms(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const published = ledger.get(watchdogKey(node))?.stamp.epoch;
-  const isOfLaterBoot = ({ epoch }: FormerHolder): boolean =>
-    compareEpochs(epoch, published) > 0 &&
-    epoch.proposer === node &&
-    epoch.incarnation.boot !== watchdogTerms(ledger, node)?.boot;
+  const boot = watchdogTerms(ledger, node)?.boot;
+  const isOfLaterBoot = ({ epoch, boots = [] }: FormerHolder): boolean =>
+    boots.some((one) => one.boot !== boot && one.view > (published?.number ?? 0)) ||
+    // An older witness reveals only the boot of the proposer.
+    (compareEpochs(epoch, published) > 0 && epoch.proposer === node && epoch.incarnation.boot !== boot);
   return (
     dependsOnWitness(ledger, node, former) && !former.some((one) => one.node === node && isOfLaterBoot(one))
   );

@@ -52,7 +52,7 @@ export interface QuorumWatch {
   readonly grantedAt: WitnessClient['grantedAt'];
   readonly lastGrantTo: WitnessClient['lastGrantTo'];
   /** See WitnessClient.silence. Infinity if the members are a majority without the witness. */
-  witnessSilence(view: View, node: NodeId, boot: string): Millis;
+  witnessSilence(view: View, node: NodeId): Millis;
   readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
   readonly witnessKey: WitnessClient['key'];
@@ -220,9 +220,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     },
     grantedAt: () => client?.grantedAt(),
     lastGrantTo: (node) => client?.lastGrantTo(node),
-    witnessSilence({ epoch, members }, node, boot) {
+    witnessSilence({ epoch, members }, node) {
       const isMajority = judgeQuorum({ ...votes(), twoNode: false }, idsOf(members)).quorate;
-      return client === undefined || isMajority ? Infinity : client.silence(epoch, node, boot);
+      return client === undefined || isMajority ? Infinity : client.silence(epoch, node);
     },
     hasOwnVote() {
       const view = deps.membership().agreement.activeView;

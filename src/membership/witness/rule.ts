@@ -11,7 +11,7 @@
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import type { Epoch, NodeId } from '#src/wire/types.ts';
-import type { FormerHolder, VoteWish } from '#src/wire/witness-types.ts';
+import type { FormerHolder, GrantedBoot, VoteWish } from '#src/wire/witness-types.ts';
 
 /** The part of the vote that must survive a restart of the witness. */
 export interface StoredVote {
@@ -20,6 +20,8 @@ export interface StoredVote {
   readonly lease: Millis;
   /** Shows that a node has not had the vote since it left. Older versions drop this field when they store a vote. */
   readonly former?: readonly FormerHolder[];
+  /** The last boots in which each node was granted a request, by node ID. Older versions drop this field too. */
+  readonly boots?: Readonly<Record<NodeId, readonly GrantedBoot[]>>;
 }
 
 export interface Holder extends StoredVote {
@@ -53,6 +55,7 @@ export function judgeVote(
     members,
     lease: Math.min(Math.max(lease, SHORTEST_LEASE), LONGEST_LEASE),
     former: formerHolders(holder, members),
+    ...(holder?.boots && { boots: holder.boots }),
     heard: now,
   };
   const grant: Judgement = { granted: true, why: '', holder: next };
@@ -77,8 +80,18 @@ function formerHolders(holder: Holder | undefined, members: readonly NodeId[]): 
   return [...(holder.former ?? []), ...last].filter(({ node }) => !members.includes(node));
 }
 
+/** Records that the node is granted a request in that boot. */
+export function withBoot(holder: Holder, node: NodeId, boot: string): Holder {
+  const known = holder.boots?.[node] ?? [];
+  if (known.some((one) => one.boot === boot)) return holder;
+  // The previous boot is kept, so that a delayed request from an earlier boot cannot hide the current one.
+  const boots = [...known.slice(-1), { boot, view: holder.epoch.number }];
+  return { ...holder, boots: { ...holder.boots, [node]: boots } };
+}
+
 /** Whether two votes have the same stored form, so that no write is needed. */
 export function sameVote(a: StoredVote | undefined, b: StoredVote | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
-  return compareEpochs(a.epoch, b.epoch) === 0 && a.lease === b.lease && `${a.members}` === `${b.members}`;
+  const isSameView = compareEpochs(a.epoch, b.epoch) === 0 && `${a.members}` === `${b.members}`;
+  return isSameView && a.lease === b.lease && a.boots === b.boots;
 }

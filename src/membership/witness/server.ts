@@ -7,13 +7,14 @@
 
 import { type Host, HostError, type Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer } from '#src/wire/seal.ts';
-import type { Incarnation, NodeId } from '#src/wire/types.ts';
+import type { NodeId } from '#src/wire/types.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import { type Holder, judgeVote, type StoredVote, sameVote } from './rule.ts';
+import { type Holder, judgeVote, type StoredVote, sameVote, withBoot } from './rule.ts';
 
 export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
   readonly keys: ClusterKeys;
@@ -39,7 +40,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   const sequences = new Map<string, number>();
   let holder: Holder | undefined = deps.initial && { ...deps.initial, heard: clock.now() };
   const startedAt = clock.now();
-  const lastGrants = new Map<NodeId, { readonly incarnation: Incarnation; readonly at: Millis }>();
+  const lastGrants = new Map<NodeId, Millis>();
   let name = newName();
   const enqueue = createQueue();
 
@@ -61,28 +62,31 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
 
   function history(): GrantHistory {
     const now = clock.now();
-    const grants = [...lastGrants].map(([node, { incarnation, at }]) => ({
-      node,
-      incarnation,
-      age: now - at,
-    }));
+    const grants = [...lastGrants].map(([node, at]) => ({ node, age: now - at }));
     return { uptime: now - startedAt, grants };
   }
 
-  async function judge({ node, vote }: WitnessRequest): Promise<{ granted: boolean; why: string }> {
+  async function judge({
+    node,
+    incarnation,
+    vote,
+  }: WitnessRequest): Promise<{ granted: boolean; why: string }> {
     if (vote === undefined) return { granted: false, why: 'no vote was requested' };
     const before = holder;
-    const { granted, why, holder: after } = judgeVote(before, node, vote, clock.now());
-    if (!granted || after === undefined) return { granted, why };
+    const { granted, why, holder: next } = judgeVote(before, node, vote, clock.now());
+    if (!granted || next === undefined) return { granted, why };
+    const after = withBoot(next, node, incarnation.boot);
     if (!sameVote(before, after)) {
       try {
-        const { epoch, members, lease, former = [] } = after;
-        await deps.store({ epoch, members, lease, former });
+        const { epoch, members, lease, former = [], boots = {} } = after;
+        await deps.store({ epoch, members, lease, former, boots });
       } catch (error) {
         if (!(error instanceof HostError)) throw error;
         log.error({ error: error.message }, 'cannot store the vote; refusing the request');
         return { granted: false, why: 'the witness cannot store the vote' };
       }
+    }
+    if (!sameEpoch(before?.epoch, after.epoch)) {
       const { number, proposer } = after.epoch;
       log.info({ view: `${number}.${proposer}`, members: after.members }, 'vote granted');
     }
@@ -98,8 +102,8 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const known = request.witness === name;
     if (known && isReplayed(request)) return undefined;
     const verdict = known ? await judge(request) : { granted: false, why: 'the witness has restarted' };
-    if (verdict.granted) lastGrants.set(node, { incarnation, at: clock.now() });
-    const former = holder?.former ?? [];
+    if (verdict.granted) lastGrants.set(node, clock.now());
+    const former = (holder?.former ?? []).map((one) => ({ ...one, boots: holder?.boots?.[one.node] ?? [] }));
     const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder, former };
     return answers.seal(encodeWitnessAnswer({ ...answer, history: history() }));
   }
