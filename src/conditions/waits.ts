@@ -17,6 +17,8 @@ import { run, type Step } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
 type Nodes = { readonly nodes: readonly string[] };
+/** Undefined if `picket fence` would be refused. */
+type Fence = { readonly fence: Step | undefined };
 type Unfenceable = { readonly unfenceable?: readonly string[] };
 type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };
 /** `subject` is the name of the node, or `this node`. */
@@ -436,8 +438,8 @@ export const WAITS = {
     area: 'services',
     meaning: 'A node will be rebooted or reset once its services have moved.',
     /** `cause`: why a reset is required; undefined for a reboot. */
-    render({ node, who, cause, fence }: Named<'node' | 'who'> & { cause: string | undefined; fence: Step }) {
-      const reset = advise`another node then fences it. To fence it now, with its services still running, run on ${fence.on ?? 'another node'}: ${fence}`;
+    render({ node, who, cause, fence }: Named<'node' | 'who'> & { cause: string | undefined } & Fence) {
+      const reset = advise`another node then fences it. To fence it now, with its services still running, ${fenceOrReset(fence)}`;
       return {
         summary:
           cause === undefined
@@ -475,9 +477,9 @@ export const WAITS = {
     severity: 'warning',
     area: 'services',
     meaning: 'A reboot or reset was aborted.',
-    render({ node, who, isReset, cause, fence }: Reboot & Named<'cause'> & { fence: Step }) {
+    render({ node, who, isReset, cause, fence }: Reboot & Named<'cause'> & Fence) {
       const retry = isReset
-        ? advise`to retry, run on ${fence.on ?? 'another node'}: ${fence}`
+        ? advise`to retry, ${fenceOrReset(fence)}`
         : advise`to retry, run: ${picket('reboot', node)}`;
       return {
         summary: `${isReset ? 'reset' : 'reboot'} of ${node}${requestedBy(who)} was aborted: ${cause}`,
@@ -795,4 +797,9 @@ function retryStart(facts: Retry): readonly Advice[] {
 
 function notRebooted(nodes: readonly string[]): string {
   return nodes.length === 0 ? '' : `. Remaining: ${nodes.join(', ')}`;
+}
+
+function fenceOrReset(fence: Step | undefined): Advice {
+  if (fence === undefined) return advise`reset it with its BMC or power button`;
+  return advise`run on ${fence.on ?? 'another node'}: ${fence}`;
 }

@@ -1,6 +1,8 @@
 /** The part of cluster.xml that determines quorum. */
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Votes } from '#src/membership/quorum.ts';
+import { deviceMethods } from '#src/fencing/agents/device-list.ts';
+import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
 
 export function votesOf({ nodes, quorum }: ClusterConfig): Votes {
   return {
@@ -9,6 +11,13 @@ export function votesOf({ nodes, quorum }: ClusterConfig): Votes {
     twoNode: quorum.twoNode,
     ...(quorum.witness && { witness: quorum.witness.votes }),
   };
+}
+
+/** Whether `picket fence` can power off the node. That requires a fence device, and quorum among the other members. */
+export function isFenceable(config: ClusterConfig, node: NodeId, members: readonly NodeId[]): boolean {
+  const others = members.filter((id) => id !== node);
+  const hasDevice = config.nodes.some((one) => one.id === node && deviceMethods(one).length > 0);
+  return hasDevice && judgeQuorum(votesOf(config), others, true).quorate;
 }
 
 /** Whether an operator may have a node without a view fence its peer. Only one of two nodes has quorum on its own. */

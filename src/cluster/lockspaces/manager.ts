@@ -4,7 +4,7 @@ import type { LockspaceAnswer, LockspaceBoots, LockspaceOrder } from '#src/clust
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { isFenceable } from '#src/cluster/ledger/votes.ts';
 import { createLockspaceKeeper, type LockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
 import { createLockspaceRounds, type LockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
 import { createShare, type Share } from '#src/cluster/lockspaces/share.ts';
@@ -16,12 +16,10 @@ import {
 } from '#src/cluster/lockspaces/shown.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 
 export interface LockspaceManagerDeps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
@@ -162,11 +160,10 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
     const plans = rounds?.known() ?? [];
     const before = shown.lockspaces;
     const seen = { plans, restarting: restarting(), undecided, nodeName, now: clock.wall(), before };
-    const unfenceable = parts.config().nodes.flatMap((one) => {
-      const others = members.flatMap(({ id }) => (id === one.id ? [] : id));
-      const keepsQuorum = judgeQuorum(votesOf(parts.config()), others, true).quorate;
-      return deviceMethods(one).length > 0 && keepsQuorum ? [] : one.id;
-    });
+    const present = members.map(({ id }) => id);
+    const unfenceable = parts
+      .config()
+      .nodes.flatMap(({ id }) => (isFenceable(parts.config(), id, present) ? [] : id));
     const next = showLockspaces({ ...seen, unfenceable });
     shown = { ...next, epoch };
     share?.show(next);

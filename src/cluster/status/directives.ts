@@ -12,6 +12,7 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isFenceable } from '#src/cluster/ledger/votes.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -143,15 +144,22 @@ function issuedBy({ who, since }: DirectiveRecord): Said {
   return { who, since };
 }
 
-/** The command that fences a node. It must run on another member, because a node cannot fence itself. */
-function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput): Step {
+/** The command that fences a node, unless it would be refused. It must run on another member. */
+function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput): Step | undefined {
   const { nodes } = config;
-  const other = nodes.find(({ id }) => id !== node && nodeRecord(ledger, id).standing === 'member');
+  const members = nodes.flatMap(({ id }) => (nodeRecord(ledger, id).standing === 'member' ? id : []));
+  if (!isFenceable(config, node, members)) return undefined;
+  const other = nodes.find(({ id }) => id !== node && members.includes(id));
   const name = nodes.find(({ id }) => id === node)?.name ?? String(node);
   return { ...picket('fence', name), ...(other && { on: other.name }) };
 }
 
-function rebootWait(name: string, record: DirectiveRecord, standing: NodeStanding, fence: Step): Condition {
+function rebootWait(
+  name: string,
+  record: DirectiveRecord,
+  standing: NodeStanding,
+  fence: Step | undefined,
+): Condition {
   const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
   const facts = { node: name, who, since, isReset, fence };

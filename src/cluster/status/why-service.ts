@@ -4,6 +4,7 @@ import type { Explanation, Why } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isFenceable } from '#src/cluster/ledger/votes.ts';
 import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { mentions } from '#src/conditions/format.ts';
@@ -101,10 +102,11 @@ function stuck({ service: { id }, entry, input }: Case, where: string): Answer {
   // The state is passed as `stopped` so that whyOf omits the remedy, which belongs in `next`.
   const why = whyOf(id, { ...entry, state: 'stopped' }, nodes).text;
   const cleanup = cleanUp(id, entry, nodes);
-  const other = nodes.find((node) => node.id !== entry.owner && isMember(node.id, input));
+  const members = nodes.flatMap((node) => (isMember(node.id, input) ? node.id : []));
+  const other = nodes.find((node) => node.id !== entry.owner && members.includes(node.id));
   const name = nameOf(entry.owner, input);
   const fence =
-    entry.state === 'failed' && other !== undefined
+    entry.state === 'failed' && other !== undefined && isFenceable(input.config, entry.owner, members)
       ? [
           advise`or fence ${name}, which also stops its other services. Run on ${other.name}: ${{ ...picket('fence', name), on: other.name }}`,
         ]
