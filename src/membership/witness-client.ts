@@ -16,14 +16,11 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
-import type { FormerHolder, GrantHistory, WitnessAnswer } from '#src/wire/witness-types.ts';
+import type { FormerHolder, GrantHistory, VoteWish, WitnessAnswer } from '#src/wire/witness-types.ts';
 import { compareEpochs, sameEpoch, sameIncarnation } from './epoch.ts';
 import type { Epoch, Member, NodeId } from './types.ts';
 
-export interface Wish {
-  readonly epoch: Epoch;
-  readonly members: readonly NodeId[];
-}
+export type Wish = Omit<VoteWish, 'lease'>;
 
 export interface WitnessClientDeps extends Pick<Host, 'datagrams' | 'random' | 'clock' | 'log'> {
   readonly self: Member;

@@ -24,7 +24,7 @@ export interface Powered {
   readonly daemon: object | undefined;
   /** The watchdog timer of the host's BMC; undefined while none runs. */
   bmcTimer(): BmcTimer | undefined;
-  /** `shot` means that the fence device powered the host off. Otherwise mains power is lost. */
+  /** `fence` means that the fence device powered the host off. Otherwise mains power is lost. */
   powerOff(how?: 'mains' | 'fence'): void;
   powerOn(): void;
 }

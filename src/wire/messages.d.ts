@@ -2856,6 +2856,9 @@ export namespace picket {
         /** WitnessRequest lease. */
         lease: number;
 
+        /** WitnessRequest incarnations. */
+        incarnations: picket.Member.$Properties[];
+
         /**
          * Encodes the specified WitnessRequest message. Does not implicitly {@link picket.WitnessRequest.verify|verify} messages.
          * @param message WitnessRequest message or plain object to encode
@@ -2900,6 +2903,9 @@ export namespace picket {
 
             /** WitnessRequest lease */
             lease?: (number|null);
+
+            /** WitnessRequest incarnations */
+            incarnations?: (picket.Member.$Properties[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

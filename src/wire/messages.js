@@ -7316,6 +7316,7 @@ export const picket = $root.picket = (() => {
          * @property {picket.Epoch.$Properties|null} [epoch] WitnessRequest epoch
          * @property {Array.<number>|null} [members] WitnessRequest members
          * @property {number|null} [lease] WitnessRequest lease
+         * @property {Array.<picket.Member.$Properties>|null} [incarnations] WitnessRequest incarnations
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7342,6 +7343,7 @@ export const picket = $root.picket = (() => {
          */
         const WitnessRequest = function (properties) {
             this.members = [];
+            this.incarnations = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -7405,6 +7407,14 @@ export const picket = $root.picket = (() => {
         WitnessRequest.prototype.lease = 0;
 
         /**
+         * WitnessRequest incarnations.
+         * @member {Array.<picket.Member.$Properties>} incarnations
+         * @memberof picket.WitnessRequest
+         * @instance
+         */
+        WitnessRequest.prototype.incarnations = $util.emptyArray;
+
+        /**
          * Encodes the specified WitnessRequest message. Does not implicitly {@link picket.WitnessRequest.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessRequest
@@ -7434,6 +7444,9 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 6, wireType 2 =*/50).uint32s(message.members);
             if (message.lease != null && $Object.hasOwnProperty.call(message, "lease") && message.lease !== 0)
                 writer.uint32(/* id 7, wireType 0 =*/56).uint32(message.lease);
+            if (message.incarnations != null && message.incarnations.length)
+                for (let i = 0; i < message.incarnations.length; ++i)
+                    $root.picket.Member.encode(message.incarnations[i], writer.uint32(/* id 8, wireType 2 =*/66).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7538,6 +7551,14 @@ export const picket = $root.picket = (() => {
                             message.lease = value;
                         else
                             delete message.lease;
+                        continue;
+                    }
+                case 8: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.incarnations && message.incarnations.length))
+                            message.incarnations = [];
+                        message.incarnations.push($root.picket.Member.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
                 }

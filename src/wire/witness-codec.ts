@@ -3,11 +3,13 @@ import {
   bootBytes,
   readEpoch,
   readIncarnation,
+  readMember,
   readNumber,
   tryDecode,
   WireError,
   writeEpoch,
   writeIncarnation,
+  writeMember,
 } from './epochs.ts';
 import { picket } from './messages.js';
 import type { FormerHolder, WitnessAnswer, WitnessRequest } from './witness-types.ts';
@@ -33,6 +35,7 @@ export function encodeWitnessRequest({
     epoch: vote === undefined ? null : writeEpoch(vote.epoch),
     members: [...(vote?.members ?? [])],
     lease: vote?.lease ?? 0,
+    incarnations: (vote?.incarnations ?? []).map(writeMember),
   }).finish();
 }
 
@@ -40,8 +43,14 @@ export function decodeWitnessRequest(bytes: Uint8Array): WitnessRequest | undefi
   return tryDecode(() => {
     const wire = picket.WitnessRequest.decode(bytes);
     if (wire.node < 1) throw new WireError('no sender');
+    const incarnations = wire.incarnations.map(readMember);
     const vote = wire.epoch
-      ? { epoch: readEpoch(wire.epoch), members: readIds(wire.members), lease: wire.lease }
+      ? {
+          epoch: readEpoch(wire.epoch),
+          members: readIds(wire.members),
+          lease: wire.lease,
+          ...(incarnations.length > 0 && { incarnations }),
+        }
       : undefined;
     return {
       node: wire.node,

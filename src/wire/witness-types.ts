@@ -1,6 +1,6 @@
 /** Messages between a node and the witness. Data only. */
 import type { Millis } from '#src/host/ports.ts';
-import type { Epoch, Incarnation, NodeId } from './types.ts';
+import type { Epoch, Incarnation, Member, NodeId } from './types.ts';
 
 /** `sequence` increases with every request, so (node, incarnation, sequence) identifies a request. */
 export interface WitnessRequest {
@@ -16,6 +16,8 @@ export interface WitnessRequest {
 export interface VoteWish {
   readonly epoch: Epoch;
   readonly members: readonly NodeId[];
+  /** The incarnations of the members, as far as they are known. Older nodes send none. */
+  readonly incarnations?: readonly Member[];
   /** How long the view keeps the vote without contact from any of its members. */
   readonly lease: Millis;
 }
@@ -47,12 +49,12 @@ export interface GrantHistory {
 export interface FormerHolder {
   readonly node: NodeId;
   readonly epoch: Epoch;
-  /** The last boots in which the node was granted a request. Older witnesses report none. */
+  /** The last boots in which the node held the vote. Older witnesses report none. */
   readonly boots?: readonly GrantedBoot[];
 }
 
 export interface GrantedBoot {
   readonly boot: string;
-  /** The number of the first view for which this boot was granted a request. */
+  /** The number of the last view with this boot that was granted the vote. */
   readonly view: number;
 }

@@ -62,7 +62,7 @@ test('no secret leaves the daemon, regardless of what its programs print', async
   const answer = await asked(world, world.host(1).daemon?.service(command));
   expect(answer.code).not.toBe('SUCCESS');
   const explained = await asked(world, world.host(1).daemon?.explain('service:web'));
-  world.host(2).powerOff('shot');
+  world.host(2).powerOff('fence');
   await world.until('a fence has failed', () =>
     eventsOf(world, 1).some(({ name }) => name === 'fence.failed'),
   );

@@ -111,8 +111,8 @@ test('the last two boots of a former holder are reported, also after a restart',
     await send(asker.seal({ ...request(2, 5 + index, [1, 2]), incarnation: { boot, count: 1 } }));
   restart();
   expect((await ask(1, 9))?.former[0]?.boots).toEqual([
-    { boot: boots[1], view: 6 },
     { boot: boots[2], view: 7 },
+    { boot: boots[1], view: 8 },
   ]);
 });
 

@@ -40,7 +40,7 @@ export const EVIDENCE: readonly Sabotage[] = [
     what: 'A false off is accepted as evidence although the host still feeds the same BMC.',
     rules: ['L2'],
     patches: [
-      { file: READINGS, find: 'return sure > keepalive ?', replace: 'return sure > -Infinity ?' },
+      { file: READINGS, find: 'return sure > keepalive', replace: 'return sure > -Infinity' },
     ],
     seeds: 0,
     scenario: 'fast-failover-false-off-while-fed',

@@ -101,9 +101,11 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     while (!stopped.signal.aborted && fences.lost().includes(node)) {
       // This is read first, so that it covers a period that ends when the members' periods end.
       const ungranted = deps.witnessSilence(view, node);
+      // The witness's report is unavailable once the grant has expired, so it must be read together with `ungranted`.
+      const isBound = deps.isBoundByTerms(node);
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
-      if (!deps.isBoundByTerms(node)) {
+      if (!isBound || !deps.isBoundByTerms(node)) {
         if (recorded !== 'independent')
           fences.awaitingTimeout(node, textFor('independent', name), null, false);
         recorded = 'independent';

@@ -247,7 +247,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       ping.start();
       await watch.start();
     },
-    proposing: (epoch, members) => watch.proposing(epoch, idsOf(members)),
+    proposing: watch.proposing,
     votePromised: watch.promised,
     isIndependent,
     isBoundByTerms: ({ epoch }, node) =>

@@ -40,7 +40,7 @@ export interface QuorumWatch {
   /** The verdict on the active view. */
   now(): QuorumVerdict;
   /** Requests the witness's vote if it is useful. If it is decisive, waits for it for up to two keepalives. */
-  proposing(epoch: Epoch, members: readonly NodeId[]): Promise<void>;
+  proposing(epoch: Epoch, members: readonly Member[]): Promise<void>;
   /** Whether the witness has promised its vote to the view that this node is about to propose. */
   promised(): boolean;
   /** Whether this node itself has the witness's vote, for its active view or while it takes over a watchdog. */
@@ -151,7 +151,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       const needsNewView =
         agreement.isCoordinator &&
         (!judge(view.epoch, members).quorate || (witness?.optional === true && isOvertaken(view)));
-      return useful({ epoch: needsNewView ? next() : view.epoch, members });
+      return useful({ epoch: needsNewView ? next() : view.epoch, members, incarnations: view.members });
     }
     return startUpWish() ?? lastViewWish();
   }
@@ -166,7 +166,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     const isBetweenViews =
       deps.hasFeeder() && deps.membership().state !== 'joining' && view.members.length > 1;
     if (!deps.isTakingOver() && !isBetweenViews) return undefined;
-    return useful({ epoch: view.epoch, members: idsOf(view.members) });
+    return useful({ epoch: view.epoch, members: idsOf(view.members), incarnations: view.members });
   }
 
   function startUpWish(): Wish | undefined {
@@ -174,7 +174,11 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return undefined;
     const { missing, keepsProofs } = decision.decision;
     const members = deps.config().nodes.flatMap(({ id }) => (missing.includes(id) ? [] : id));
-    return keepsProofs || mayFenceAtStartUp() ? useful({ epoch: next(), members }) : undefined;
+    const incarnations = members.flatMap((id) => {
+      const { incarnation } = id === self.id ? self : (deps.membership().peer(id)?.heartbeat ?? {});
+      return incarnation === undefined ? [] : { id, incarnation };
+    });
+    return keepsProofs || mayFenceAtStartUp() ? useful({ epoch: next(), members, incarnations }) : undefined;
   }
 
   function promised(): boolean {
@@ -202,14 +206,15 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     votes,
     judge,
     now,
-    async proposing(epoch, members) {
+    async proposing(epoch, incarnations) {
+      const members = idsOf(incarnations);
       if (client === undefined || useful({ epoch, members }) === undefined) return;
       const isDecisive = !count(members, false).quorate;
       // If the proposal failed because the peer has died, the moved vote would contradict `lastVote` (witness-role.ts).
       const areHolders = members.length > 1 && members.every((id) => client.state.holders.includes(id));
       if (witness?.optional && areHolders && !isDecisive) return;
       if (isDecisive) await deps.yieldToPeer();
-      const asked = client.ask({ epoch, members });
+      const asked = client.ask({ epoch, members, incarnations });
       if (isDecisive) await asked;
     },
     promised,

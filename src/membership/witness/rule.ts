@@ -10,7 +10,7 @@
  */
 import type { Millis } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
-import type { Epoch, NodeId } from '#src/wire/types.ts';
+import type { Epoch, Member, NodeId } from '#src/wire/types.ts';
 import type { FormerHolder, GrantedBoot, VoteWish } from '#src/wire/witness-types.ts';
 
 /** The part of the vote that must survive a restart of the witness. */
@@ -20,7 +20,7 @@ export interface StoredVote {
   readonly lease: Millis;
   /** Shows that a node has not had the vote since it left. Older versions drop this field when they store a vote. */
   readonly former?: readonly FormerHolder[];
-  /** The last boots in which each node was granted a request, by node ID. Older versions drop this field too. */
+  /** The last boots in which each node held the vote, by node ID. Older versions drop this field too. */
   readonly boots?: Readonly<Record<NodeId, readonly GrantedBoot[]>>;
 }
 
@@ -80,13 +80,14 @@ function formerHolders(holder: Holder | undefined, members: readonly NodeId[]): 
   return [...(holder.former ?? []), ...last].filter(({ node }) => !members.includes(node));
 }
 
-/** Records that the node is granted a request in that boot. */
-export function withBoot(holder: Holder, node: NodeId, boot: string): Holder {
-  const known = holder.boots?.[node] ?? [];
-  if (known.some((one) => one.boot === boot)) return holder;
+/** Records that the member holds the vote in its boot. It may rely on the proposer's grant, and never contact the witness. */
+export function withBoot(holder: Holder, { id, incarnation: { boot } }: Member): Holder {
+  const known = holder.boots?.[id] ?? [];
+  const view = holder.epoch.number;
+  if (known.some((one) => one.boot === boot && one.view === view)) return holder;
   // The previous boot is kept, so that a delayed request from an earlier boot cannot hide the current one.
-  const boots = [...known.slice(-1), { boot, view: holder.epoch.number }];
-  return { ...holder, boots: { ...holder.boots, [node]: boots } };
+  const boots = [...known.filter((one) => one.boot !== boot).slice(-1), { boot, view }];
+  return { ...holder, boots: { ...holder.boots, [id]: boots } };
 }
 
 /** Whether two votes have the same stored form, so that no write is needed. */

@@ -75,7 +75,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const before = holder;
     const { granted, why, holder: next } = judgeVote(before, node, vote, clock.now());
     if (!granted || next === undefined) return { granted, why };
-    const after = withBoot(next, node, incarnation.boot);
+    const after = (vote.incarnations ?? [{ id: node, incarnation }]).reduce(withBoot, next);
     if (!sameVote(before, after)) {
       try {
         const { epoch, members, lease, former = [], boots = {} } = after;
