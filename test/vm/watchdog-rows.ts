@@ -41,6 +41,8 @@ async function fenceAfter(
 
 /** A busy emulated host feeds its BMC slowly, and then withdraws the timer as evidence for five minutes. */
 async function timerIsAnnounced(pair: VirtualPair, host: string): Promise<void> {
+  // The kernel polls the BMC at the lowest priority, and the guests compete for the only CPU.
+  await pair.shell(host, 'renice -n -10 -p "$(pgrep -x kipmi0)"');
   const isAnnounced = async () => {
     const status = await pair.status(host);
     return (status && !conditionsOf(status).some(({ code }) => code.startsWith('watchdog.'))) || undefined;
