@@ -40,8 +40,8 @@ export interface FitnessWatch {
   refresh(): Promise<void>;
   /** The findings that this node would publish with that configuration. */
   predict(config: ClusterConfig): Promise<FitnessRecord>;
-  /** Replaces the findings about a guest, which guests/warnings.ts checks. */
-  guestChecked(guest: string, findings: readonly FitnessFinding[]): void;
+  /** Replaces the findings that one check, named by `source`, has about a guest. */
+  guestChecked(guest: string, findings: readonly FitnessFinding[], source?: string): void;
   /** Must be called when the ledger or the view has changed. */
   follow(): void;
   warnings(): readonly Condition[];
@@ -58,7 +58,7 @@ const NAMES_SHOWN = 3;
 
 export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   const { self, boot, clock, nodeName: node } = deps;
-  const guests = new Map<string, readonly FitnessFinding[]>();
+  const guests = new Map<string, readonly [guest: string, findings: readonly FitnessFinding[]]>();
   let seen: readonly Unmet[] | undefined;
   let confirmed: readonly Unmet[] | undefined;
   let record: FitnessRecord | undefined;
@@ -93,7 +93,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
 
   function recordOf(config: ClusterConfig, unmet: readonly Unmet[]): FitnessRecord {
     const kept = guestsOf(config);
-    const ofGuests = [...guests].flatMap(([guest, findings]) => {
+    const ofGuests = [...guests.values()].flatMap(([guest, findings]) => {
       const service = kept.get(guest)?.service;
       return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
     });
@@ -148,18 +148,21 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
         await deps.nextChange();
     },
     predict: async (config) => recordOf(config, withoutDuplicates((await deps.check(config, 'all')).unmet)),
-    guestChecked(guest, findings) {
+    guestChecked(guest, findings, source = 'standby') {
+      const key = `${source} ${guest}`;
       const current = findings.map(named);
-      if (sameJson(current, guests.get(guest) ?? [])) return;
-      if (current.length === 0) guests.delete(guest);
-      else guests.set(guest, current);
+      if (sameJson(current, guests.get(key)?.[1] ?? [])) return;
+      if (current.length === 0) guests.delete(key);
+      else guests.set(key, [guest, current]);
       publish();
     },
     follow: () => publisher.follow(),
     warnings() {
       const services = ofServices().filter(([service]) => runsElsewhere(service));
-      const ofGuests = [...guests].flatMap(([guest, findings]) =>
-        findings.filter(({ prevents }) => prevents === 'start').map((finding) => [guest, finding] as const),
+      const ofGuests = [...guests.values()].flatMap(([guest, findings]) =>
+        findings
+          .filter(({ prevents, unknown }) => prevents === 'start' && !unknown)
+          .map((finding) => [guest, finding] as const),
       );
       return [
         ...grouped(services).map(({ names, cause, fix, steps }) =>

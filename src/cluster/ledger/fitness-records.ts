@@ -4,7 +4,7 @@
  * because a finding can be wrong. DRBD copies, which do restrict placement, are in prerequisite-records.ts.
  */
 
-import { type Infer, list, object, oneOf, record, text } from '#src/api/types/schema.ts';
+import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -18,6 +18,8 @@ const FitnessFinding = object({
   /** An instruction in lowercase, including the commands of `steps`. Empty if none is known. */
   fix: text(),
   steps: stepList,
+  /** The check got no answer, so the readiness is unknown. An earlier release treats this as a fault. */
+  unknown: optional(onlyTrue()),
 });
 
 /** A node that has never had a finding publishes no record, and neither does an earlier release. */
@@ -49,7 +51,7 @@ export function fitnessRecord(
   return { boot, services: Object.fromEntries(services) };
 }
 
-/** The findings of a node with the given boot ID, by service ID. Those that prevent a start come first. */
+/** The findings of a node with the given boot ID, by service ID. Those that are known to prevent a start come first. */
 export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined): FitnessRecord['services'] {
   const value = ledger.get(fitnessKey(node))?.value;
   if (!conforms(FitnessRecord, value) || value.boot !== boot) return {};
@@ -60,12 +62,17 @@ export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined
 function limited(findings: readonly FitnessFinding[]): readonly FitnessFinding[] {
   return findings
     .filter(({ prevents }) => prevents === 'start' || prevents === 'migration')
-    .toSorted((a, b) => Number(b.prevents === 'start') - Number(a.prevents === 'start'))
+    .toSorted((a, b) => rank(a) - rank(b))
     .slice(0, MAX_FINDINGS)
-    .map(({ prevents, cause, fix, steps }) => ({
+    .map(({ prevents, cause, fix, steps, unknown }) => ({
       prevents,
       cause: cause.slice(0, MAX_LENGTH),
       fix: fix.slice(0, MAX_LENGTH),
       steps,
+      ...(unknown && { unknown }),
     }));
+}
+
+function rank({ prevents, unknown }: FitnessFinding): number {
+  return prevents !== 'start' ? 2 : unknown ? 1 : 0;
 }
