@@ -11,6 +11,7 @@ import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { type Again, readAgain } from './again.ts';
 import { obtainLibvirtUnits } from './lab/libvirt-units.ts';
+import { obtainPostfix } from './lab/postfix.ts';
 import { obtainPrometheus } from './monitoring/prometheus.ts';
 import { canRunOffline, OFFLINE } from './offline.ts';
 import { installPackages } from './packages.ts';
@@ -187,6 +188,7 @@ async function obtainPackages(): Promise<void> {
     if (!installPackages(PACKAGES) || process.getuid?.() !== 0) return;
     await obtainPrometheus();
     await obtainLibvirtUnits();
+    await obtainPostfix();
   } catch (error) {
     console.log(`${error instanceof Error ? error.message : String(error)}\n0 passed, 1 failed`);
     process.exit(1);

@@ -141,7 +141,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   guests: ['ledger', 'disks', 'services', 'fence-devices', 'config', 'readiness'],
   status: ['ledger', 'services', 'fencing'],
   readiness: ['ledger', 'health', 'services', 'status', 'config', 'fence-devices'],
-  events: ['ledger', 'services', 'config', 'fencing'],
+  events: ['alerts', 'ledger', 'services', 'config', 'fencing'],
   operations: [
     'ledger',
     'services',
@@ -155,7 +155,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
   commands: ['ledger', 'services', 'fencing', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
-  diagnostics: ['config', 'fence-devices', 'health'],
+  diagnostics: ['alerts', 'events', 'config', 'fence-devices', 'health'],
   calls: ['ledger', 'services', 'fencing', 'lockspaces', 'coordinator'],
 };
 

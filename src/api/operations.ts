@@ -20,6 +20,7 @@ import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
 import { clientOperationFields } from './types/in-progress.ts';
+import { NotifyTestResult, notifyTestFields } from './types/notify.ts';
 import * as maintenance from './types/reboots.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
 import * as rolling from './types/rolling.ts';
@@ -469,6 +470,15 @@ const TABLE = {
     summary: 'Show the state of the DRBD resources on every member',
     reply: json(ReplicationResult),
     timeout: () => 20_000,
+  }),
+  notifyTest: operation({
+    route: 'POST /v1/notify/test',
+    access: 'operators',
+    summary: 'Send a test alert from every member to the targets',
+    description: 'A failed delivery also returns status 200; see `problem`.',
+    request: notifyTestFields,
+    reply: json(NotifyTestResult),
+    timeout: () => 80_000,
   }),
   doctor: {
     look: operation({

@@ -188,6 +188,7 @@ export class Node implements ClusterControl {
   readonly notRebooted = (why: string): Promise<void> => this.#parts.directives.reboots.stays(why);
   readonly fence: ClusterControl['fence'] = (command) => this.#parts.operators.fence(command);
   readonly fenceTest: ClusterControl['fenceTest'] = (command) => this.#parts.watches.tests.run(command);
+  readonly notifyTest: ClusterControl['notifyTest'] = (request) => this.#parts.notifyTest.run(request);
   readonly confirmDown: ClusterControl['confirmDown'] = (command) =>
     this.#parts.operators.confirmDown(command);
   readonly reload: ClusterControl['reload'] = (wait) => this.#parts.daemon.reload(wait);

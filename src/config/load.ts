@@ -4,6 +4,7 @@ import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { checkAddresses } from './address-conflicts.ts';
 import { readAddressLists } from './address-lists.ts';
+import { readAlerts } from './alerts.ts';
 import { readAttributes } from './attributes.ts';
 import { readChildren, single, together } from './children.ts';
 import { formatDuration } from './duration.ts';
@@ -127,6 +128,7 @@ function readCluster(
     ...(bmcTimer !== undefined && { bmcTimer }),
     ...rm,
     ...(notify.length > 0 && { notify }),
+    ...readAlerts(children.alert, problems),
   };
   return {
     config: watchdog === undefined ? config : { ...config, watchdog },

@@ -31,6 +31,10 @@ export interface ClusterConfig {
   readonly health: readonly HealthCheck[];
   /** Programs and URLs that receive events, in file order. Absent if there are none. */
   readonly notify?: readonly NotifyConfig[];
+  /** The recipients of alerts, in file order. Absent if there are none. */
+  readonly alerts?: readonly AlertTarget[];
+  /** The dead man's switches, in file order. Absent if there are none. */
+  readonly pings?: readonly PingTarget[];
   /** `status_poll_interval` from existing files. It has no effect, because every resource has its own timer. */
   readonly statusPollInterval: Millis;
   /** The maximum number of concurrent operations on one node. */
@@ -50,6 +54,30 @@ export interface NotifyConfig {
   readonly events: readonly string[];
   /** The timeout for one notification. */
   readonly timeout: Millis;
+}
+
+export interface AlertTarget {
+  /** Unique among the alert and ping targets. */
+  readonly name: string;
+  readonly kind: 'mail' | 'slack' | 'ntfy' | 'json' | 'program';
+  /** Email addresses separated by spaces, an absolute path, or an http or https URL. The URL is a secret. */
+  readonly target: string;
+  /** The sender of mail. */
+  readonly from?: string;
+  /** The bearer token of a webhook, which is a secret. */
+  readonly token?: string;
+  /** The lowest severity that is sent. */
+  readonly severity: 'warning' | 'critical';
+  /** The interval of reminders; 0 if there are none. */
+  readonly remind: Millis;
+  /** The timeout for one delivery. */
+  readonly timeout: Millis;
+}
+
+/** A dead man's switch: a URL that raises an alarm when the requests stop. */
+export interface PingTarget extends Pick<AlertTarget, 'name' | 'target' | 'timeout'> {
+  readonly kind: 'ping';
+  readonly interval: Millis;
 }
 
 /** A check of each node. A node that fails it is unhealthy for the services that need it. */

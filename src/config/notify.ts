@@ -67,7 +67,8 @@ function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target
     return undefined;
   }
   if (program !== undefined) return { kind: 'program', target: program };
-  if (url !== undefined) return readUrl(attributes, url);
+  if (url !== undefined)
+    return readUrl(attributes, 'url') === undefined ? undefined : { kind: 'url', target: url };
   attributes.error(
     'program',
     'either program or url is required',
@@ -76,19 +77,26 @@ function readTarget(attributes: Attributes): Pick<NotifyConfig, 'kind' | 'target
   return undefined;
 }
 
-function readUrl(attributes: Attributes, url: string): Pick<NotifyConfig, 'kind' | 'target'> | undefined {
+/** The messages do not quote the URL, which is a secret. */
+export function readUrl(attributes: Attributes, name: string): string | undefined {
+  const url = attributes.text(name) ?? '';
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (parsed === undefined || !/^https?:$/.test(parsed.protocol)) {
-    attributes.error('url', 'url must start with http:// or https:// and include a host');
+    attributes.error(name, `${name} must start with http:// or https:// and include a host`);
     return undefined;
   }
   if (parsed.username !== '' || parsed.password !== '') {
     attributes.error(
-      'url',
-      'credentials in url are not supported',
+      name,
+      `credentials in ${name} are not supported`,
       'use a program that calls curl --netrc instead',
     );
     return undefined;
   }
-  return { kind: 'url', target: url };
+  return url;
+}
+
+/** Omits the path of a URL, which often contains a secret token. */
+export function shownUrl(url: string): string {
+  return `${new URL(url).origin}/...`;
 }

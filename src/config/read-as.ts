@@ -26,7 +26,10 @@ export function readingOf(cluster: XmlElement): Reading {
   return { as: own ? 'picket' : 'rgmanager', certain: false };
 }
 
-/** Elements and attributes that no cluster.conf has. */
+/**
+ * Elements and attributes that no cluster.conf has. `<alert>` is omitted, so that `picket notify add` does not change
+ * the meaning of a file.
+ */
 const OWN_ELEMENTS: ReadonlySet<string> = new Set([
   'heartbeat',
   'witness',

@@ -424,9 +424,17 @@ export interface Notify {
 /** HTTP requests to addresses outside the cluster. */
 export interface Webhooks {
   /**
-   * Posts JSON without following redirects or reading the response body. Never rejects, and settles within `timeout`.
+   * Posts without following redirects or reading the response body. The content is JSON unless `headers`, whose names
+   * are in lowercase, has another type. Never rejects, and settles within `timeout`.
    */
-  post(url: string, body: string, timeout: Millis): Promise<PostOutcome>;
+  post(
+    url: string,
+    body: string,
+    timeout: Millis,
+    headers?: Readonly<Record<string, string>>,
+  ): Promise<PostOutcome>;
+  /** Like `post`, but without a body. */
+  get(url: string, timeout: Millis): Promise<PostOutcome>;
 }
 
 export type PostOutcome =

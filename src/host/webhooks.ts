@@ -1,32 +1,53 @@
-/** The real Webhooks: Node's fetch, with a timeout and without following redirects. */
-import type { PostOutcome, Webhooks } from '#src/host/ports.ts';
+/**
+ * The real Webhooks. They use node:http instead of fetch, whose HTTP client would stay in the memory of a daemon that
+ * sends a periodic ping.
+ */
+import { request as httpRequest, type RequestOptions } from 'node:http';
+import { request as httpsRequest } from 'node:https';
+import type { Millis, PostOutcome, Webhooks } from '#src/host/ports.ts';
 
 export function createWebhooks(): Webhooks {
-  return { post };
+  return {
+    post: (url, body, timeout, headers) =>
+      send(
+        url,
+        timeout,
+        { method: 'POST', headers: { 'content-type': 'application/json', ...headers } },
+        body,
+      ),
+    get: (url, timeout) => send(url, timeout, { method: 'GET' }),
+  };
 }
 
-async function post(url: string, body: string, timeout: number): Promise<PostOutcome> {
+function send(text: string, timeout: Millis, options: RequestOptions, body?: string): Promise<PostOutcome> {
+  const { promise, resolve } = Promise.withResolvers<PostOutcome>();
+  const signal = AbortSignal.timeout(timeout);
+  const fail = (error: unknown): void =>
+    resolve({ kind: 'failed', reason: signal.aborted ? 'the request timed out' : reasonOf(error) });
   try {
-    const answer = await fetch(url, {
-      method: 'POST',
-      body,
-      headers: { 'content-type': 'application/json', 'user-agent': 'picket' },
-      redirect: 'manual',
-      signal: AbortSignal.timeout(timeout),
+    const url = new URL(text);
+    const headers = { accept: '*/*', 'user-agent': 'picket', ...options.headers };
+    const request = (url.protocol === 'https:' ? httpsRequest : httpRequest)(url, {
+      ...options,
+      headers,
+      signal,
     });
-    // Discard the body, so that a long response does not keep the connection open.
-    await answer.body?.cancel();
-    return { kind: 'answered', status: answer.status };
+    request.on('response', (response) => {
+      resolve({ kind: 'answered', status: response.statusCode ?? 0 });
+      // Discard the body, so that a long response does not keep the connection open.
+      response.destroy();
+    });
+    request.on('error', fail);
+    // A server that switches protocols causes neither a response nor an error.
+    request.on('close', () => fail('the server closed the connection'));
+    request.end(body);
   } catch (error) {
-    return { kind: 'failed', reason: reasonOf(error) };
+    fail(error);
   }
+  return promise;
 }
 
-/** fetch wraps the system error in `cause`. */
 function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  if (error.name === 'TimeoutError') return 'the request timed out';
-  const { cause } = error;
-  if (cause instanceof AggregateError) return reasonOf(cause.errors[0]);
-  return cause instanceof Error ? cause.message : error.message;
+  if (error instanceof AggregateError) return reasonOf(error.errors[0]);
+  return (error instanceof Error ? error.message : String(error)).trim();
 }

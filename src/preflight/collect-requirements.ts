@@ -1,6 +1,7 @@
 /** Collects the requirements that a cluster.xml places on one node, for its services and for the cluster itself. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { placeOfNode } from '#src/config/address-conflicts.ts';
+import { SENDMAIL } from '#src/config/alerts.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -111,11 +112,12 @@ function ofCluster({ cluster, config, uses }: File): readonly Requirement[] {
     if (kind === 'carrier') return [{ ...about, kind: 'interface', name: target }];
     return kind === 'script' ? [{ ...about, kind: 'program', path: target }] : [];
   });
-  const notify = inside('notify').flatMap((element): readonly Requirement[] => {
+  const notify = [...inside('notify'), ...inside('alert')].flatMap((element): readonly Requirement[] => {
+    const by = `<${element.name}>`;
+    if (element.attributes.get('mail')?.value.trim())
+      return [{ kind: 'program', path: SENDMAIL, by, place: placeIn(element, 'mail') }];
     const path = element.attributes.get('program')?.value.trim() ?? '';
-    return path.startsWith('/')
-      ? [{ kind: 'program', path, by: '<notify>', place: placeIn(element, 'program') }]
-      : [];
+    return path.startsWith('/') ? [{ kind: 'program', path, by, place: placeIn(element, 'program') }] : [];
   });
   const watchdog = inside('watchdog').flatMap((element): readonly Requirement[] => {
     const path = config.watchdog?.device;

@@ -2,6 +2,7 @@
 import { originOf } from '#src/agents/ocf.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
+import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
 import { type AskPorts, askDistribution } from './ask-host.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths.ts';
 import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';
@@ -110,6 +111,7 @@ function missing(
       ];
     }
     default: {
+      if (path === SENDMAIL) return [{ message, hint: INSTALL_SENDMAIL }];
       const suggestion = meant((wanted.kind === 'program' ? elsewhere : undefined) ?? nearPath);
       return [{ message, hint: remedy(wanted, path), suggestion }];
     }
@@ -122,7 +124,7 @@ function remedy({ kind, service, place }: PathRequirement, path: string): string
   if (script !== undefined)
     return `most programs now run under systemd; use <systemd name="${script}"/> instead of this script and of any <script ref="${script}"/>`;
   if (service === undefined)
-    return `${provide} on ${place.path.includes('/notify') ? 'every node' : 'this host'}, or correct the path`;
+    return `${provide} on ${/\/(?:notify|alert)/.test(place.path) ? 'every node' : 'this host'}, or correct the path`;
   return `${provide} on this host, or keep ${service} off the host with a restricted failoverdomain`;
 }
 

@@ -86,6 +86,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       digest: 'abc',
     },
     doctorResult: { nodes: [], guests: 1 },
+    notifyTest: () => Promise.resolve({ nodes: [] }),
     replication: () => Promise.resolve({ nodes: [] }),
     doctor: { look: () => Promise.resolve(cluster.doctorResult) },
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },

@@ -189,7 +189,7 @@ test('the samples in the manual match the real output (vitest run test/cli/sampl
 test("the messages in the README's demo excerpt and in the webhook example are real events", () => {
   const real = cluster.heard.map(({ event }) => wording(`${event.name} ${event.message}`));
   const rows = [...readFileSync('README.md', 'utf8').matchAll(/^ +\+\d+ ms +node\d +(.+)$/gm)];
-  const json = /```json\n(.*?)```/s.exec(readFileSync('docs/notify.md', 'utf8'))?.[1] ?? '';
+  const json = /\n## Events\n.*?```json\n(.*?)```/s.exec(readFileSync('docs/notify.md', 'utf8'))?.[1] ?? '';
   const { event } = JSON.parse(json) as { event: { name: string; message: string } };
   const shown = [...rows.map(([, row = '']) => row), `${event.name} ${event.message}`];
   expect(rows).not.toEqual([]);

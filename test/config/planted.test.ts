@@ -21,6 +21,8 @@ const TEXT = `<cluster name="pair" config_version="1">
       <process name="d" command="curl http://u:planted-18@host/" log="password=planted-19"/>
     </service></rm>
   <notify program="page --password=planted-20"/><notify url="https://hooks.example.com/T/planted-21"/>
+  <alert url="https://ntfy.example.com/planted-22" token="planted 23"/><alert ping="ftp://example.com/planted-24"/>
+  <alert url="https://example.com?key=planted-25" format="xml" mail="root"/>
 </cluster>`;
 
 test('messages quote values without their secrets', () => {

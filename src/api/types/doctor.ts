@@ -168,5 +168,6 @@ export type DoctorResult = Infer<typeof DoctorResult>;
 export const DoctorResult = object({
   nodes: list(DoctorNode, 'Every node in cluster.xml'),
   guests: integer('Number of guests in cluster.xml'),
+  alerts: optional(integer('Number of targets that receive alerts')),
   ports: optional(PortReport),
 });

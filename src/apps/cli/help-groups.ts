@@ -14,6 +14,7 @@ const GROUPS: Readonly<Record<string, readonly string[]>> = {
     'service',
     'node',
     'witness',
+    'notify',
     'key',
     'check',
     'simulate',
@@ -69,6 +70,8 @@ const DETAILS: Readonly<Record<string, string>> = {
     'The editor is $VISUAL or $EDITOR. If the command is interrupted, run it again. In scripts, use `picket config apply`.',
   'config apply':
     'Unlike `picket config push`, this command asks for confirmation, increases config_version, and can change timings and links. If it is interrupted, run it again.',
+  'notify add':
+    "The destination of mail is one or more addresses, and that of program is a path. The other kinds need a URL, which is a secret and is therefore not an argument. A ping is a periodic request to a dead man's switch.",
   'key rotate':
     'All nodes must be online, and services keep running. If the command is interrupted, run it again on any node.',
   'config push':

@@ -11,6 +11,7 @@ import { organizeHelp } from './help-groups.ts';
 import { declareImport } from './import/declare.ts';
 import { declareMetrics } from './metrics-command.ts';
 import { withCause } from './not-running.ts';
+import { declareNotify } from './notify/declare.ts';
 import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
 import { declareRestrict } from './restrict-command.ts';
@@ -100,6 +101,7 @@ function build(): Command {
   declareService(program, end);
   declareNode(program, end);
   declareWitness(program, end);
+  declareNotify(program, end);
   declareGuest(program, end);
   declareDrbd(program, end);
   declareStorage(program, end);

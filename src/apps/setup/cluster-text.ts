@@ -19,6 +19,8 @@ export interface ClusterAnswers {
   readonly watchdog: boolean;
   /** Whether every host feeds its BMC's watchdog timer (`<bmc_timer>`), so that a peer can detect a crash from it. */
   readonly bmcWatchdog?: boolean;
+  /** The addresses that receive alerts. */
+  readonly alertMail?: string | undefined;
 }
 
 export interface NodeAnswers extends NodeFencing {
@@ -76,6 +78,7 @@ export function clusterText(answers: ClusterAnswers): string {
     },
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
+    ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
     one('rm', { overcommit: '1.0', on_network_loss: 'migrate' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
 import { drbdResource, MemberLook } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
+import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
 import * as reboots from '#src/api/types/reboots.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
 import { stepResult } from '#src/api/types/rolling.ts';
@@ -185,6 +186,8 @@ export const CALLS = {
   /** Checks the fence devices now, and lists the checks that timed out. */
   'check-devices': member(none, object({ silent: texts }), 11_000),
   ports: member(schemas.PortRequest, schemas.PortReply, 7_000),
+  /** The timeout exceeds the longest one that a target can have. */
+  'notify-test': member(object(notifyTestFields), object({ deliveries: list(TestDelivery) }), 70_000),
   /** Collects the member's part of a report, or returns one piece of it. */
   report: member(
     union(object({ from: index, to: index }), object({ part: index, piece: index })),

@@ -4,6 +4,7 @@ import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
 import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { targetsOf } from '#src/config/alerts.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
 import { took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -81,6 +82,7 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
   if (!sameJson(before.fencing, after.fencing)) lines.push('<fence_daemon>');
   lines.push(...namedChanges('failoverdomain', before.domains, after.domains));
   lines.push(...namedChanges('health', before.health, after.health));
+  lines.push(...namedChanges('alert', targetsOf(before), targetsOf(after)));
   if (!sameJson(before.notify, after.notify)) lines.push('<notify>');
   const { noQuorumGrace, noQuorumPolicy } = before.quorum;
   if (noQuorumGrace !== after.quorum.noQuorumGrace)

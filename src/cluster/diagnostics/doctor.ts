@@ -168,7 +168,8 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
         ),
         portsOfMembers(),
       ]);
-      return { nodes, guests: guestsOf(deps.config()).size, ...ports };
+      const alerts = deps.config().alerts?.length ?? 0;
+      return { nodes, guests: guestsOf(deps.config()).size, alerts, ...ports };
     },
   };
 }

@@ -7,6 +7,13 @@
  */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
+import {
+  type ChannelPorts,
+  type Delivery,
+  jsonLine,
+  request,
+  runProgram,
+} from '#src/cluster/alerts/channels/transport.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
@@ -15,9 +22,8 @@ import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/
 import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
-import { escapeControls, oneLine } from '#src/config/safe-text.ts';
-import { type Clock, type Commands, type Millis, pause, type Webhooks } from '#src/host/ports.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { shownUrl } from '#src/config/notify.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 
 export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly nodeName: string;
@@ -25,12 +31,7 @@ export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   /** The conditions in this node's status. */
   readonly conditions: () => readonly Condition[];
   readonly events: Pick<EventLog, 'onEvent'>;
-  readonly ports: {
-    readonly clock: Clock;
-    readonly commands: Commands;
-    /** Absent in environments that have only the cluster network. */
-    readonly webhooks?: Webhooks;
-  };
+  readonly ports: ChannelPorts & { readonly clock: Clock };
 }
 
 export type Notifier = Required<Pick<Monitor, 'reloaded' | 'warnings' | 'stop'>>;
@@ -158,53 +159,13 @@ export function createNotifier(deps: NotifierDeps): Notifier {
 
   /** Sends one notification. Resolves with the error, or with undefined on success. */
   async function send(config: NotifyConfig, notification: Notification): Promise<string | undefined> {
-    if (config.kind === 'program') return run(config, notification);
-    let problem = await post(config, notification);
-    for (const wait of PAUSES_MS) {
+    let problem = await sendNotification(deps.ports, config, notification);
+    for (const wait of config.kind === 'url' ? PAUSES_MS : []) {
       if (problem === undefined || !problem.retry || stopped) break;
       await pause(deps.ports.clock, wait);
-      problem = await post(config, notification);
+      problem = await sendNotification(deps.ports, config, notification);
     }
     return problem?.message;
-  }
-
-  async function run(
-    { target, timeout }: NotifyConfig,
-    notification: Notification,
-  ): Promise<string | undefined> {
-    const outcome = await deps.ports.commands.run({
-      file: target,
-      args: [],
-      env: environmentOf(notification),
-      input: bodyOf(notification),
-      timeout,
-    });
-    switch (outcome.kind) {
-      case 'exited':
-        return outcome.code === 0 ? undefined : `the program exited with code ${outcome.code}`;
-      case 'signalled':
-        return `the program was killed by ${outcome.signal}`;
-      case 'timed-out':
-        return `the program timed out after ${timeout / 1000} s and was killed`;
-      case 'cancelled':
-        return 'the program was canceled';
-      case 'not-started':
-        return outcome.reason;
-    }
-  }
-
-  async function post(
-    { target, timeout }: NotifyConfig,
-    notification: Notification,
-  ): Promise<{ readonly message: string; readonly retry: boolean } | undefined> {
-    const { webhooks } = deps.ports;
-    if (webhooks === undefined)
-      return { message: 'webhooks are not available in this environment', retry: false };
-    const outcome = await webhooks.post(target, bodyOf(notification), timeout);
-    if (outcome.kind === 'failed') return { message: outcome.reason, retry: true };
-    const { status } = outcome;
-    if (status >= 200 && status < 300) return undefined;
-    return { message: `the server returned HTTP status ${status}`, retry: status >= 500 || status === 429 };
   }
 
   const unsubscribe = deps.events.onEvent(enqueue);
@@ -261,13 +222,19 @@ function matches(patterns: readonly string[], name: string): boolean {
   );
 }
 
-/** The notification as one line of JSON. */
-function bodyOf(notification: Notification): string {
-  return escapeControls(`${JSON.stringify(notification)}\n`);
+/** Makes one attempt. */
+export function sendNotification(
+  ports: ChannelPorts,
+  config: NotifyConfig,
+  notification: Notification,
+): Delivery {
+  return config.kind === 'program'
+    ? runProgram(ports, config, variablesOf(notification), notification)
+    : request(ports, (webhooks) => webhooks.post(config.target, jsonLine(notification), config.timeout));
 }
 
-/** The complete environment of a notification program. It omits the `data` of the event. */
-function environmentOf({
+/** The variables of a notification program. They omit the `data` of the event. */
+function variablesOf({
   cluster,
   sender,
   dropped,
@@ -275,7 +242,7 @@ function environmentOf({
   severity,
   conditions,
 }: Notification): Readonly<Record<string, string>> {
-  const variables = {
+  return {
     PICKET_CLUSTER: cluster,
     PICKET_SENDER: sender,
     PICKET_TELLER: sender,
@@ -289,9 +256,6 @@ function environmentOf({
     PICKET_SEVERITY: severity,
     PICKET_CONDITIONS: conditions.map(describe).join(' | '),
   };
-  // Agent output is arbitrary, but a variable cannot contain NUL, and scripts pass the value on to terminals and email.
-  const clean = Object.entries(variables).map(([name, value]) => [name, oneLine(value)] as const);
-  return { PATH: USUAL_PATH, LC_ALL: 'C', ...Object.fromEntries(clean) };
 }
 
 /** Describes a condition with its remedies. A warning includes them in its text, but a wait lists them in `ends`. */
@@ -299,7 +263,6 @@ function describe({ kind, text, ends = [] }: Condition): string {
   return kind === 'warning' || ends.length === 0 ? text : `${text}; ${endingText(ends)}`;
 }
 
-/** Omits the path of a URL, which often contains a secret token. */
-function shownTarget({ kind, target }: NotifyConfig): string {
-  return kind === 'program' ? target : `${new URL(target).origin}/...`;
+export function shownTarget({ kind, target }: NotifyConfig): string {
+  return kind === 'program' ? target : shownUrl(target);
 }

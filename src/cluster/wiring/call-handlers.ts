@@ -36,6 +36,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'drbd-yield': drbd.yielded,
     'drbd-state': parts.replication.answer,
     lockspaces: parts.lockspaces.answer,
+    'notify-test': parts.notifyTest.answer,
     report: parts.report.answer,
   };
 }

@@ -40,6 +40,7 @@ import { createChanges } from '../base/changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
 import { createNodeDoctor } from '../diagnostics/doctor.ts';
+import { createNotifyTest } from '../diagnostics/notify-test.ts';
 import { createReplication } from '../drbd/replication.ts';
 import { whyBarred } from '../fencing/barred-peers.ts';
 import { createLockspaceManager } from '../lockspaces/manager.ts';
@@ -349,6 +350,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     guests,
     disks,
     doctor,
+    notifyTest: createNotifyTest(shared),
     replication,
     report,
     departure,

@@ -13,6 +13,7 @@ import type { NodeCommands } from '../commands/node-commands.ts';
 import type { DaemonControl } from '../config/daemon-control.ts';
 import type { ConfigManager } from '../config/manager.ts';
 import type { NodeDoctor } from '../diagnostics/doctor.ts';
+import type { NotifyTest } from '../diagnostics/notify-test.ts';
 import type { ReportExchange } from '../diagnostics/report-exchange.ts';
 import type { DiskManager } from '../disks/manager.ts';
 import type { DrbdController } from '../drbd/controller.ts';
@@ -61,6 +62,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly guests: GuestManager;
   readonly doctor: NodeDoctor;
   readonly replication: Replication;
+  readonly notifyTest: NotifyTest;
   readonly report: ReportExchange;
   readonly departure: Departure;
   readonly shutdown: ShutdownExecutor;

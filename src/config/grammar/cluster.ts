@@ -2,7 +2,7 @@
 import { BMC_TIMER } from './bmc-timer.ts';
 import { CMAN, HEARTBEAT, WITNESS } from './links.ts';
 import { CLUSTERNODES, FENCE_DAEMON, FENCEDEVICES } from './nodes.ts';
-import { NOTIFY } from './notify.ts';
+import { ALERT, NOTIFY } from './notify.ts';
 import { element, ignoring, integer, must, NAME, stands } from './rules.ts';
 import { RM } from './services.ts';
 import { WATCHDOG } from './watchdog.ts';
@@ -24,6 +24,7 @@ export const CLUSTER = element(
       clusternodes: stands('some', CLUSTERNODES),
       fencedevices: stands('any', FENCEDEVICES),
       fence_daemon: stands('any', FENCE_DAEMON),
+      alert: stands('any', ALERT),
       notify: stands('any', NOTIFY),
       watchdog: stands('optional', WATCHDOG),
       bmc_timer: stands('optional', BMC_TIMER),

@@ -13,7 +13,7 @@ import {
   METHOD,
   UNFENCE_DEVICE,
 } from './nodes.ts';
-import { NOTIFY } from './notify.ts';
+import { ALERT, NOTIFY } from './notify.ts';
 import type { AttributeRule, ElementRule, ValueRule } from './rules.ts';
 import {
   ACTION,
@@ -43,6 +43,7 @@ const TABLES: Readonly<Record<string, Tabled>> = {
   unfence: UNFENCE_DEVICE,
   fencedevice: FENCEDEVICE,
   fence_daemon: FENCE_DAEMON,
+  alert: ALERT,
   notify: NOTIFY,
   watchdog: WATCHDOG,
   bmc_timer: BMC_TIMER,

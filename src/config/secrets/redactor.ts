@@ -23,6 +23,7 @@ export interface Redactor {
 
 const SHORTEST = 3;
 const WORD_BELOW = 8;
+const LONGEST_HOST = 300;
 const COMMON: ReadonlySet<string> = new Set(
   `yes true false none null off auto default root admin administrator user guest test public private local localhost
   pass passwd password ${MASK}`.split(/\s+/),
@@ -107,7 +108,12 @@ function isWord(text: string, index: number, length: number): boolean {
 /** The secrets in a cluster.xml as programs receive them, excluding words that are visible elsewhere in the file. */
 export function secretsOf(text: string, secret: (attribute: string) => boolean): readonly string[] {
   const parts = secretParts(text, secret);
-  const values = parts.map(({ index, length }) => withoutEntities(text.slice(index, index + length)));
+  const values = parts.map(({ index, length }) => {
+    const value = withoutEntities(text.slice(index, index + length));
+    // The path of a URL can be an ordinary word, as in the topic `/nodes`, which is a secret only after its host.
+    const before = /^[a-z]{1,16}$/i.test(value) ? text.slice(Math.max(0, index - LONGEST_HOST), index) : '';
+    return `${/(?<=:\/\/)[^\s/"']+\/$/.exec(before)?.[0] ?? ''}${value}`;
+  });
   return withoutShownText(values, replaceParts(text, parts, MASK));
 }
 

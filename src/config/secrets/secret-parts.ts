@@ -41,8 +41,8 @@ const BY_LETTER: readonly (readonly [RegExp, RegExp])[] = [
 ];
 /** A password in a URL: `://user:password@`. */
 const IN_ADDRESS = /:\/\/[^\s/:@]*:([^\s/]+)@/g;
-/** The path of a webhook URL acts as its password. */
-const BEFORE_PATH = /^\s*\w+:\/\/[^\s/]+\/(?=\S)/;
+/** The path or query of a webhook URL acts as its password. */
+const BEFORE_PATH = /^\s*\w+:\/\/[^\s/?]+[/?](?=\S)/;
 
 /** A quick filter for text that may contain a secret. Most text does not match and needs no further search. */
 const MAYBE = new RegExp(`${SECRET.source.replaceAll('_', '[_-]')}|pw|://|mysql|mariadb|ipmitool|curl`, 'i');
@@ -71,7 +71,7 @@ export function partsOfComment(text: string): readonly Part[] {
 
 /** Secrets inside the value of an attribute that is not itself a secret. */
 export function partsOfValue(attribute: string, value: string): readonly Part[] {
-  const path = attribute === 'url' ? BEFORE_PATH.exec(value)?.[0].length : undefined;
+  const path = attribute === 'url' || attribute === 'ping' ? BEFORE_PATH.exec(value)?.[0].length : undefined;
   if (path !== undefined) return [{ index: path, length: value.trimEnd().length - path }];
   return partsText(value);
 }

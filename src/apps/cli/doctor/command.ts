@@ -8,6 +8,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { alertNotes } from '#src/views/doctor/alerts.ts';
 import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { drillNotes } from '#src/views/doctor/drills.ts';
@@ -81,6 +82,7 @@ export async function examine(
     ...powerLossNotes(status),
     ...failoverTimeNotes(status),
     ...drillNotes(status),
+    ...(collected instanceof ControlError ? [] : alertNotes(collected)),
     ...(guests instanceof ControlError ? [] : uplinkNotes(guests)),
   ];
   // An area is not healthy if its errors are reported as the effects of a cable.

@@ -57,6 +57,7 @@ export function declareInit(program: Command, done: (code: number) => void): voi
       'router that both nodes of a two-node cluster can reach (default: their gateway)',
     )
     .option('--no-ping', 'do not configure a ping target')
+    .option('--alert-mail <address...>', "send alerts to these addresses with the hosts' sendmail")
     .option('--name <name>', 'cluster name (default: ha-cluster)')
     .option('--start', 'start Picket on all hosts, now and at every boot')
     .option('--no-start', 'do not start Picket')

@@ -19,6 +19,7 @@ const NEW_CLUSTER_ONLY = [
   'watchdogFallback',
   'replicationLink',
   'witness',
+  'alertMail',
   'name',
 ] as const satisfies readonly (keyof InitOptions)[];
 
@@ -37,6 +38,7 @@ export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfi
     ...(options.witness === undefined
       ? []
       : [`to set up the witness, run picket witness add ${options.witness}`]),
+    ...(options.alertMail === undefined ? [] : ['to add a recipient of alerts, run picket notify add mail']),
     ...(hasFallback ? ['to add a PDU or a watchdog method, see docs/power-loss.md'] : []),
   ];
   return [

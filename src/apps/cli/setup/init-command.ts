@@ -18,6 +18,7 @@ import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchd
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
+import { gatherAlertMail } from './gather-alerts.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { gatherWitness } from './gather-witness.ts';
 import { type SetupHost, withShells } from './hosts.ts';
@@ -143,7 +144,10 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
       `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
     );
   const witness = await gatherWitness(options, hosts, ports);
-  const answers = await gatherAnswers(options, hosts, ports, witness);
+  const answers = {
+    ...(await gatherAnswers(options, hosts, ports, witness)),
+    alertMail: await gatherAlertMail(options, asker),
+  };
   if (witness !== undefined && 'shell' in witness) ports.report(witnessPlan(witness));
   const plain = { ...(await firstPlan(answers, hosts, random)), witness };
   const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
@@ -259,6 +263,9 @@ function nextSteps(
       ? []
       : [[`picket witness add ${witness.host}`, 'set up and test the witness'] as const]),
     ['picket status', 'show problems and how to fix them'],
+    config.alerts === undefined
+      ? ['picket notify add', 'send alerts by mail, Slack or ntfy']
+      : ['picket notify test', 'verify that alerts reach you'],
     ...[...guests]
       .slice(0, MOST_GUESTS)
       .map((name) => [`picket guest add ${name}`, 'add this libvirt guest to the cluster'] as const),

@@ -31,5 +31,6 @@ export interface InitOptions extends FencingOptions {
   readonly witness?: string;
   /** False with --no-ping. */
   readonly ping?: string | boolean;
+  readonly alertMail?: readonly string[];
   readonly start?: boolean;
 }

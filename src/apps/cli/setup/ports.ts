@@ -84,8 +84,7 @@ async function readSecret(files: Files, path: string): Promise<string> {
   const data = await files.read(path === '-' ? '/dev/stdin' : path);
   if (data === undefined) throw new CliError(`${path} does not exist`);
   const [line = ''] = new TextDecoder().decode(data).split(/\r?\n/, 1);
-  if (line === '')
-    throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} contains no password`);
+  if (line === '') throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} is empty`);
   return line;
 }
 

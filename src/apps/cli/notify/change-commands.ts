@@ -1,0 +1,82 @@
+/** `picket notify add` and `picket notify remove`. */
+import type { ControlClient } from '#src/api/client.ts';
+import type { Problem } from '#src/apps/setup/answers.ts';
+import { addAlert, removeAlert } from '#src/apps/setup/edit-alerts.ts';
+import { targetsOf } from '#src/config/alerts.ts';
+import type { EditedText } from '#src/config/xml/edit.ts';
+import { CliError } from '../run.ts';
+import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from '../setup/change.ts';
+import { withoutSecrets } from '../setup/fencing-summary.ts';
+import { withShells } from '../setup/hosts.ts';
+import { createSetupPorts } from '../setup/ports.ts';
+import { print } from '../terminal.ts';
+import { user } from '../user.ts';
+import { type GivenTarget, gatherTarget, type TargetOptions } from './gather-target.ts';
+import { requireTarget } from './list-command.ts';
+import { hasPassed, resultLines } from './test-command.ts';
+
+/** Returns exit code 0 if the target was added and every node could send its test. */
+export async function notifyAddCommand(
+  client: ControlClient,
+  given: GivenTarget,
+  options: TargetOptions & ChangeOptions,
+): Promise<number> {
+  const standing = await currentConfig(client);
+  const taken = new Set(targetsOf(standing.config).map(({ name }) => name));
+  return withShells(createSetupPorts(options.json !== true), async (ports) => {
+    const attributes = await gatherTarget(given, options, taken, ports);
+    const { name } = attributes;
+    const edited = checked(addAlert(standing.text, attributes));
+    if (!(await isAgreed(edited, options, ports))) return 0;
+    const why = `alert ${name} was added`;
+    if (options.json === true && standing.client !== undefined) return addWithJson(client, edited, name, why);
+    const code = await applyConfigText(standing, edited, why, options, ports);
+    if (code !== 0 || options.json === true) return code;
+    if (standing.client === undefined) {
+      print(`Then run: picket notify test ${name}`);
+      return 0;
+    }
+    const { nodes } = await client.notifyTest({ name });
+    print(resultLines(nodes).join('\n'));
+    if (hasPassed(nodes)) return 0;
+    print(`The target stays in cluster.xml. After you have fixed the cause, run: picket notify test ${name}`);
+    return 1;
+  });
+}
+
+/** Prints the results of the change and of the test as one document. */
+async function addWithJson(
+  client: ControlClient,
+  { text }: EditedText,
+  name: string,
+  why: string,
+): Promise<number> {
+  const who = `${user()} on ${(await client.status()).node}`;
+  const change = await client.config.push({ text, name: 'cluster.xml', who, why });
+  const { nodes } = change.ok ? await client.notifyTest({ name }) : { nodes: [] };
+  const ok = change.ok && hasPassed(nodes);
+  print(JSON.stringify({ ok, name, change, nodes }));
+  return ok ? 0 : 1;
+}
+
+export async function notifyRemoveCommand(
+  client: ControlClient,
+  name: string,
+  options: ChangeOptions,
+): Promise<number> {
+  const standing = await currentConfig(client);
+  requireTarget(standing.config, name);
+  const edited = checked(removeAlert(standing.text, standing.config, name));
+  return withShells(createSetupPorts(options.json !== true), async (ports) =>
+    (await isAgreed(edited, options, ports))
+      ? applyConfigText(standing, edited, `alert ${name} was removed`, options, ports)
+      : 0,
+  );
+}
+
+/** Validates the new text, and masks the secrets in its diff. */
+function checked(edited: EditedText | Problem): EditedText {
+  if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
+  good(edited.text);
+  return { text: edited.text, diff: edited.diff.map(withoutSecrets) };
+}

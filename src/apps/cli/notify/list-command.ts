@@ -1,0 +1,46 @@
+/** `picket notify list`. */
+import type { ControlClient } from '#src/api/client.ts';
+import { shownDestination, targetsOf } from '#src/config/alerts.ts';
+import { formatDuration } from '#src/config/duration.ts';
+import type { AlertTarget, ClusterConfig, PingTarget } from '#src/config/model.ts';
+import { columns } from '#src/views/columns.ts';
+import { CliError } from '../run.ts';
+import { currentConfig } from '../setup/change.ts';
+import { palette, print, width } from '../terminal.ts';
+
+export const NO_TARGETS = 'no alerts are configured. To add a target, run: picket notify add';
+
+export async function notifyListCommand(
+  client: ControlClient,
+  { json }: { readonly json?: boolean },
+): Promise<number> {
+  const targets = targetsOf((await currentConfig(client)).config);
+  const head = ['Name', 'Kind', 'Destination', 'Sends'].map((text) => ({ text, paint: palette().dim }));
+  const rows = targets.map((one) =>
+    [one.name, one.kind, shownDestination(one), schedule(one)].map((text) => ({ text })),
+  );
+  if (json === true) print(JSON.stringify({ targets: targets.map(fieldsOf) }));
+  else print(rows.length === 0 ? NO_TARGETS : columns([head, ...rows], width(), 0).join('\n'));
+  return 0;
+}
+
+/** Throws CliError if there is no target with this name. */
+export function requireTarget(config: ClusterConfig, name: string): void {
+  const names = targetsOf(config).map((target) => target.name);
+  if (names.length === 0) throw new CliError(NO_TARGETS);
+  if (!names.includes(name)) throw new CliError(`unknown target ${name}. Choose from: ${names.join(' ')}`);
+}
+
+function schedule(target: AlertTarget | PingTarget): string {
+  if (target.kind === 'ping') return `a ping every ${formatDuration(target.interval)}`;
+  const reminders = target.remind === 0 ? 'no reminders' : `reminders every ${formatDuration(target.remind)}`;
+  return `${target.severity === 'critical' ? 'critical' : 'all'} alerts, ${reminders}`;
+}
+
+function fieldsOf(target: AlertTarget | PingTarget): object {
+  const settings =
+    target.kind === 'ping'
+      ? { interval: target.interval }
+      : { severity: target.severity, remind: target.remind };
+  return { name: target.name, kind: target.kind, destination: shownDestination(target), ...settings };
+}

@@ -1,0 +1,30 @@
+/** Adds and removes `<alert>` in the text of a cluster.xml. */
+import { targetsOf } from '#src/config/alerts.ts';
+import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { type EditedText, editCluster, insertionAfter, removal } from '#src/config/xml/edit.ts';
+import type { Problem } from './answers.ts';
+
+/** The element follows the last `<alert>`, or else the section before `<rm>`, which can be long. */
+export function addAlert(text: string, attributes: NonNullable<XmlText['attributes']>): EditedText | Problem {
+  return editCluster(text, (body, places) => {
+    const sections = places.filter(({ path }) => path.length === 2);
+    const last =
+      sections.findLast(({ name }) => name === 'alert') ?? sections.findLast(({ name }) => name !== 'rm');
+    if (last === undefined) return { problem: '<clusternodes> is missing' };
+    return [insertionAfter(body, last, elementLines({ name: 'alert', attributes }))];
+  });
+}
+
+/** `config` is the parsed `text`. A target without the attribute `name` can only be found by its position. */
+export function removeAlert(text: string, config: ClusterConfig, name: string): EditedText | Problem {
+  return editCluster(text, (body, places) => {
+    const { alerts = [], pings = [] } = Object.groupBy(
+      places.filter(({ path }) => path.length === 2 && path[1] === 'alert'),
+      ({ start, inside }) =>
+        /\sping\s*=\s*["']\s*[^\s"']/.test(body.slice(start, inside)) ? 'pings' : 'alerts',
+    );
+    const found = [...alerts, ...pings][targetsOf(config).findIndex((target) => target.name === name)];
+    return found === undefined ? { problem: `there is no <alert> named ${name}` } : [removal(body, found)];
+  });
+}
