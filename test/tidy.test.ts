@@ -138,6 +138,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   fencing: ['ledger', 'fence-devices'],
   quorum: ['ledger', 'fencing'],
   disks: ['ledger'],
+  lockspaces: ['ledger'],
   guests: ['ledger', 'disks', 'services', 'fence-devices', 'config', 'readiness'],
   status: ['ledger', 'services', 'fencing'],
   readiness: ['ledger', 'health', 'services', 'status', 'config', 'fence-devices'],
