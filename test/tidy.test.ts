@@ -416,6 +416,9 @@ describe('every file of src', () => {
       'src/agents/mapped/address-agent.ts: reason.includes(',
       'src/agents/vm/end-migration.ts: reason.startsWith(',
       'src/agents/vm/monitor.ts: reason.startsWith(',
+      // The errors of libvirt and of the XML parser.
+      'src/cluster/guests/edit-rules.ts: message.matchAll(',
+      'src/cluster/guests/edit-rules.ts: message.replace(',
       // An errno code.
       'src/conditions/derived/redundancy.ts: why?.includes(',
       // `mentions` searches for a name, not for a phrase.

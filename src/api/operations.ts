@@ -387,6 +387,26 @@ const TABLE = {
       request: guests.guestAddFields,
       reply: json(guests.GuestAddResult),
     }),
+    definition: operation({
+      route: 'GET /v1/guests/{name}/definition',
+      access: 'operators',
+      summary: 'Show the stored definition of a guest',
+      description: 'A guest without a stored definition also returns status 200; see `ok`.',
+      request: { name: guests.guestName },
+      args: ['name'],
+      reply: json(guests.GuestDefinition),
+      timeout: () => 60_000,
+    }),
+    edit: operation({
+      route: 'POST /v1/guests/{name}/edit',
+      access: 'operators',
+      summary: 'Replace the stored definition of a guest',
+      description:
+        'A running guest is not changed. A refusal also returns status 200; see `ok` and `problems`.',
+      bodyLimit: 1024 * 1024,
+      request: guests.guestEditFields,
+      reply: json(guests.GuestEditResult),
+    }),
   },
   report: {
     ask: operation({

@@ -757,7 +757,7 @@ export const WARNINGS = {
     area: 'guests',
     meaning: 'The definition of a stopped guest names an earlier image than the one that it last used.',
     render: ({ guest, disk, image }: Named<'guest' | 'disk' | 'image'>) => ({
-      summary: `Disk ${disk} of ${guest} was switched back to an earlier image, which may lack the latest writes. Unless that is intended, switch it to ${image} before the guest starts: virsh edit ${guest}`,
+      summary: `Disk ${disk} of ${guest} was switched back to an earlier image, which may lack the latest writes. Unless that is intended, switch it to ${image} before the guest starts: picket guest edit ${guest}`,
     }),
   },
   'guest.peer-outdated': {
@@ -771,7 +771,7 @@ export const WARNINGS = {
     area: 'guests',
     meaning: 'A conflicting definition of a guest was saved instead of adopted.',
     render: ({ guest, node, path }: Guest & Named<'path'>) => ({
-      summary: `A conflicting definition of ${guest} was not adopted, and is saved on ${node} as ${path}. Repeat the changes that you need with virsh edit ${guest}, then delete that file`,
+      summary: `A conflicting definition of ${guest} was not adopted, and is saved on ${node} as ${path}. Repeat the changes that you need with picket guest edit ${guest}, then delete that file`,
     }),
   },
   'guest.sync-failed': {

@@ -1,6 +1,6 @@
 /**
- * The drafts of `picket config edit`. Each has a private directory that survives a reboot and also protects the editor's
- * swap files. The directory is named after its process, because several operators may share one account.
+ * The drafts of `picket config edit` and `picket guest edit`. Each has a private directory that survives a reboot and also
+ * protects the editor's swap files. It is named after its process, because several operators may share one account.
  */
 import { rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
@@ -19,27 +19,33 @@ export interface Draft {
   remove(): Promise<void>;
 }
 
+export interface DraftKind {
+  /** Identifies the document. Only a draft of the same subject is resumed. */
+  readonly subject: string;
+  readonly fileName: string;
+}
+
 const files = createFiles();
 /** The recovery files of vim, nano and Emacs. */
 const SWAP_FILE = /\.sw.$|\.save|#$/;
 
-export async function createDraft(cluster: string, text: string): Promise<Draft> {
-  const directory = `${await draftsOf(cluster)}/${ownerName(process.pid)}`;
+export async function createDraft({ subject, fileName }: DraftKind, text: string): Promise<Draft> {
+  const directory = `${await draftsOf(subject)}/${ownerName(process.pid)}`;
   await files.makeDirectory(directory, 0o700);
-  const draft = draftIn(directory);
+  const draft = draftIn(directory, fileName);
   await draft.save(text, text);
   return draft;
 }
 
 /** Takes over a draft whose process has exited. */
-export async function findAbandonedDraft(cluster: string): Promise<Draft | undefined> {
-  const parent = await draftsOf(cluster);
+export async function findAbandonedDraft({ subject, fileName }: DraftKind): Promise<Draft | undefined> {
+  const parent = await draftsOf(subject);
   const directory = `${parent}/${ownerName(process.pid)}`;
   for (const name of await files.list(parent)) {
     if (!/^\d+-\d+$/.test(name) || name === ownerName(Number.parseInt(name, 10))) continue;
     try {
       await files.rename(`${parent}/${name}`, directory);
-      return draftIn(directory);
+      return draftIn(directory, fileName);
     } catch (error) {
       // Another operator has just taken it.
       if (!(error instanceof HostError) || error.code !== 'ENOENT') throw error;
@@ -48,9 +54,9 @@ export async function findAbandonedDraft(cluster: string): Promise<Draft | undef
   return undefined;
 }
 
-async function draftsOf(cluster: string): Promise<string> {
+async function draftsOf(subject: string): Promise<string> {
   const state = process.env['XDG_STATE_HOME'] || `${homedir()}/.local/state`;
-  const directory = `${state}/picket/${encodeURIComponent(cluster)}`;
+  const directory = `${state}/picket/${encodeURIComponent(subject)}`;
   await files.makeDirectory(directory, 0o700);
   return directory;
 }
@@ -64,8 +70,8 @@ async function read(path: string): Promise<string> {
   return Buffer.from((await files.read(path)) ?? []).toString();
 }
 
-function draftIn(directory: string): Draft {
-  const path = `${directory}/cluster.xml`;
+function draftIn(directory: string, fileName: string): Draft {
+  const path = `${directory}/${fileName}`;
   const basePath = `${directory}/base.xml`;
   return {
     path,

@@ -142,7 +142,8 @@ const VERBS: Readonly<Record<string, Verb>> = {
 
 /** Translates virsh arguments, starting with the verb, into a request. Undefined if only virsh supports them. */
 export function requestFor([name = '', ...rest]: readonly string[], input?: string): Request | undefined {
-  if (input !== undefined) return name === 'define' ? definition(input) : undefined;
+  if (input !== undefined)
+    return name === 'define' && !rest.includes('--validate') ? definition(input) : undefined;
   if (name === 'list') return list(rest);
   const verb = Object.hasOwn(VERBS, name) ? VERBS[name] : undefined;
   if (verb === undefined) return undefined;

@@ -92,6 +92,10 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },
     guests: {
       devices: () => Promise.resolve({ nodes: [] }),
+      definition: async (name) => ({ ok: true, code: 'SUCCESS', message: '', definition: name, digest: '' }),
+      edit: async ({ text, dryRun }) => {
+        return { ok: true, code: 'SUCCESS', message: '', problems: [], definition: text, changed: !dryRun };
+      },
       claimDisks: async (name) => ({ allowed: name === 'mine', message: `a disk of ${name} is in use` }),
       mayStart: async (name, coming) => ({
         allowed: (name === 'mine') !== coming,

@@ -139,6 +139,36 @@ export const GuestAddResult = object({
   hosts: optional(list(ConfigNodeCheck, 'With `dryRun`, the host checks of the new resources')),
 });
 
+export type GuestDefinition = Infer<typeof GuestDefinition>;
+export const GuestDefinition = object({
+  ok: flag(),
+  code: ResultCode,
+  message: text('The origin of the definition, or why there is none'),
+  definition: text('The libvirt XML, without console passwords; empty unless `ok`'),
+  digest: text('SHA-256 of `definition`, in hex; empty unless `ok`'),
+  obstacle: optional(text('Why the definition cannot be edited')),
+});
+
+export type GuestEditCommand = Fields<typeof guestEditFields>;
+export const guestEditFields = {
+  name: guestName,
+  text: text('The new libvirt XML, without console passwords'),
+  expect: optional(shortText('`digest` of the definition that was edited; any other one is not replaced')),
+  skipValidate: optional(flag("Do not validate the XML against libvirt's schema")),
+  dryRun: optional(flag('Only check the definition'), false),
+  who: shortText('Name of the operator who edits the guest, for the record'),
+};
+
+export type GuestEditResult = Infer<typeof GuestEditResult>;
+export const GuestEditResult = object({
+  ok: flag('Every member has stored the definition, or would without `dryRun`'),
+  code: ResultCode,
+  message: text(),
+  problems: list(text(), 'The reasons for a refusal, or warnings if `ok`; one line each'),
+  definition: text('The XML as libvirt has completed it; empty unless `ok`'),
+  changed: flag('The stored definition was replaced'),
+});
+
 export type GuestVerdict = Infer<typeof GuestVerdict>;
 export const GuestVerdict = object({
   allowed: flag(),

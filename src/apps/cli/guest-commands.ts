@@ -26,7 +26,7 @@ export interface GuestAddOptions {
 export function declareGuest(program: Command, end: End): void {
   const guest = program
     .command('guest')
-    .description('list, create, add or remove libvirt guests')
+    .description('list, create, add, edit or remove libvirt guests')
     .addHelpText('after', '\nExample:\n  picket guest add web0');
 
   subcommand(
@@ -53,6 +53,28 @@ export function declareGuest(program: Command, end: End): void {
     .action((name: string, options: GuestAddOptions, command: Command) =>
       end(command, (client) => guestAddCommand(client, name, options)),
     );
+  subcommand(
+    guest,
+    'show <name>',
+    'print the libvirt XML that the cluster has stored for a guest',
+    'guest show web0',
+  ).action(async (name: string, _options: unknown, command: Command) => {
+    const { guestShowCommand } = await import('./guest-edit.ts');
+    await end(command, (client) => guestShowCommand(client, name, command.opts()));
+  });
+  subcommand(guest, 'edit <name>', 'edit the libvirt XML of a guest, from any node', 'guest edit web0')
+    .option(
+      '--file <file>',
+      'read the new definition from a file (- for standard input) instead of an editor',
+    )
+    .option('--expect <digest>', 'refuse the file unless the stored definition still has this SHA-256 digest')
+    .option('--skip-validate', "do not validate the XML against libvirt's schema")
+    .option('--dry-run', 'show the change without applying it')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (name: string, _options: unknown, command: Command) => {
+      const { guestEditCommand } = await import('./guest-edit.ts');
+      await end(command, (client) => guestEditCommand(client, name, command.opts()));
+    });
   guest
     .command('may-start <name>', { hidden: true })
     .description('exit with 0 if the guest may start on this node now (used by the libvirt hook)')

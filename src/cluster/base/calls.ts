@@ -158,6 +158,14 @@ export const CALLS = {
     object({ digests: record(v.optional(text())), unrecorded: v.optional(text()) }),
     15_000,
   ),
+  /** Has the member's libvirt validate a definition. libvirt may first have to probe a new QEMU. */
+  'guest-check-definition': member(
+    object({ guest: text(), text: text(), withSchema: flag() }),
+    object({ verdict: oneOf(['accepted', 'rejected', 'unknown']), text: text() }),
+    90_000,
+  ),
+  /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
+  'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
 
   'drbd-claim': command(schemas.DrbdClaim),

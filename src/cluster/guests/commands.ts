@@ -45,7 +45,8 @@ export interface GuestCommandsDeps
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
 
-export interface GuestCommands extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks'> {
+export interface GuestCommands
+  extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks' | 'definition' | 'edit'> {
   readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
   /** The errors that `picket guest add` would report for the guests that `next` adds, one line each. */
   errorsOfAdded(next: ClusterConfig): Promise<readonly string[]>;

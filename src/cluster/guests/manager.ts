@@ -25,6 +25,8 @@ import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
+import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
+import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-commit.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
@@ -39,17 +41,19 @@ import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
   extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'>,
+    Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn' | 'checked'> {
   readonly node: NodeDeps;
   readonly disks: Pick<DiskManager, 'checker' | 'claimForHook'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'sendReport'>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
 export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfAdded'> {
   readonly handlers: GuestCommands['handlers'] &
-    CallHandlers<'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
+    GuestEditor['handlers'] &
+    CallHandlers<'guest-edit' | 'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
@@ -180,7 +184,41 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     if (gone.length > 0) void agreement().replicate(new Map(gone.map((key) => [key, null])));
   }
 
+  function record(
+    key: string,
+    report: TextReport | UsageRecord,
+    isAllowed = (): boolean => true,
+  ): Promise<RecordOutcome> {
+    const done = Promise.resolve(replicating.get(key)).then(async (): Promise<RecordOutcome> => {
+      const next = nextGuestRecord(ledger(), key, report, clock.wall());
+      const isWritten = next !== undefined && kept().has(guestName(key)) && isAllowed();
+      const isCommitted = isWritten && (await agreement().replicate(new Map([[key, next]])));
+      if (replicating.get(key) === done) replicating.delete(key);
+      if (!isWritten) return 'refused';
+      return isCommitted ? 'committed' : 'unknown';
+    });
+    replicating.set(key, done);
+    return done;
+  }
+
+  const commit: GuestEditorDeps['commit'] = (request) => commitEdit({ ...deps, record }, request);
+  const editor = createGuestEditor({
+    ...deps,
+    commit: (request) =>
+      deps.coordinator() === undefined ? deps.rpc().forward('guest-edit', request) : commit(request),
+    self: self.id,
+    ledger,
+    members: () => (agreement().activeView?.members ?? []).map(({ id }) => id),
+    store,
+    peers,
+    synchronizer,
+    ports,
+    redact: (text) => deps.configManager().redact(text),
+  });
+
   return {
+    definition: editor.definition,
+    edit: editor.edit,
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
@@ -201,6 +239,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     storeDiskUsers: async (users) => (state === undefined ? undefined : notes.diskUsers(users)),
     handlers: {
       ...commands.handlers,
+      ...editor.handlers,
+      'guest-edit': commit,
       async 'guest-runs-here'({ guest }) {
         const found = kept().get(guest)?.resource;
         return { runs: found && (await runsHere(await libvirtOf(ports, found.attributes), guest)) };
@@ -226,15 +266,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       await notes.managed(config());
       synchronizer.start();
     },
-    onReport(key, report) {
-      const done = Promise.resolve(replicating.get(key)).then(async () => {
-        const next = nextGuestRecord(ledger(), key, report, clock.wall());
-        if (next !== undefined && kept().has(guestName(key)))
-          await agreement().replicate(new Map([[key, next]]));
-        if (replicating.get(key) === done) replicating.delete(key);
-      });
-      replicating.set(key, done);
-    },
+    onReport: (key, report) => void record(key, report),
     follow() {
       memory.follow();
       if (state === undefined) return;

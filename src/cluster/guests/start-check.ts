@@ -43,7 +43,7 @@ export async function whyDisksOutdated({
 }: StartCheck): Promise<string | undefined> {
   const usage = usageRecord(ledger, guest);
   const used = usage?.disks ?? [];
-  const edit = `virsh edit ${guest}`;
+  const edit = `picket guest edit ${guest}`;
   const job = used.find(({ mirror }) => mirror !== undefined);
   if (
     job !== undefined &&
@@ -62,7 +62,7 @@ export async function whyDisksOutdated({
   const { kind, target, source, newer } = found;
   return kind === 'overlay'
     ? `disk ${target} refers to ${source}, but its overlay ${newer} has newer data. Switch the disk to the overlay (format qcow2) with ${edit} and remove any backingStore element of the disk, or move the overlay to another directory to discard that data`
-    : `disk ${target} refers to ${source}, but its backing image ${newer} was written later. If a block commit completed, switch the disk to that image and its format with ${edit}, and remove any backingStore element of the disk. Otherwise run: touch ${source}`;
+    : `disk ${target} refers to ${source}, but its backing image ${newer} was written later. If a block commit completed, disable the guest, switch the disk to that image and its format with ${edit}, and remove any backingStore element of the disk. Otherwise run: touch ${source}`;
 }
 
 /**
@@ -84,7 +84,7 @@ export async function whyChainIncomplete(
     if (skipped instanceof Error)
       return `cannot verify the backing chain of disk ${target}: ${skipped.message}`;
     if (skipped !== undefined)
-      return `the backingStore element of disk ${target} omits ${skipped}, which is the backing file of ${source}. Remove that element with virsh edit ${guest}`;
+      return `the backingStore element of disk ${target} omits ${skipped}, which is the backing file of ${source}. Remove that element with picket guest edit ${guest}`;
   }
   return undefined;
 }

@@ -43,7 +43,7 @@ export interface SyncContext extends SyncDeps {
 /** The maximum size of a guest's snapshot metadata or firmware state, in bytes. It must fit into one message. */
 const MAX_SIZE = 4 * 1024 * 1024;
 /** Earlier releases reject larger definitions. */
-const MAX_DEFINITION_SIZE = 256 * 1024;
+export const MAX_DEFINITION_SIZE = 256 * 1024;
 
 /**
  * Publishes this node's copy of a guest's definition or other state as the cluster's current version. `replaces` is the

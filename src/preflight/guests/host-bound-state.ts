@@ -15,7 +15,7 @@ export async function stateFindings(
       severity: 'warning',
       stops: 'start',
       text: "the guest uses its host's TPM, so its keys are not available on any other host",
-      fix: `give the guest an emulated TPM with virsh edit ${name}`,
+      fix: `give the guest an emulated TPM with picket guest edit ${name}`,
     });
   else if (tpm !== undefined && !isLibvirtState(tpm))
     findings.push({

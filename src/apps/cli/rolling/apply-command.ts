@@ -7,6 +7,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { diffLines } from '../config-diff-text.ts';
+import type { Applied } from '../draft-editor.ts';
 import { readConfig } from '../given-file.ts';
 import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
@@ -19,12 +20,6 @@ import { reportResult, runSteps } from './steps.ts';
 export interface ApplyOptions extends ChangeOptions {
   readonly message?: string;
   readonly force?: boolean;
-}
-
-export interface Applied {
-  readonly result: StepResult;
-  /** Further fields for the JSON output. */
-  readonly details: object;
 }
 
 type ChangePlan = NonNullable<ConfigApplyResult['plan']>;

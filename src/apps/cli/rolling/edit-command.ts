@@ -1,27 +1,23 @@
-/** `picket config edit`: opens the active version in an editor and applies the result. A draft is kept until then. */
+/** `picket config edit`: opens the active version in an editor and applies the result. */
 import type { ControlClient } from '#src/api/client.ts';
 import { withVersion } from '#src/config/xml/edit.ts';
-import { createDraft, type Draft, findAbandonedDraft } from '#src/host/drafts.ts';
+import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
-import { mergeTexts, runEditor } from '#src/host/text-tools.ts';
+import { mergeTexts } from '#src/host/text-tools.ts';
+import { type Applied, chooseEditor, type EditedDocument, editDocument, unmerged } from '../draft-editor.ts';
 import { readConfig } from '../given-file.ts';
 import { CliError } from '../run.ts';
 import { type Asker, agrees, terminalAsker } from '../setup/ask.ts';
 import { printError } from '../terminal.ts';
-import { type Applied, type ApplyOptions, applyFile } from './apply-command.ts';
-import { refusalText, reportResult } from './steps.ts';
+import { type ApplyOptions, applyFile } from './apply-command.ts';
+import { reportResult } from './steps.ts';
 
 export async function editCommand(
   client: ControlClient,
   options: ApplyOptions,
   asker: Asker | undefined = options.json === true ? undefined : terminalAsker(),
 ): Promise<number> {
-  const editor = process.env['VISUAL'] || process.env['EDITOR'] || undefined;
-  if (editor === undefined && !process.stdin.isTTY)
-    throw new CliError(
-      'cannot open an editor without a terminal. To apply a prepared file, run: picket config apply FILE',
-      2,
-    );
+  const editor = chooseEditor('picket config apply FILE');
   const active = await client.config.show();
   const { file } = active;
   if (asker !== undefined && options.force !== true && file !== null && file.version > active.version) {
@@ -33,46 +29,15 @@ export async function editCommand(
   }
 
   const { cluster } = await client.status();
-  const draft = (await resumeDraft(cluster, active.text, asker)) ?? (await createDraft(cluster, active.text));
-  let isApplied = false;
-  try {
-    for (;;) {
-      await runEditor(editor, draft.path, options.json === true);
-      const { result, details } = await applyDraft(client, draft, options, asker);
-      isApplied = result.state === 'done';
-      if (result.state !== 'refused' || asker === undefined) return reportResult(result, options, details);
-      asker.print(refusalText(result));
-      if (!(await agrees(asker, 'Reopen the editor', true))) return 1;
-    }
-  } finally {
-    if (isApplied || (await isRedundant(draft, active.text))) await draft.remove();
-    else
-      printError(`Your edit is saved in ${draft.path}. To continue, run picket config edit in a terminal.`);
-  }
-}
-
-/** A script never resumes a draft, because it would apply changes that an operator may have declined. */
-async function resumeDraft(
-  cluster: string,
-  active: string,
-  asker: Asker | undefined,
-): Promise<Draft | undefined> {
-  if (asker === undefined) return undefined;
-  for (;;) {
-    const draft = await findAbandonedDraft(cluster);
-    if (draft === undefined) return undefined;
-    if (!(await isRedundant(draft, active))) {
-      asker.print(`An earlier edit is saved in ${draft.path}.`);
-      if (await agrees(asker, 'Continue with it (n deletes it)', true)) return draft;
-    }
-    await draft.remove();
-  }
-}
-
-async function isRedundant(draft: Draft, active: string): Promise<boolean> {
-  const text = await draft.text();
-  const isSame = (other: string): boolean => renumbered(text, 1) === renumbered(other, 1);
-  return (isSame(await draft.base()) || isSame(active)) && !(await draft.hasSwapFile());
+  const document: EditedDocument = {
+    subject: cluster,
+    fileName: 'cluster.xml',
+    command: 'picket config edit',
+    active: active.text,
+    comparable: (text) => renumbered(text, 1),
+    apply: (draft) => applyDraft(client, draft, options, asker),
+  };
+  return editDocument(document, editor, options, asker);
 }
 
 function renumbered(text: string, version: number): string {
@@ -98,10 +63,7 @@ async function applyDraft(
     );
     await draft.save(text, active.text);
     const concurrent = `version ${version} was applied during your edit (source: ${by})`;
-    if (hasConflicts) {
-      const problems = ['resolve the conflicts between <<<<<<< and >>>>>>> in your draft'];
-      return { result: { state: 'refused', message: concurrent, problems }, details: { changed: false } };
-    }
+    if (hasConflicts) return unmerged(concurrent);
     printError(`${concurrent}, and was merged into your draft`);
   }
   return applyFile(client, draft.path, active, options, asker);
