@@ -5,6 +5,7 @@
 
 import type { Clock, Commands, Files, Log, Millis, ProcessId } from '#src/host/ports.ts';
 import type { DiskUse } from '#src/libvirt/disk-uses.ts';
+import type { LockKind } from '#src/libvirt/image-locks.ts';
 
 export interface Agent {
   readonly type: string;
@@ -294,6 +295,8 @@ export type OperationResult =
       readonly stillActive?: true;
       /** A disk is locked or has another user. A start on another node could bypass that, so none is tried. */
       readonly diskInUse?: true;
+      /** With `diskInUse`: the kind of lock that has prevented the start. See lock-wait.ts. */
+      readonly lock?: LockKind;
       /** DRBD refused a promotion because its fence-peer handler did not report a missing peer as off. */
       readonly peerNotFenced?: true;
     };

@@ -26,12 +26,19 @@ export function isSilence(stderr: string): boolean {
 const LOCKED =
   /Failed to get (?:shared )?"[\w ]+" lock|Failed to lock byte|Lockspace resource '.*' is locked|Failed to acquire lock/;
 
-/** Explains a start that failed because another process has locked a disk. Undefined for any other failure. */
-export function lockConflict(stderr: string): string | undefined {
+export interface LockConflict {
+  readonly reason: string;
+  /** The path of the locked image, if the error names it. */
+  readonly image: string | undefined;
+}
+
+/** Describes a start that failed because another process has locked a disk. Undefined for any other failure. */
+export function lockConflict(stderr: string): LockConflict | undefined {
   const error = LOCKED.exec(stderr)?.[0];
   if (error === undefined) return undefined;
   const image = /Is another process using the image \[(.*)\]/.exec(stderr)?.[1];
-  return `another process has locked ${image === undefined ? 'one of its disks' : `disk ${image}`} (${error}); find it with fuser and stop it. On NFS, the lock of a failed host lasts until its lease expires`;
+  const disk = image === undefined ? 'one of its disks' : `disk ${image}`;
+  return { reason: `another process has locked ${disk} (${error})`, image };
 }
 
 /** Explanations for failed migrations. The first match wins, and `$1` refers to a capture group. */

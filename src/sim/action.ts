@@ -50,7 +50,16 @@ export type DiskMode = 'ok' | 'slow' | 'fails' | 'hangs' | 'full' | 'read-only';
  * `torn`: the target receives the whole guest, but its reply is lost, so the source resumes.
  * `withdrawn` (monitor only): the kernel has withdrawn the file system, and only a host reset recovers it.
  */
-export type Manner = 'ok' | 'fail' | 'hang' | 'slow' | 'post-copy' | 'no-cancel' | 'torn' | 'withdrawn';
+export type Manner =
+  | 'ok'
+  | 'fail'
+  | 'hang'
+  | 'slow'
+  | 'post-copy'
+  | 'no-cancel'
+  | 'torn'
+  | 'withdrawn'
+  | 'locked';
 
 export type Action =
   /** Power and daemons. */

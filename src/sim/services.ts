@@ -104,6 +104,8 @@ const BUSY = 3;
 /** The exit code of a monitor or stop for a resource that only a reset can recover. */
 const WITHDRAWN = 4;
 const WITHDRAWN_MESSAGE = 'withdrawn by the kernel; the host must be reset';
+/** The exit code of a start that fails on a file server's lock. */
+const LOCKED = 5;
 /** Output of a monitor on the source of a successful migration. */
 const HAS_LEFT = 'migrated';
 const BUSY_MS = 200;
@@ -197,10 +199,14 @@ export function createServiceWorld(
         : witness.hasDisks(service, node)
           ? unitError(service, node)
           : READ_ONLY;
-      if (error !== undefined) {
+      if (error !== undefined || manner === 'locked') {
         over();
         witness.failed(service, node);
-        run.exit(1, '', error);
+        run.exit(
+          error === undefined ? LOCKED : 1,
+          '',
+          error ?? 'another process has locked one of its disks',
+        );
         return;
       }
       // A start that fails may still have started the resource.
@@ -464,6 +470,8 @@ export async function change(
   const outcome = await call(operation, op, target, program);
   if (outcome.kind === 'exited' && outcome.code === 0) return { ok: true };
   const reason = outcome.kind === 'exited' ? outcome.stderr : outcome.kind;
+  if (outcome.kind === 'exited' && outcome.code === LOCKED)
+    return { ok: false, reason, timedOut: false, diskInUse: true, lock: 'lease' };
   const needsReset = outcome.kind === 'exited' && outcome.code === WITHDRAWN;
   return { ok: false, reason, timedOut: outcome.kind === 'timed-out', ...(needsReset && { needsReset }) };
 }

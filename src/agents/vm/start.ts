@@ -1,10 +1,12 @@
 /** Starts a guest. The start succeeds only once libvirt reports the guest as running. */
 
+import { agentEnvironment } from '#src/agents/environment.ts';
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskUsesAtBoot } from '#src/libvirt/disk-uses.ts';
+import { lockKindOf } from '#src/libvirt/image-locks.ts';
 import { isActive } from '#src/libvirt/refusal.ts';
-import { lockConflict } from '#src/libvirt/virsh-errors.ts';
+import { type LockConflict, lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { defineGuest } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
@@ -118,14 +120,19 @@ async function boot(guest: Guest): Promise<Launch> {
     const answer = await guest.call(['start', guest.name, ...fresh], guest.left());
     if (answer.kind === 'done') return true;
     if (answer.kind === 'silent') return answer.message;
-    const reason = lockConflict(answer.stderr);
-    if (reason !== undefined) return { ok: false, reason, timedOut: false, diskInUse: true };
+    const conflict = lockConflict(answer.stderr);
+    if (conflict !== undefined) return locked(guest.operation, conflict);
     if (!isActive(answer) || attempt > 2) return answer.message;
     // Either the guest was started concurrently, or a migration copy is in the way and could still disappear.
     const observation = await clearObstacles(guest, await guest.observe());
     if (typeof observation === 'string') return observation;
     if (isRunning(observation)) return true;
   }
+}
+
+async function locked(operation: Operation, { reason, image }: LockConflict): Promise<OperationResult> {
+  const lock = await lockKindOf(operation.ports.commands, image, agentEnvironment(operation));
+  return { ok: false, reason, timedOut: false, diskInUse: true, lock };
 }
 
 /** virsh returns once the guest's CPUs are started, but only the state that libvirt then reports confirms it. */

@@ -154,7 +154,15 @@ export const guestToFit = object({
 export const guestFit = object({
   name: text(),
   findings: list(finding),
-  disks: list(object({ target: text(), source: text(), identity: text(), size: number() })),
+  disks: list(
+    object({
+      target: text(),
+      source: text(),
+      identity: text(),
+      size: number(),
+      hasNfs3Locks: optional(flag()),
+    }),
+  ),
   cpu: text(),
   peers: list(object({ node: text(), uri: text(), why: text(), timedOut: optional(flag()) })),
 });

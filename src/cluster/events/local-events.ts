@@ -28,6 +28,10 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
         message: `${resource} of ${service} failed on ${node}: ${reason}`,
         data: { resource },
       };
+    case 'locked': {
+      const message = `${resource} of ${service} is waiting for a disk lock on ${node}: ${reason}`;
+      return { ...about, name: 'resource.locked', message, data: { resource } };
+    }
     case 'part': {
       const [name, phrase] = PART[event.state];
       const why = reason === '' ? '' : `: ${reason}`;

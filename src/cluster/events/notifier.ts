@@ -92,6 +92,7 @@ const REPORTS: Readonly<Record<string, readonly Code[]>> = {
   'quorum.frozen': ['quorum.lost'],
   'quorum.stop-failed': ['service.stop-failed'],
   'quorum.stopping': ['quorum.lost'],
+  'resource.locked': ['guest.lock-held'],
   'service.recovering': ['service.flapping'],
   'watchdog.failed': ['watchdog.not-armed'],
   'watchdog.starving': ['watchdog.expiring'],

@@ -29,7 +29,7 @@ const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb):/;
  * reports its own side of the replication.
  */
 export function isSharedResourceWarning(warning: Condition): boolean {
-  if (hasCode(warning, 'guest.unresponsive')) return true;
+  if (hasCode(warning, 'guest.unresponsive', 'guest.lock-held')) return true;
   return hasCode(warning, 'resource.degraded') && SHARED_TYPES.test(warning.resource ?? '');
 }
 

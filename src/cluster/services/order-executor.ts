@@ -15,7 +15,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member, NodeId, ServiceReport } from '#src/membership/types.ts';
 import type { LocalServices, TreeResult } from '#src/resources/node/local-types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
-import type { LocalState } from '#src/resources/service-entry.ts';
+import type { LocalState, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Operation } from '#src/wire/frame-types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createForcedOffReports } from './forced-off-reports.ts';
@@ -52,6 +52,8 @@ export interface OrderExecutor {
    * Whether this node is certain that it owns the service, and may therefore restart its resources without a command.
    */
   mayRestartResources(service: string): boolean;
+  /** Whether a start that is in progress may make another attempt, although its view may have ended. */
+  mayRepeatStart(service: string): boolean;
   /** Why this node cannot trust its own state enough to start anything. Undefined if it can. */
   doubts(): string | undefined;
   /** Reports to the coordinator if the resources that are down here differ from those listed in the ledger. */
@@ -243,6 +245,15 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     if (!mayRunOn(entry).includes(self)) local.release(id);
   }
 
+  /** The entry of the service, if this node is certain that it is the owner and may start resources. */
+  function certainlyOwned(service: string): ServiceEntry | undefined {
+    const { activeView, ledger } = deps.agreement();
+    if (activeView === undefined || deps.restarting()) return undefined;
+    if (deps.confirmed() !== undefined || deps.forbidsStart() !== undefined) return undefined;
+    const entry = serviceEntry(ledger, service);
+    return entry?.owner === self ? entry : undefined;
+  }
+
   return {
     report() {
       local.dropQueued();
@@ -283,12 +294,11 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
         return 'this node has stalled and has not confirmed its membership yet';
       return deps.forbidsStart();
     },
-    mayRestartResources(service) {
-      const { activeView, ledger } = deps.agreement();
-      const entry = serviceEntry(ledger, service);
-      if (activeView === undefined || deps.restarting()) return false;
-      if (deps.confirmed() !== undefined || deps.forbidsStart() !== undefined) return false;
-      return entry?.state === 'started' && entry.owner === self;
+    mayRestartResources: (service) => certainlyOwned(service)?.state === 'started',
+    mayRepeatStart(service) {
+      const { state, after } = certainlyOwned(service) ?? {};
+      // A new view records a start in progress as `checking`.
+      return (state === 'starting' || state === 'checking') && after === undefined;
     },
     partsChanged: parts.check,
     forcedOff: forcedOff.add,

@@ -7,10 +7,12 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { isFenceable } from '#src/cluster/ledger/votes.ts';
 import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
@@ -60,9 +62,18 @@ function explainState(given: Case): Answer {
   if (series !== undefined && (owner !== 0 || state === 'recovering')) return flapping(given, series);
   if (owner === 0) return waiting(given);
   if (state === 'started') return running(given, where);
+  const lock = lockWait(input.status, given.service.id);
+  if (lock !== undefined) {
+    const because = [lock.cause ?? lock.text];
+    return { is: `is waiting for a disk lock${where}`, since: entry.since, because, next: lock.ends ?? [] };
+  }
   const waits = given.explained?.waits ?? undefined;
   const because = waits === undefined ? [reasonOf(entry)] : [reasonOf(entry), waits];
   return { is: `is ${state}${where}`, since: entry.since, because, next: [] };
+}
+
+function lockWait({ conditions = [] }: WhyInput['status'], id: string): Condition | undefined {
+  return conditions.find((one) => hasCode(one, 'guest.lock-held') && one.service === id);
 }
 
 /** An operator has stopped or disabled the service. */

@@ -15,12 +15,13 @@ import { establishedState } from '#src/resources/rules/service-record.ts';
 export function wireLocalServices(
   { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
-  { membership, ledger, config: activeConfig }: NodeContext,
+  { membership, ledger, config: activeConfig, nodeName }: NodeContext,
   hooks: Required<
     Pick<
       LocalDeps,
       | 'reported'
       | 'mayRestartResources'
+      | 'mayRepeatStart'
       | 'forbidsPrerequisites'
       | 'prerequisitesChanged'
       | 'needsReset'
@@ -56,6 +57,11 @@ export function wireLocalServices(
       const { owner = 0 } = serviceEntry(ledger(), service) ?? {};
       // Without a view, the stored ledger's information about other nodes may be outdated.
       return owner !== 0 && owner !== self.id && membership().agreement.activeView !== undefined;
+    },
+    previousOwner(service) {
+      const { lastOwner = 0 } = serviceEntry(ledger(), service) ?? {};
+      if (lastOwner === 0) return undefined;
+      return { node: nodeName(lastOwner), isFenced: nodeRecord(ledger(), lastOwner).standing === 'fenced' };
     },
     recordedHere(service) {
       const entry = serviceEntry(ledger(), service);

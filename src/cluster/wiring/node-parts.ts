@@ -124,6 +124,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const local = wireLocalServices({ ...node, agents }, configManager, context, {
     reported,
     mayRestartResources: (service) => orderExecutor.mayRestartResources(service),
+    mayRepeatStart: (service): boolean => quorum.mayAct() && orderExecutor.mayRepeatStart(service),
     forbidsPrerequisites: (): string | undefined =>
       departure.forbidsPrerequisites() ?? quorum.forbidsPrerequisites(),
     force: () => shutdown.deadline.force(),

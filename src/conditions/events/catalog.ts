@@ -334,6 +334,13 @@ const CATALOG = {
       'node',
       'resource',
     ),
+    locked: nodeEvent(
+      'warning',
+      'a start waits for the disk lock of a fenced node',
+      'service',
+      'node',
+      'resource',
+    ),
     'may-run': nodeEvent(
       'info',
       'a resource could not be stopped; its service keeps running',

@@ -4,6 +4,7 @@
  */
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
+import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { error, type GuestFinding, type HostDisk } from './guest-types.ts';
 
@@ -19,11 +20,6 @@ export interface DisksHere {
   readonly writable: readonly string[];
 }
 
-/** File systems whose files are the same on every host that mounts them. */
-export const SHARED = [
-  ...['nfs', 'nfs4', 'gfs2', 'ocfs2', 'ceph', 'cifs', 'smb3', 'lustre', 'gpfs', 'afs', 'moosefs'],
-  ...['fuse.glusterfs', 'fuse.ceph', 'fuse.moosefs', 'fuse.lizardfs', 'fuse.quobyte'],
-];
 const DRBD_MAJOR = '147';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const TIMEOUT: Millis = 10_000;
@@ -116,11 +112,14 @@ function isRemovable({ device }: DomainDisk): boolean {
 }
 
 async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: number): Promise<Inspection> {
-  const found = await run(ports, 'findmnt', ['-nro', 'FSTYPE,SOURCE,TARGET', '-T', source]);
-  const [type = '', from = '', mounted = ''] = (found ?? '').trim().split(' ');
+  const found = await run(ports, 'findmnt', ['-nro', 'FSTYPE,SOURCE,TARGET,OPTIONS', '-T', source]);
+  const [type = '', from = '', mounted = '', options = ''] = (found ?? '').trim().split(' ');
   const disk: HostDisk = { target, source, identity: '', size };
   if (type === '') return [disk, []];
-  if (SHARED.includes(type)) return [{ ...disk, identity: `${type} ${from} ${source}` }, []];
+  if (SHARED.includes(type)) {
+    const locks = lockKindOn(type, options) === 'nfs3' && { hasNfs3Locks: true };
+    return [{ ...disk, identity: `${type} ${from} ${source}`, ...locks }, []];
+  }
   const text = `disk ${target}: ${source} is on a local file system (${type} at ${mounted})`;
   const fix =
     'move the disk to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';

@@ -76,6 +76,8 @@ export interface HostDisk {
   readonly identity: string;
   /** Size in bytes; 0 if unknown. */
   readonly size: number;
+  /** The disk is on an NFSv3 mount whose locks are kept by the server. */
+  readonly hasNfs3Locks?: boolean;
 }
 
 /** A reason why a guest cannot start on a host or migrate to it. */
@@ -119,6 +121,8 @@ export interface GuestReport {
   readonly unwatched?: boolean;
   /** The guest is managed and uses a host network, but would not migrate if that network lost its uplink. */
   readonly staysWithoutUplink?: boolean;
+  /** A disk is on NFSv4, so a failover waits for the lease of the failed host. */
+  readonly waitsForLease?: boolean;
 }
 
 export interface GuestNode {

@@ -60,7 +60,13 @@ export function judge(
     on: known.map(({ node, state, autostart }) => ({ node, state, autostart })),
     nodes,
     findings: definition === undefined ? [unknownGuest(name, hosts)] : guestFindings(name, known, definition),
+    ...(isOnNfs4(name, fits) && { waitsForLease: true }),
   };
+}
+
+function isOnNfs4(name: string, fits: readonly NodeFits[]): boolean {
+  const disks = fits.flatMap(({ guests }) => guests?.find((one) => one.name === name)?.disks ?? []);
+  return disks.some(({ identity }) => identity.startsWith('nfs4 '));
 }
 
 /** Adds the faults of each host to the report about a new guest. They do not prevent adding it. */
@@ -158,6 +164,7 @@ function nodeFindings(
     node === reference || first === undefined || own === undefined ? [] : compare(own, first, reference);
   return [
     ...(own?.findings ?? []),
+    ...(own?.disks.filter((disk) => disk.hasNfs3Locks).map(nfs3Warning) ?? []),
     ...twin,
     ...compared,
     ...(reference === undefined || node === reference
@@ -165,6 +172,11 @@ function nodeFindings(
       : openConsoles(definition, other, node, reference)),
     ...unreached(name, node, fits, node === reference ? undefined : reference),
   ];
+}
+
+function nfs3Warning({ target, source }: HostDisk): GuestFinding {
+  const text = `disk ${target} is on NFSv3, so the guest cannot fail over from this host until the host has booted again and released its locks`;
+  return warning('start', text, `mount the file system of ${source} with vers=4.1 or later on every host`);
 }
 
 /** Returns why a node did not respond, or an empty string. */

@@ -4,7 +4,7 @@
 import { condition } from '#src/conditions/catalog.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { migrantOf } from '#src/resources/migratable.ts';
 import { awaitBoot } from './boot-wait.ts';
 import { isTouched } from './config-change.ts';
@@ -13,6 +13,7 @@ import { deferSlot } from './guest-stop.ts';
 import { type HostObjection, hostObjections, stillApplies } from './host-objections.ts';
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
+import { createLockWait } from './lock-wait.ts';
 import { controlGuests, lendStorage } from './migration.ts';
 import { createMonitoring } from './monitoring.ts';
 import { createJournal } from './operation-journal.ts';
@@ -59,7 +60,11 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   const startTimes = new Map<string, Millis>();
   let configured = byId(deps.services);
   let { configId } = deps;
-  const trees = { clock, runner, reported: deps.reported, isUsedByOthers };
+  const locks = createLockWait({
+    ...deps,
+    mustFinish: (id) => boot.mustFinish() || deps.isUnmanaged?.(id) === true,
+  });
+  const trees = { clock, runner, locks, reported: deps.reported, isUsedByOthers };
   const strays = createStrayFinder(trees);
   const performer = createPerformer({
     local: deps,
@@ -146,13 +151,19 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   async function execute(service: Local, order: Order): Promise<void> {
     const deferred = deferSlot(order, service.active, slots, deps.registry);
     // A migrated guest stays paused until `locate` has found it, so `locate` must not wait behind other migrations.
-    const release = order.kind === 'locate' ? () => {} : await (deferred ?? acquireSlot(order));
+    let release = order.kind === 'locate' ? () => {} : await (deferred ?? acquireSlot(order));
     const problem = await order.noted;
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();
     order.state = 'begun';
     const isNewCopy = order.kind === 'prepare' || (order.kind === 'start' && service.phase !== 'running');
     if (isNewCopy) startTimes.set(service.id, clock.now());
+    if (order.kind === 'start')
+      order.sleep = async (delay) => {
+        release();
+        await pause(clock, delay, order.cancel.signal);
+        release = await slots.acquireUnless(order.cancel.signal);
+      };
     let result = await performer.perform(service, order, problem);
     const isStarted = order.kind === 'start' && 'ok' in result && result.ok;
     if (isStarted && service.active !== undefined && startOrder(service.active).some(runner.mayBoot)) {
@@ -216,6 +227,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     adopt: (id, partial = []) => {
       const service = local(id);
       service.active ??= configured.get(id);
+      locks.forget(id);
       step(service, 'found-running');
       performer.recovery.adopt(service, partial);
       if (!closed) performer.monitor(service, service.assumed ? 'now' : 'interval');
@@ -286,7 +298,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
             ? condition('guest.unresponsive', { service, resource, cause, node: deps.nodeName })
             : condition('resource.degraded', { service, resource, cause, progress: progress?.words }),
         );
-      return [...noted, ...refused, ...prerequisites.warnings(), ...degraded];
+      return [...noted, ...refused, ...prerequisites.warnings(), ...degraded, ...locks.warnings()];
     },
     degraded: monitoring.degraded,
     close: async () => {

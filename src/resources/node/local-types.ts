@@ -174,6 +174,8 @@ export type LocalEvent =
       readonly reason: string;
     }
   | { readonly type: 'failed'; readonly service: string; readonly resource: string; readonly reason: string }
+  /** The start waits for the image lock of a fenced node. */
+  | { readonly type: 'locked'; readonly service: string; readonly resource: string; readonly reason: string }
   /** The recovery of an independent resource. See ServicePart for `stopped`, `retried` and `may-run`. */
   | {
       readonly type: 'part';
@@ -217,6 +219,12 @@ export interface LocalDeps {
   readonly bootId: string;
   /** Whether this node certainly still owns the service and may restart its resources (S3). Defaults to true. */
   readonly mayRestartResources?: (service: string) => boolean;
+  /** Whether this node is certainly still the one that must start the service (S3). Defaults to true. */
+  readonly mayRepeatStart?: (service: string) => boolean;
+  /** The node that had the service before its current start, if any. */
+  readonly previousOwner?: (
+    service: string,
+  ) => { readonly node: string; readonly isFenced: boolean } | undefined;
   /** Whether the ledger shows the service as migrating or unmanaged. Both default to false. */
   readonly migrates?: (service: string) => boolean;
   readonly isUnmanaged?: (service: string) => boolean;

@@ -400,6 +400,7 @@ export function createPerformer(deps: PerformerDeps): Performer {
       mark: order.id,
       cancel: order.cancel.signal,
       admit: order.admit,
+      sleep: order.sleep,
       started: (process) => {
         groups.push(process);
         journal.addGroup(order.id, process);

@@ -4,6 +4,7 @@
  */
 import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
 
 /**
@@ -51,6 +52,8 @@ export interface Order {
   outlivedView?: true;
   /** Set for a command that begins without a slot (early-start.ts, guest-stop.ts). Await it before each resource. */
   admit?: (resource: ResourceConfig) => Promise<unknown> | undefined;
+  /** Set for a `start`. Waits without a slot, and returns early if the command is canceled. */
+  sleep?: (delay: Millis) => Promise<void>;
 }
 
 /** Commands that do not change whether the service runs. */

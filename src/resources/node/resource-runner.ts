@@ -32,6 +32,7 @@ export interface Work {
   /** See Operation.units. */
   readonly units?: readonly string[];
   readonly admit?: Order['admit'];
+  readonly sleep?: Order['sleep'];
 }
 
 /** The purpose of a check. See Operation. */

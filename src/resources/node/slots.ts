@@ -3,6 +3,8 @@
 export interface Slots {
   /** Resolves when a slot is free. Call the returned function to release the slot. */
   acquire(urgent?: boolean): Promise<() => void>;
+  /** Like `acquire`, but resolves without a slot as soon as `cancel` is aborted. */
+  acquireUnless(cancel: AbortSignal): Promise<() => void>;
   /** Whether `acquire` would have to wait. */
   isFull(): boolean;
   /** Must be called when the limit has increased, so that the waiters get the new slots. */
@@ -26,9 +28,20 @@ export function createSlots(limit: () => number): Slots {
     }
   }
 
-  return {
+  const slots: Slots = {
     isFull,
     serve,
+    acquireUnless: (cancel) =>
+      new Promise((resolve) => {
+        const giveUp = (): void => resolve(() => {});
+        if (cancel.aborted) return giveUp();
+        cancel.addEventListener('abort', giveUp);
+        void slots.acquire().then((release) => {
+          cancel.removeEventListener('abort', giveUp);
+          if (cancel.aborted) release();
+          else resolve(release);
+        });
+      }),
     acquire: (urgent = false) =>
       new Promise((resolve) => {
         const take = (): void => {
@@ -44,4 +57,5 @@ export function createSlots(limit: () => number): Slots {
         serve();
       }),
   };
+  return slots;
 }

@@ -5,11 +5,13 @@ import { startOrder, stopOrder } from '#src/config/order.ts';
 import type { Clock } from '#src/host/ports.ts';
 import { type Place, placesOf } from '#src/resources/independent.ts';
 import type { LocalEvent, TreeResult } from './local-types.ts';
+import type { LockWait } from './lock-wait.ts';
 import type { ProbeKind, ResourceRunner, Work } from './resource-runner.ts';
 
 export interface TreeDeps {
   readonly clock: Clock;
   readonly runner: ResourceRunner;
+  readonly locks?: Pick<LockWait, 'start'>;
   readonly reported: (event: LocalEvent) => void;
   /** Whether another service that may run on this node has the same resource. */
   readonly isUsedByOthers?: (service: string, resource: ResourceConfig) => boolean;
@@ -177,7 +179,8 @@ async function runReported(
   const event = { type: 'resource', service: work.service, resource: resource.id, op } as const;
   const began = deps.clock.now();
   deps.reported({ ...event, phase: 'begin', ms: 0, reason: '' });
-  const result = await deps.runner.run(op, resource, work);
+  const run = (): Promise<OperationResult> => deps.runner.run(op, resource, work);
+  const result = await (op === 'start' && deps.locks ? deps.locks.start(work, resource.id, run) : run());
   const ms = deps.clock.now() - began;
   if (result.ok) deps.reported({ ...event, phase: 'done', ms, reason: '' });
   else deps.reported({ ...event, phase: 'failed', ms, reason: result.reason });

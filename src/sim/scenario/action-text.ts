@@ -48,7 +48,17 @@ const SOCKET_CALLS = choice('bind', 'connect', 'send');
 const SOCKET_ERRORS = { ...choice('ok', ...ERRNOS), usage: 'ok|ERRNO' };
 const KEY_FILES = choice<KeyFile>('shared', 'own', 'other-cluster');
 const DISK_MODES = choice<DiskMode>('ok', 'slow', 'fails', 'hangs', 'full', 'read-only');
-const MANNERS = choice<Manner>('ok', 'fail', 'hang', 'slow', 'post-copy', 'no-cancel', 'torn', 'withdrawn');
+const MANNERS = choice<Manner>(
+  'ok',
+  'fail',
+  'hang',
+  'slow',
+  'post-copy',
+  'no-cancel',
+  'torn',
+  'withdrawn',
+  'locked',
+);
 const OPERATIONS = choice('start', 'stop', 'monitor', 'migrate');
 const VERBS = choice(
   ...([

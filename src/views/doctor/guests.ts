@@ -73,6 +73,14 @@ export function uplinkNotes({ guests }: GuestsResult): readonly Note[] {
   ];
 }
 
+export function leaseNotes({ guests }: GuestsResult): readonly Note[] {
+  const names = guests.flatMap(({ name, waitsForLease }) => (waitsForLease ? name : []));
+  if (names.length === 0) return [];
+  const text = `A failover of ${firstOf(names, 5)} waits until the NFS lease of the failed host expires, typically after 90 s`;
+  const remedies = ['shorten the lease on the NFS server (on Linux, lease-time in /etc/nfs.conf)'];
+  return [{ area: 'guests', nodes: [], text, remedies }];
+}
+
 export function healthyGuests({ guests }: GuestsResult): readonly HealthyArea[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;

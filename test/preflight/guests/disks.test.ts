@@ -6,6 +6,8 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { CommandOutcome, FileStat } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { disksHere } from '#src/preflight/guests/disk-check.ts';
+import { judge } from '#src/preflight/guests/judge.ts';
+import { leaseNotes } from '#src/views/doctor/guests.ts';
 
 const exited = (code: number, stdout: string): CommandOutcome => ({
   kind: 'exited',
@@ -76,6 +78,23 @@ test('a file is the same elsewhere only on a shared file system', async () => {
   expect(local.findings.map(({ text }) => text)).toEqual([
     'disk vda: /l/a.raw is on a local file system (ext4 at /l)',
   ]);
+});
+
+test.each([
+  ['nfs nas:/vm /s rw,vers=3,local_lock=none', [expect.stringContaining('is on NFSv3')], 0],
+  ['nfs nas:/vm /s rw,vers=3,nolock,local_lock=all', [], 0],
+  ['nfs4 nas:/vm /s rw,vers=4.2,local_lock=none', [], 1],
+])('doctor reports how NFS locks delay a failover: %s', async (mount, warnings, notes) => {
+  const found = await disksHere(host({}, { '/s/a.raw': mount }), noVolumes, guest(file('/s/a.raw')), []);
+  const web = { name: 'web', uuid: 'u', autostart: false, transient: false, definition: '', runningCpu: '' };
+  const report = judge(
+    'web',
+    'vm:web',
+    [{ node: 'n1', problem: '', guests: [{ ...web, state: 'running' }] }],
+    [{ node: 'n1', problem: '', guests: [{ ...found, name: 'web', cpu: '', peers: [] }] }],
+  );
+  expect(report.nodes).toMatchObject([{ starts: true, findings: warnings.map((text) => ({ text })) }]);
+  expect(leaseNotes({ nodes: [], guests: [report] })).toHaveLength(notes);
 });
 
 test.each([

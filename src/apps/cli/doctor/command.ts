@@ -14,7 +14,7 @@ import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { asStep, type Finding, type HealthyArea, type Report } from '#src/views/doctor/finding.ts';
-import { guestFindings, healthyGuests, uplinkNotes } from '#src/views/doctor/guests.ts';
+import { guestFindings, healthyGuests, leaseNotes, uplinkNotes } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
@@ -83,7 +83,7 @@ export async function examine(
     ...failoverTimeNotes(status),
     ...drillNotes(status),
     ...(collected instanceof ControlError ? [] : alertNotes(collected)),
-    ...(guests instanceof ControlError ? [] : uplinkNotes(guests)),
+    ...(guests instanceof ControlError ? [] : [...uplinkNotes(guests), ...leaseNotes(guests)]),
   ];
   // An area is not healthy if its errors are reported as the effects of a cable.
   const report = {

@@ -1,0 +1,35 @@
+/** A start that fails on a lock. The messages are those of QEMU 10.0 and virtlockd. */
+import { expect, test } from 'vitest';
+import { LATE, type Reply, scriptLibvirt } from './scripted-libvirt.ts';
+
+const QEMU = `internal error: process exited while connecting to monitor: qemu-system-x86_64: -device virtio-blk-pci: Failed to get "write" lock
+Is another process using the image [/srv/a b.raw]?`;
+
+async function start(error: string, mount: Reply) {
+  const script = { domstate: ['shut off (unknown)'], start: [{ error }], findmnt: [mount] };
+  const { agent, operation, during } = scriptLibvirt(script);
+  return during(agent.start(operation));
+}
+
+test.each<[Reply, string]>([
+  ['nfs4 rw,vers=4.2,local_lock=none\n', 'lease'],
+  ['autofs rw,direct\nnfs4 rw,vers=4.1\n', 'lease'],
+  ['nfs rw,vers=3,local_lock=none\n', 'nfs3'],
+  ['nfs rw,vers=3,nolock,local_lock=all\n', 'local'],
+  ['ext4 rw\n', 'local'],
+  ['devtmpfs rw\n', 'local'],
+  [LATE, 'lease'],
+])('a lock on the mount %j is of the kind %s', async (mount, lock) => {
+  expect(await start(QEMU, mount)).toEqual({
+    ok: false,
+    reason: 'another process has locked disk /srv/a b.raw (Failed to get "write" lock)',
+    timedOut: false,
+    diskInUse: true,
+    lock,
+  });
+});
+
+test("a lock manager's lock may belong to another host", async () => {
+  const error = "resource busy: Lockspace resource '1a2b' is locked";
+  expect(await start(error, 'ext4 rw')).toMatchObject({ diskInUse: true, lock: 'lease' });
+});
