@@ -10,7 +10,7 @@ const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
-  'conditions/derived/': [...BASE, 'api/types/', 'conditions/times.ts'],
+  'conditions/derived/': [...BASE, 'api/types/', 'config/safe-text.ts'],
   'libvirt/': ['host/ports.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
@@ -132,6 +132,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 /** A directory of src/cluster -> the siblings that it may import, in addition to `base`. node.ts and `wiring` connect them. */
 const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   health: ['ledger'],
+  alerts: ['ledger'],
   services: ['ledger'],
   'fence-devices': ['ledger'],
   config: ['ledger', 'services'],

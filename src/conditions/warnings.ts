@@ -76,6 +76,14 @@ export const WARNINGS = {
     meaning: 'The address for the metrics is invalid.',
     render: causeOnly,
   },
+  'alert.failed': {
+    area: 'daemon',
+    meaning: "An alert or the ping of a dead man's switch cannot be delivered, and is retried.",
+    render: (facts: Named<'node' | 'resource' | 'target' | 'cause' | 'remedy'>) => ({
+      summary: `${facts.node} cannot deliver to the alert target ${facts.target}: ${facts.cause}`,
+      remedies: [advise`${facts.remedy}, then run: ${run(facts.node, 'picket', 'notify', 'test')}`],
+    }),
+  },
   'notify.failed': {
     area: 'daemon',
     meaning: 'A notification program or webhook fails.',

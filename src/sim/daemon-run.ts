@@ -45,6 +45,7 @@ import { createDice, type Dice } from './random.ts';
 import { simulatedRequirements } from './requirements.ts';
 import type { SharedSealers } from './sealers.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
+import { createWebhooks, HTTP_PROGRAM } from './webhooks.ts';
 import type { SimWitness } from './witness.ts';
 
 /** The parts of the simulated world that a host passes on to its daemon. */
@@ -144,6 +145,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     events,
     runDirectory: '/run/picket',
     inSyncPath: `${STATE}/drbd.json`,
+    alertsPath: `${STATE}/alerts.json`,
     ...(parts.programs.has('drbdsetup') && { drbd: createDrbd(commands) }),
     ports: {
       clock,
@@ -154,6 +156,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
       https: { connect: async () => ({ kind: 'unreachable', reason: 'the simulator has no HTTPS servers' }) },
       sessions: createSessions(parts.sessions, self.id, life),
       files,
+      ...(parts.programs.has(HTTP_PROGRAM) && { webhooks: createWebhooks(commands) }),
       kernel: {
         carrier: (address) => hasCarrier(parts.sessions.network, self.id, address),
         mtu: () => parts.wires.network.hostMtu,

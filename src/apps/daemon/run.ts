@@ -125,6 +125,7 @@ export async function runDaemon(
     runDirectory: options.run,
     guestsDirectory: `${options.state}/guests`,
     inSyncPath: `${options.state}/drbd.json`,
+    alertsPath: `${options.state}/alerts.json`,
     ...(options.dmiDirectory !== undefined && { dmiDirectory: options.dmiDirectory }),
     drbd,
     ports: host,

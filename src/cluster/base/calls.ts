@@ -30,6 +30,7 @@ import { shutdownFields } from '#src/api/types/shutdown.ts';
 import { Explanation } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
+import { AlertReport } from './alert-report.ts';
 import * as schemas from './call-schemas.ts';
 import { strict } from './validation.ts';
 
@@ -188,6 +189,9 @@ export const CALLS = {
   ),
   /** The timeout is long because a stop waits for the kernel to finish its current recovery. */
   lockspaces: member(schemas.LockspaceOrder, schemas.LockspaceAnswer, 30_000),
+
+  /** Passes on the sender's problems, and what the alert targets have received. */
+  alerts: member(AlertReport, none),
 
   /** The timeout covers the member's longest check (HOST_CHECK_MS) and the round trip. */
   doctor: member(none, MemberLook, 20_000),

@@ -46,6 +46,8 @@ export interface NodeDeps
   readonly guestsDirectory?: string;
   /** File that records when DRBD was last in sync; absent if this is not stored. */
   readonly inSyncPath?: string;
+  /** File that records which alerts were delivered; absent if this is not stored. */
+  readonly alertsPath?: string;
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiDirectory?: string;
   readonly drbd?: Drbd;

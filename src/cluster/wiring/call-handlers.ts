@@ -12,6 +12,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     ...parts.operations.handlers,
     ...parts.rolling.handlers,
     ...parts.watches.tests.handlers,
+    alerts: parts.watches.alerts.receive,
     preview: parts.preview.answer,
     service: control.service,
     explain: ({ service }) => control.explain(service),

@@ -1,5 +1,8 @@
 /** Constructs this node's background monitors (base/monitor.ts), and lists them. */
 
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { deliver, ping } from '#src/cluster/alerts/channels/deliver.ts';
+import { type AlertMonitor, createAlertMonitor } from '#src/cluster/alerts/monitor.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { combined, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -46,8 +49,7 @@ export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coo
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   readonly strays: Monitor;
   readonly guests: GuestNetworks;
-  /** The conditions in this node's status. */
-  readonly conditions: () => readonly Condition[];
+  readonly status: () => StatusDocument;
   /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
   readonly redact: (text: string) => string;
@@ -62,6 +64,7 @@ export interface Watches extends Required<Monitor>, FencingMonitors {
   readonly fitness: FitnessWatch;
   readonly ownDevices: OwnDevices;
   readonly readiness: ReadinessWatch;
+  readonly alerts: AlertMonitor;
   /** The known power state of nodes that send no heartbeats. */
   readonly powerObservations: () => Pick<Observation, 'booting' | 'powered' | 'silent' | 'deaf' | 'firewall'>;
 }
@@ -99,9 +102,16 @@ export function createWatches(deps: WatchesDeps): Watches {
     ...named,
     check: node.checkRequirements ?? (async () => ({ unmet: [], timedOut: false })),
   });
+  const alerts = createAlertMonitor({
+    ...deps,
+    events: node.events,
+    path: node.alertsPath,
+    deliver: (target, alert) => deliver(deps.ports, target, alert),
+    ping: (target) => ping(deps.ports, target),
+  });
   const own = createOwnWarnings(
     deps,
-    () => [...deps.ownWarnings(), ...combined([fitness, hardware, bridges]).warnings()],
+    () => [...deps.ownWarnings(), ...combined([fitness, hardware, bridges, alerts]).warnings()],
     () =>
       unstoredWarnings({
         self,
@@ -134,7 +144,11 @@ export function createWatches(deps: WatchesDeps): Watches {
     createClockWatch(deps),
     { warnings: () => stallWarnings(deps) },
     wireRestartWatch(deps),
-    createNotifier({ ...named, isCoordinator: () => membership().agreement.isCoordinator }),
+    createNotifier({
+      ...named,
+      isCoordinator: () => membership().agreement.isCoordinator,
+      conditions: () => deps.status().conditions ?? [],
+    }),
     uplinks,
     bridges,
     // This precedes `devices`, because it must give up its BMC session before a late peer's devices are opened.
@@ -155,6 +169,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     fencing.lifeSign,
     deps.strays,
     readiness,
+    alerts,
   ]);
 
   return {
@@ -166,6 +181,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     fitness,
     ownDevices,
     readiness,
+    alerts,
     powerObservations() {
       const answers = [...hosts.answering()].map(
         ([id, address]) => [id, `it replies to ping at ${address}`] as const,

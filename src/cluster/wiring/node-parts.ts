@@ -295,7 +295,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     guests: guests.networks,
     strays,
     redact: configManager.redact,
-    conditions: () => hooks.status().conditions ?? [],
+    status: hooks.status,
     ownWarnings: () => [
       ...hooks.warnings(),
       ...configManager.warnings(),

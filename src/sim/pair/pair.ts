@@ -2,7 +2,7 @@
 import type { Millis } from '#src/host/ports.ts';
 import { Violation } from '#src/sim/rules/invariants.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
-import { createWorldFrom } from '#src/sim/world.ts';
+import { createWorldFrom, type MorePrograms } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { type Client, connectClient } from './client.ts';
 import { GUEST_MIB, NODES, pairXml, type Wiring } from './config.ts';
@@ -33,11 +33,21 @@ const SAMPLE_MS: Millis = 200;
 /** Building a status is expensive, so predicates are evaluated less often than the client's samples. */
 const POLL_MS: Millis = 1_000;
 
-export function createPair(wiring: Wiring, seed: number): Pair {
-  const { config } = readSimulationConfig(pairXml(wiring), 'cluster.xml');
+/** What a test adds to the reference pair. */
+export interface Additions {
+  /** Further children of `<cluster>`. */
+  readonly xml?: string;
+  readonly programs?: MorePrograms;
+}
+
+export function createPair(wiring: Wiring, seed: number, { xml = '', programs }: Additions = {}): Pair {
+  const { config } = readSimulationConfig(
+    pairXml(wiring).replace('</cluster>', `${xml}</cluster>`),
+    'cluster.xml',
+  );
   let client: Client | undefined;
   const bootTimes = new Map<number, Millis | undefined>();
-  const world: World = createWorldFrom(config, seed, undefined, {
+  const world: World = createWorldFrom(config, seed, programs, {
     bootTime: (node) =>
       client === undefined
         ? FIRST_BOOT_MS

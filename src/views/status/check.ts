@@ -5,14 +5,11 @@
 
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Code, hasCode, isCritical, outline } from '#src/conditions/catalog.ts';
-import { addsDetail } from '#src/conditions/derived/readiness.ts';
-import { statesOf } from '#src/conditions/derived/states.ts';
+import { decisive } from '#src/conditions/derived/decisive.ts';
 import { firstOf, listed } from '#src/conditions/format.ts';
-import { waitsOf } from '#src/conditions/legacy.ts';
 import type { StateCode } from '#src/conditions/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { newWarnings } from './problems.ts';
 import { serviceCounts } from './services.ts';
 
 const CODES = { OK: 0, WARNING: 1, CRITICAL: 2, UNKNOWN: 3 } as const;
@@ -65,20 +62,6 @@ function reasonsOf(conditions: readonly Condition[], brief: boolean): readonly s
 function headline(one: Condition): string | readonly string[] {
   const isShort = hasCode(one, 'redundancy.lost', 'redundancy.reduced') && one.steps.length === 0;
   return isCritical(one) ? outline(one).title : isShort ? one.text : [];
-}
-
-/** The conditions that determine the verdict. Of the waits, only the critical ones and an operator's restrictions do. */
-function decisive(status: StatusDocument): readonly Condition[] {
-  const warnings = newWarnings(status).filter((one) => !hasCode(one, 'service.frozen'));
-  const all = [
-    ...warnings.filter(isCritical),
-    ...waitsOf(status).filter(
-      (one) => isCritical(one) || hasCode(one, 'cluster.maintenance', 'cluster.locked'),
-    ),
-    ...statesOf(status).filter(addsDetail),
-    ...warnings.filter((one) => !isCritical(one)),
-  ];
-  return all.some((one) => hasCode(one, 'view.missing')) ? all.filter(isCritical) : all;
 }
 
 type Phrase = (same: readonly Condition[]) => string | readonly string[];

@@ -3,11 +3,11 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
 import { hasCode, isCritical, type Outline, outline } from '#src/conditions/catalog.ts';
-import { redundancy } from '#src/conditions/derived/redundancy.ts';
+import { newWarnings } from '#src/conditions/derived/decisive.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
 import { explains, statesOf } from '#src/conditions/derived/states.ts';
 import { firstOf, mentions } from '#src/conditions/format.ts';
-import { legacy, waitsOf, warningsOf } from '#src/conditions/legacy.ts';
+import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -182,33 +182,6 @@ export function untilTitle(one: Condition): string {
   if (hasCode(one, 'service.flapping')) return 'considered stable at';
   return one.retries === true ? 'retry at' : 'deadline at';
 }
-/**
- * Returns the warnings that are not redundant. It omits a warning about a fence device that a wait already names as
- * its cause, and warnings whose commands already appear in the redundancy line.
- */
-export function newWarnings(status: StatusDocument): readonly Condition[] {
-  const listed = waitsOf(status);
-  const above = new Set(redundancy(status)?.steps.map(commandLine));
-  return warningsOf(status).filter((warning) => {
-    const { node, device, cause, steps } = warning;
-    if (isCritical(warning)) return true;
-    if (listed.some((wait) => haveSameSteps(wait.steps, steps))) return false;
-    if (steps.length > 0 && steps.every((step) => above.has(commandLine(step)))) return false;
-    // If the device reported a live node as off, the warning is kept because it has a remedy that the wait lacks.
-    if (!hasCode(warning, 'fence.device-failed') || cause === undefined || warning.distrusted) return true;
-    const namesDevice = (wait: Condition): boolean =>
-      wait.device === undefined ? legacy.namesFault(wait, cause) : wait.device === device;
-    return !listed.some((wait) => wait.area === 'fencing' && wait.node === node && namesDevice(wait));
-  });
-}
-
-/** Two conditions that suggest exactly the same commands on the same hosts have the same cause. */
-function haveSameSteps(a: readonly Step[], b: readonly Step[]): boolean {
-  const lines = (steps: readonly Step[]): string =>
-    steps.map((step) => `${step.on} ${commandLine(step)}`).join('\n');
-  return a.length > 0 && a.every(({ on }) => on !== undefined) && lines(a) === lines(b);
-}
-
 /** Groups the items whose `key` is the same apart from the service ID. */
 function groupByCause<T extends { readonly service?: string | undefined }>(
   all: readonly T[],

@@ -6,9 +6,9 @@ import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { aftermath, failoverLine, isAway } from '../../conditions/derived/failover.ts';
 import { clockTime } from '../../conditions/times.ts';
 import { type Cell, columns, type OutputStyle, wrap } from '../columns.ts';
-import { aftermath, failoverLine, failoverLines, isAway } from './failover.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
 import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
@@ -32,7 +32,7 @@ type Section = readonly string[];
 export function statusText(status: StatusDocument, style: OutputStyle): string {
   return [
     header(status, style),
-    style.all === true || isAway(status) ? failoverLines(status, style.width) : [],
+    style.all === true || isAway(status) ? failoverLines(status, style) : [],
     ...problemSections(status, style),
     ...(style.all === true ? wholeTables(status, style) : shortTables(status, style)),
   ]
@@ -178,4 +178,9 @@ function table(
   { palette, width }: OutputStyle,
 ): readonly string[] {
   return rows.length === 0 ? [] : [palette.heading(title), ...columns(rows, width, 2)];
+}
+
+function failoverLines(status: StatusDocument, { width }: OutputStyle): readonly string[] {
+  const line = failoverLine(status);
+  return line === undefined ? [] : wrap(line, width);
 }

@@ -6,6 +6,8 @@
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { isCritical } from '#src/conditions/catalog.ts';
+import { newWarnings } from '#src/conditions/derived/decisive.ts';
+import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -13,11 +15,9 @@ import { commandLine } from '#src/conditions/step.ts';
 import { clockTime, since as sinceText } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import { aftermath, failoverLine } from '#src/views/status/failover.ts';
 import {
   type Failure,
   labeledEndings,
-  newWarnings,
   type ProblemGroup,
   sameFailures,
   sameWaits,

@@ -7,8 +7,7 @@ import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { clockTime } from '../../conditions/times.ts';
-import { wrap } from '../columns.ts';
+import { clockTime } from '../times.ts';
 
 /** Older failovers are only shown by `picket events --failover`. */
 const SHOWN_FOR: Millis = 86_400_000;
@@ -25,12 +24,6 @@ const MINUTES_FROM = 2 * TENTHS_PER_MINUTE;
 export function isAway({ lastFailover, view, nodes }: StatusDocument): boolean {
   if (lastFailover === undefined || view === null || view.members.includes(lastFailover.node)) return false;
   return nodes.find(({ name }) => name === lastFailover.node)?.standing !== 'left';
-}
-
-/** The wrapped summary; empty if there was no failover in the last day. */
-export function failoverLines(status: StatusDocument, width: number): readonly string[] {
-  const line = failoverLine(status);
-  return line === undefined ? [] : wrap(line, width);
 }
 
 /**

@@ -1,0 +1,145 @@
+/**
+ * Sends alerts and pings. Every node evaluates its status and shares its problems with the other members. The member with
+ * the lowest ID sends, and the next one takes over if that fails. A node without a view acts alone.
+ */
+import type { AlertReport, Problem } from '#src/cluster/base/alert-report.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { targetName, targetsOf } from '#src/config/alerts.ts';
+import type { AlertTarget, PingTarget } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { createAnnouncementStore } from './announcements.ts';
+import type { ChannelFailure } from './channels/transport.ts';
+import { createMembers } from './members.ts';
+import { createObserver, type ObserverDeps } from './observer.ts';
+import { createPinger, type Pinger, type PingerDeps } from './pinger.ts';
+import { createRecipient, type Recipient, type RecipientDeps } from './recipient.ts';
+import { ROUND_MS } from './settling.ts';
+
+export interface AlertMonitorDeps
+  extends ObserverDeps,
+    Pick<RecipientDeps, 'deliver'>,
+    Pick<PingerDeps, 'ping'> {
+  /** The file for the delivered alerts; undefined if they are not stored. */
+  readonly path: string | undefined;
+}
+
+export interface AlertMonitor extends Monitor {
+  readonly receive: CallHandlers['alerts'];
+}
+
+export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
+  const { clock, config, log } = deps;
+  const observer = createObserver(deps);
+  const members = createMembers(deps);
+  const store = createAnnouncementStore(deps);
+  const loop = createLoop(clock, round, ROUND_MS);
+  /** The keys include all settings, so a corrected target is tried again immediately. */
+  let recipients = new Map<string, Recipient>();
+  let pingers = new Map<string, Pinger>();
+  let own: readonly Problem[] = [];
+  let isStarted = false;
+  let isLoaded = false;
+
+  /** A cluster without targets has no timer and reads no file. */
+  function follow(): void {
+    if (!isStarted || isLoaded || targetsOf(config()).length === 0) return;
+    isLoaded = true;
+    void store.load().then(loop.start);
+  }
+
+  function failures(): readonly (readonly [AlertTarget | PingTarget, ChannelFailure])[] {
+    return targetsOf(config()).flatMap((target) => {
+      const failure = (target.kind === 'ping' ? pingers : recipients).get(JSON.stringify(target))?.failure();
+      return failure === undefined ? [] : [[target, failure] as const];
+    });
+  }
+
+  function report(): AlertReport {
+    const causes = failures().map(([{ name }, { message }]) => [name, message] as const);
+    return { problems: own, announced: store.all(), failures: Object.fromEntries(causes) };
+  }
+
+  function share(): void {
+    if (!loop.stopped.aborted) members.share(report());
+  }
+
+  function evaluate(): void {
+    const { alerts = [], pings = [] } = config();
+    recipients = retained(recipients, alerts, () => createRecipient({ ...deps, store, attempted: share }));
+    pingers = retained(pingers, pings, () => createPinger(deps));
+    if (alerts.length + pings.length === 0) return;
+    const observation = observer.observe();
+    own = observation.problems;
+    const peers = members.reports();
+    const all = {
+      ...observation,
+      peers,
+      problems: distinct([...own, ...peers.flatMap((one) => one.problems)]),
+    };
+    for (const target of alerts) recipients.get(JSON.stringify(target))?.round(target, all);
+    const reports = [report(), ...peers];
+    const stuck = alerts.filter(({ name }) => reports.every((one) => Object.hasOwn(one.failures, name)));
+    const isMute =
+      stuck.length > 0 && alerts.every((one) => stuck.includes(one) || one.severity === 'critical');
+    for (const target of pings) pingers.get(JSON.stringify(target))?.round(target, all, isMute);
+    share();
+  }
+
+  function round(): Millis {
+    try {
+      evaluate();
+    } catch (error) {
+      // A fault in the alerts must not crash the daemon. It stops the pings, so it does not go unnoticed.
+      log.error({ error: String(error) }, 'cannot evaluate the alerts');
+    }
+    return ROUND_MS;
+  }
+
+  return {
+    start() {
+      isStarted = true;
+      observer.start();
+      follow();
+    },
+    reloaded: follow,
+    follow: observer.follow,
+    peerChanged: observer.peerChanged,
+    receive(received, { from }) {
+      members.receive(from, received);
+      store.merge(received.announced);
+      return {};
+    },
+    warnings: () =>
+      failures().map(([target, { message, remedy }]) =>
+        condition('alert.failed', {
+          node: deps.nodeName(deps.self),
+          resource: target.name,
+          target: targetName(target),
+          cause: message,
+          remedy,
+        }),
+      ),
+    stop() {
+      loop.stop();
+      observer.stop();
+    },
+  };
+}
+
+function retained<T>(
+  before: ReadonlyMap<string, T>,
+  targets: readonly object[],
+  create: () => T,
+): Map<string, T> {
+  const keys = targets.map((target) => JSON.stringify(target));
+  return new Map(keys.map((key) => [key, before.get(key) ?? create()]));
+}
+
+/** Several members report most problems. A problem is settled if it has settled on any of them. */
+function distinct(problems: readonly Problem[]): readonly Problem[] {
+  return [...Map.groupBy(problems, ({ id }) => id).values()].flatMap(
+    (same) => same.find(({ isSettled }) => isSettled) ?? same[0] ?? [],
+  );
+}

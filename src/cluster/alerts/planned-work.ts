@@ -1,0 +1,146 @@
+/**
+ * Determines which conditions planned work explains, and for how long. Any condition that is not recognized here causes
+ * an alert, and so does one that outlasts its tolerance, because the work has then stalled or been forgotten.
+ */
+import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { hasCode, isCritical } from '#src/conditions/catalog.ts';
+import type { State } from '#src/conditions/derived/state.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+/** The facts about planned work that the status document lacks. */
+export interface Intentions {
+  /** After a clean stop of all nodes: the nodes that have not joined yet. Undefined once the start is over. */
+  readonly starting: readonly string[] | undefined;
+  /** Whether an operator has stopped or disabled the service. */
+  readonly isTurnedOff: (service: string) => boolean;
+}
+
+/** The time for something that ends automatically, such as a boot. */
+export const TRANSITION_MS: Millis = 15 * 60_000;
+/** The time for something that an operator ends, or that depends on the amount of data. */
+const WORK_MS: Millis = 4 * 3_600_000;
+
+interface Situation extends Intentions {
+  readonly status: StatusDocument;
+  readonly conditions: readonly Condition[];
+  /** The nodes that are offline as planned. */
+  readonly away: readonly string[];
+}
+
+export function toleranceOf(status: StatusDocument, intentions: Intentions): (one: Condition) => Millis {
+  const conditions = conditionsOf(status);
+  const hasFailed = conditions.some((one) => hasCode(one, 'power.failed', 'power.overdue', 'fence.failed'));
+  const starting = hasFailed ? undefined : intentions.starting;
+  const away = status.nodes.flatMap((node) =>
+    starting?.includes(node.name) === true || (isOffline(node, status) && absenceOf(node, status) > 0)
+      ? node.name
+      : [],
+  );
+  const situation = { ...intentions, starting, status, conditions, away };
+  return (one) => {
+    if (isWork(one, situation) || isSideEffect(one, situation)) return WORK_MS;
+    if (isTransition(one, situation) || isStartOrStop(one, situation)) return TRANSITION_MS;
+    if (!hasCode(one, 'redundancy.lost', 'redundancy.reduced')) return 0;
+    const missing = status.nodes.filter(({ name }) => one.nodes?.includes(name));
+    return Math.min(...missing.map((node) => absenceOf(node, status)));
+  };
+}
+
+function isOffline({ name }: NodeStatus, { view }: StatusDocument): boolean {
+  return view !== null && !view.members.includes(name);
+}
+
+/** How long the node may be offline or in standby. */
+function absenceOf(node: NodeStatus, status: StatusDocument): Millis {
+  const { standing, reboot, name } = node;
+  if (reboot !== undefined && (reboot.failed !== null || reboot.reset !== undefined)) return 0;
+  if (!isOffline(node, status)) return WORK_MS;
+  if (reboot?.drill) return TRANSITION_MS;
+  if (standing === 'held')
+    return conditionsOf(status).some((one) => hasCode(one, 'daemon.held') && one.node === name)
+      ? TRANSITION_MS
+      : 0;
+  if (standing !== 'left' && standing !== 'never') return 0;
+  return reboot === undefined ? WORK_MS : TRANSITION_MS;
+}
+
+/** Whether the condition states what an operator has requested. */
+function isWork(one: Condition, { status, conditions, isTurnedOff }: Situation): boolean {
+  const { service } = one;
+  if (hasCode(one, 'service.down') && service !== undefined)
+    return (
+      isTurnedOff(service) ||
+      conditions.some((wait) => hasCode(wait, 'service.dependency-off') && wait.service === service)
+    );
+  if (hasCode(one, 'reboot.pending', 'reboot.running'))
+    return status.nodes.find(({ name }) => name === one.node)?.reboot?.reset === undefined;
+  return (
+    hasCode(one, 'cluster.locked', 'cluster.maintenance', 'service.unmanaged', 'service.dependency-off') ||
+    hasCode(one, 'node.standby', 'standby.draining', 'return.pending', 'reboot.rolling', 'drill.running')
+  );
+}
+
+/** Whether the condition follows from an absent node, a standby, a resync or a running command. */
+function isSideEffect(one: State, { status, conditions, away }: Situation): boolean {
+  if (isCritical(one)) return false;
+  const { operations = [], nodes } = status;
+  const kinds = operations.map(({ kind }) => kind);
+  if (hasCode(one, 'failover.not-ready', 'failover.unknown')) {
+    const isReduced = away.length > 0 || nodes.some(({ standby }) => standby !== undefined);
+    const isAboutData = one.causes?.every(({ kind }) => kind === 'data') === true;
+    return isReduced || (isAboutData && conditions.some((other) => isResync(other, status)));
+  }
+  if (isResync(one, status)) return true;
+  if (one.area === 'cluster.xml') return kinds.includes('config-apply') || kinds.includes('node-change');
+  if (hasCode(one, 'node.other-key') && kinds.includes('key-rotate')) return true;
+  if (isReplication(one) && (away.length > 0 || kinds.includes('storage'))) return true;
+  // A direct cable has no carrier while the host at its other end is off.
+  if (hasCode(one, 'link.no-carrier') && away.length > 0) return true;
+  return one.kind !== 'wait' && one.node !== undefined && away.includes(one.node);
+}
+
+function isReplication(one: Condition): boolean {
+  if (hasCode(one, 'resource.degraded')) return /(?:^|\/)drbd:[^/]*$/.test(one.resource ?? '');
+  return hasCode(one, 'drbd.copy-unusable');
+}
+
+/** A resync is the only state of an unusable copy that has no remedy. */
+function isResync(one: Condition, { degraded = [] }: StatusDocument): boolean {
+  if (hasCode(one, 'drbd.copy-unusable')) return one.ends === undefined;
+  return (
+    hasCode(one, 'resource.degraded') &&
+    degraded.some(({ resource, percent }) => resource === one.resource && percent !== null)
+  );
+}
+
+function isTransition(one: Condition, { status, conditions }: Situation): boolean {
+  if (hasCode(one, 'node.lost')) {
+    const reboot = status.nodes.find(({ name }) => name === one.node)?.reboot;
+    const hasFailed = conditions.some((wait) => hasCode(wait, 'fence.failed') && wait.node === one.node);
+    return reboot?.drill === true && reboot.failed === null && !hasFailed;
+  }
+  // An operator may be editing cluster.xml.
+  return hasCode(
+    one,
+    'service.in-transition',
+    'shutdown.running',
+    'config.file-newer',
+    'config.file-differs',
+  );
+}
+
+/** Whether the condition is a normal stage of starting or stopping the whole cluster. */
+function isStartOrStop(one: Condition, { status, conditions, starting }: Situation): boolean {
+  if (one.kind === 'warning' || hasCode(one, 'service.failed')) return false;
+  if (starting !== undefined && starting.length > 0) return true;
+  const isStopping =
+    status.state === 'leaving' || conditions.some((wait) => hasCode(wait, 'shutdown.running'));
+  if (isStopping && hasCode(one, 'view.missing', 'quorum.missing', 'quorum.lost')) return true;
+  // A service that only waits for its turn has no wait of its own.
+  const isQueued = !conditions.some(
+    ({ kind, severity, service }) => kind === 'wait' && severity === 'error' && service === one.service,
+  );
+  return hasCode(one, 'service.down') && (isStopping || (starting !== undefined && isQueued));
+}

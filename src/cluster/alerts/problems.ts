@@ -1,0 +1,111 @@
+/** Converts a status document to the problems that alerts report. They include everything that `status --check` reports. */
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { Problem } from '#src/cluster/base/alert-report.ts';
+import { hasCode, isCritical } from '#src/conditions/catalog.ts';
+import { decisive } from '#src/conditions/derived/decisive.ts';
+import type { State } from '#src/conditions/derived/state.ts';
+import { explains } from '#src/conditions/derived/states.ts';
+import { mentions } from '#src/conditions/format.ts';
+import { waitsOf } from '#src/conditions/legacy.ts';
+import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
+import type { Area, Condition, Ending } from '#src/conditions/types.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type Intentions, toleranceOf } from './planned-work.ts';
+
+/** A problem in one status document, before its duration is known. */
+export interface Observed extends Omit<Problem, 'isSettled' | 'isExpected'> {
+  /** Unlike `id`, the key stays the same when the remedy of an outage changes. */
+  readonly key: string;
+  /** How long planned work explains the problem; 0 if it does not. */
+  readonly tolerance: Millis;
+}
+
+/** A fault in one area often causes problems in the areas after it. Any other area comes last. */
+const CAUSES_FIRST: readonly Area[] = [
+  'hardware',
+  'disk',
+  'key file',
+  'links',
+  'daemon',
+  'quorum',
+  'fencing',
+  'storage',
+];
+const LONGEST_TEXT = 2_000;
+
+export function problemsOf(status: StatusDocument, intentions: Intentions): readonly Observed[] {
+  // The coordinator reports the reason for which `service.undecided` only refers to it.
+  const waits = waitsOf(status).filter(
+    (one) => one.severity !== 'info' && !hasCode(one, 'service.undecided'),
+  );
+  // `service.unknown` and `node.offline` always accompany a state of the view, a lost node or the redundancy.
+  const others = decisive(status).filter(
+    (one) => one.kind !== 'wait' && !hasCode(one, 'service.unknown', 'node.offline'),
+  );
+  const outages = others.filter((one) => one.kind === 'state' && isCritical(one));
+  const explanationOf = (one: Condition): Condition | undefined =>
+    outages.includes(one)
+      ? waits.find((wait) => wait.severity === 'error' && explains(wait, one))
+      : undefined;
+  const explanations = new Set(outages.map(explanationOf));
+  const tolerance = toleranceOf(status, intentions);
+  return [...others, ...waits.filter((wait) => !explanations.has(wait))].map((one) => {
+    const shown = explanationOf(one) ?? one;
+    const isOutage =
+      isCritical(one) ||
+      (one.kind === 'wait' && one.severity === 'error' && outages.some((state) => explains(one, state)));
+    const key = keyOf(one, status.node);
+    return {
+      key,
+      // An operator who waits for an outage to end must learn that it now needs a command.
+      id: isOutage ? [key, 'critical', ...shown.steps.map(commandLine)].join(' ') : `${key} warning`,
+      code: shown.code,
+      severity: isOutage ? 'critical' : 'warning',
+      text: textOf(shown, status.node).slice(0, LONGEST_TEXT),
+      remedies: remediesOf(shown).map((remedy) => remedy.slice(0, LONGEST_TEXT)),
+      subject: one.service ?? one.resource ?? one.link ?? one.node ?? '',
+      rank: rankOf(shown),
+      tolerance: tolerance(one),
+    };
+  });
+}
+
+/** A warning has the same key on the node that detects it and on the nodes that relay it. */
+function keyOf(one: Condition, self: string): string {
+  const { code, kind, node, nodes = [], service, resource } = one;
+  const subject = node ?? (kind === 'warning' ? (one.reportedBy ?? self) : undefined);
+  const parts = [code, subject, service, resource, one.link, one.device, ...(kind === 'state' ? nodes : [])];
+  return parts.filter((part) => part !== undefined).join(' ');
+}
+
+/** Another node may send the text, so it names the node that it is about. */
+function textOf({ kind, text, summary, ends, node, reportedBy }: Condition, self: string): string {
+  const statement = ends === undefined ? text : (summary ?? text);
+  const origin = reportedBy ?? self;
+  const isLocal = kind === 'warning' ? (node ?? origin) === origin : statement.includes('this node');
+  return isLocal && !mentions(statement, origin) ? `${origin}: ${statement}` : statement;
+}
+
+function remediesOf({ text, ends, steps, action, causes = [] }: State): readonly string[] {
+  if (ends !== undefined)
+    return ends.map((end) => (isInstruction(end) ? end.text : `wait until ${end.text}`));
+  const fixes = causes.flatMap(({ fix }) => fix ?? []);
+  if (fixes.length > 0) return fixes.slice(0, 1);
+  const proposed = steps.length === 0 && action !== undefined ? [action] : steps;
+  return proposed.filter((step) => !text.includes(commandLine(step))).map(instruction);
+}
+
+function isInstruction({ manual, steps }: Ending): boolean {
+  return manual === true || steps[0]?.condition !== undefined;
+}
+
+function instruction(step: Step): string {
+  const { on, condition } = step;
+  return `${condition === undefined ? '' : `${conditionText(condition)}, `}run${on === undefined ? '' : ` on ${on}`}: ${commandLine(step)}`;
+}
+
+/** A state summarizes other problems, so it follows them. */
+function rankOf({ kind, area }: Condition): number {
+  const index = CAUSES_FIRST.indexOf(area);
+  return 1 + (index < 0 ? CAUSES_FIRST.length : index) + (kind === 'state' ? CAUSES_FIRST.length + 1 : 0);
+}

@@ -1,0 +1,126 @@
+/** Sends the alerts for one target. One delivery is in progress at a time, and a failed one is retried until it is obsolete. */
+import type { Announced, Problem } from '#src/cluster/base/alert-report.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { AlertTarget } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Alert } from './alert.ts';
+import { type AnnouncementStore, keyOf } from './announcements.ts';
+import type { ChannelFailure } from './channels/transport.ts';
+import { type Due, dueAlert } from './incident.ts';
+import type { PeerReport } from './members.ts';
+import { composeAlert } from './message.ts';
+import type { Observation } from './observer.ts';
+import { isPastOutage } from './occurrences.ts';
+
+export interface RecipientDeps extends Pick<NodeContext, 'self' | 'clock' | 'log' | 'config' | 'nodeName'> {
+  readonly store: AnnouncementStore;
+  readonly deliver: (target: AlertTarget, alert: Alert) => Promise<ChannelFailure | undefined>;
+  /** Called after each attempt, so that the other members learn its result immediately. */
+  readonly attempted: () => void;
+}
+
+/** The observations of all members in one round. */
+export interface Round extends Observation {
+  readonly peers: readonly PeerReport[];
+}
+
+export interface Recipient {
+  round(target: AlertTarget, round: Round): void;
+  /** Why this node cannot deliver the alert that is due. */
+  failure(): ChannelFailure | undefined;
+}
+
+/** A member sends an alert itself if a member ahead of it has neither delivered it nor reported a failure in this time. */
+const TAKEOVER_MS: Millis = 45_000;
+const FIRST_RETRY_MS: Millis = 10_000;
+const LONGEST_RETRY_MS: Millis = 120_000;
+/** The delay after the target has refused an alert. */
+const REFUSED_MS: Millis = 300_000;
+const MAX_UNREPORTED = 200;
+
+export function createRecipient(deps: RecipientDeps): Recipient {
+  const { clock, store, log } = deps;
+  const unreported = new Map<string, Problem>();
+  const lastSeen = { critical: clock.now(), warning: clock.now() };
+  let followed: Announced | undefined;
+  let dueSince: Millis | undefined;
+  let failed:
+    | { readonly failure: ChannelFailure; readonly attempts: number; readonly retryAt: Millis }
+    | undefined;
+  let isBusy = false;
+
+  /** Returns the problems that have ended without being reported. */
+  function track(problems: readonly Problem[], announced: Announced | undefined): readonly Problem[] {
+    const known = new Set(announced?.ids);
+    // An alert of any member includes the problems that all members had at that time.
+    if (announced !== followed) {
+      unreported.clear();
+      dueSince = undefined;
+    }
+    followed = announced;
+    for (const one of problems) {
+      if (!one.isSettled && !known.has(one.id)) continue;
+      lastSeen.warning = clock.now();
+      if (one.severity === 'critical') lastSeen.critical = clock.now();
+      if (!known.has(one.id) && unreported.size < MAX_UNREPORTED) unreported.set(one.id, one);
+    }
+    return [...unreported.values()].filter((one) => !problems.some(({ id }) => id === one.id));
+  }
+
+  async function send(target: AlertTarget, due: Due, peers: readonly PeerReport[]): Promise<void> {
+    const { name } = target;
+    const notes = peers.flatMap(({ node, failures }) =>
+      Object.hasOwn(failures, name)
+        ? `${node} could not deliver this alert: ${failures[name]}. To test it, run on ${node}: picket notify test`
+        : [],
+    );
+    const alert = composeAlert(due, target.severity, {
+      cluster: deps.config().name,
+      sender: deps.nodeName(deps.self),
+      notes,
+    });
+    isBusy = true;
+    const failure = await deps.deliver(target, alert);
+    isBusy = false;
+    if (failure === undefined) {
+      log.info(
+        { target: name, phase: alert.phase, incident: alert.incident },
+        `sent an alert: ${alert.title}`,
+      );
+      failed = undefined;
+      store.merge({ [keyOf(target)]: due.announced });
+    } else {
+      if (failed === undefined) log.warn({ target: name }, `cannot send an alert: ${failure.message}`);
+      const attempts = failed?.attempts ?? 0;
+      const delay = failure.retry ? Math.min(FIRST_RETRY_MS * 2 ** attempts, LONGEST_RETRY_MS) : REFUSED_MS;
+      failed = { failure, attempts: attempts + 1, retryAt: clock.now() + delay };
+    }
+    deps.attempted();
+  }
+
+  return {
+    failure: () => failed?.failure,
+    round(target, { problems: all, peers, isChecking }) {
+      const { name, remind } = target;
+      const now = clock.now();
+      const problems = all.filter((one) => isFor(target, one));
+      const announced = store.of(target);
+      const missed = track(problems, announced);
+      const calmFor = { critical: now - lastSeen.critical, warning: isChecking ? 0 : now - lastSeen.warning };
+      const due = dueAlert({ problems, missed, calmFor, announced, remind, now: Math.round(clock.wall()) });
+      if (isBusy) return;
+      dueSince = due && (dueSince ?? now);
+      if (due === undefined && missed.length === 0) failed = undefined;
+      if (due === undefined || dueSince === undefined) return;
+      const ahead = peers.filter(({ isAhead, failures }) => isAhead && !Object.hasOwn(failures, name));
+      if (now >= Math.max(dueSince + ahead.length * TAKEOVER_MS, failed?.retryAt ?? 0))
+        void send(target, due, peers);
+    },
+  };
+}
+
+function isFor({ name, severity }: AlertTarget, problem: Problem): boolean {
+  // A target that receives an alert works again, so its own failure is no news.
+  if (problem.code === 'alert.failed' && problem.subject === name) return false;
+  return severity === 'warning' || problem.severity === 'critical' || isPastOutage(problem);
+}

@@ -1,0 +1,49 @@
+/** Measures how long each problem has lasted. It counts rounds, so neither a stall nor a clock step settles a problem. */
+import type { Problem } from '#src/cluster/base/alert-report.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Observed } from './problems.ts';
+
+export const ROUND_MS: Millis = 5_000;
+const SETTLE_MS = { critical: 15_000, warning: 30_000 } as const;
+/** A node that has just booted may wait this long for its network and its peers. */
+const JOIN_MS: Millis = 45_000;
+/** A warning can outlast the planned work that caused it, until the next monitor operation. */
+const AFTERMATH_MS: Millis = 90_000;
+/** Shorter gaps do not reset the duration, so an intermittent problem settles too. */
+const FORGET_MS: Millis = 60_000;
+
+interface History {
+  readonly id: string;
+  /** How long the problem has been present, by the tolerance that applied at the time. */
+  readonly present: ReadonlyMap<Millis, Millis>;
+  readonly absent: Millis;
+}
+
+export type Histories = ReadonlyMap<string, History>;
+
+export function settle(
+  before: Histories,
+  observed: readonly Observed[],
+  hasView: boolean,
+): { readonly histories: Histories; readonly problems: readonly Problem[] } {
+  const histories = new Map<string, History>();
+  for (const [key, history] of before)
+    if (history.absent < FORGET_MS) histories.set(key, { ...history, absent: history.absent + ROUND_MS });
+  const problems = observed.map(({ key, tolerance, ...problem }): Problem => {
+    const present = new Map(before.get(key)?.present);
+    const duration = (present.get(tolerance) ?? -ROUND_MS) + ROUND_MS;
+    // An ID that has only lost commands is no news.
+    const earlier = before.get(key)?.id;
+    const id = earlier?.startsWith(problem.id) ? earlier : problem.id;
+    histories.set(key, { id, present: present.set(tolerance, duration), absent: 0 });
+    const isAftermath = problem.severity === 'warning' && present.size > 1;
+    const usual = Math.max(
+      SETTLE_MS[problem.severity],
+      hasView ? 0 : JOIN_MS,
+      isAftermath ? AFTERMATH_MS : 0,
+    );
+    const isSettled = duration >= Math.max(usual, tolerance);
+    return { ...problem, id, isSettled, isExpected: !isSettled && (tolerance > 0 || isAftermath) };
+  });
+  return { histories, problems };
+}
