@@ -28,6 +28,7 @@ const PACKAGES = [
     'ndisc6',
     'nftables',
     'procps',
+    'bindfs',
     'libxml2-utils',
     'systemd',
   ],

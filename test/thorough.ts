@@ -41,6 +41,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'replace-host',
   'witness-add',
   'guest-stalls',
+  'guest-storage-hangs',
   'host-disks',
   'guest-operations',
   'membership-3',

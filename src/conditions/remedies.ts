@@ -111,3 +111,7 @@ export function endingText(ends: readonly Ending[], lead = 'this ends when'): st
 export function cancelReturns(node: string): Advice {
   return advise`to leave the guests where they are, run: ${picket('online', node, '--stay')}`;
 }
+
+export function restoreStorage(node: string): Advice {
+  return advise`restore the access of ${node} to the storage, starting with its kernel log: ${run(node, 'journalctl', '-k', '-n', '50')}`;
+}

@@ -12,6 +12,7 @@ import {
   type FenceDevices,
   freeSpaceAdvice,
   restoreBmcPower,
+  restoreStorage,
   START_WITNESS,
 } from './remedies.ts';
 import { run, type Step, whenRepaired } from './step.ts';
@@ -23,6 +24,7 @@ type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
 type DeadNetwork = Named<'node' | 'network' | 'cause'> & { readonly since: Millis };
+type DeadStorage = Named<'node' | 'resource' | 'cause'> & { readonly since: Millis };
 /** See RaidFault. */
 type RaidArray = Named<'node' | 'name' | 'cause'> & {
   readonly state: 'failed' | 'replace' | 'rebuilding';
@@ -664,6 +666,36 @@ export const WARNINGS = {
       canStart,
     }: Guest & Named<'cause' | 'fix'> & { canStart: boolean }) => ({
       summary: `${guest} ${canStart ? 'would lose state' : 'cannot start'} on ${node}: ${cause}${fix === '' ? '' : `. To fix this, ${fix}`}`,
+    }),
+  },
+  'storage.unavailable': {
+    area: 'storage',
+    meaning: 'Storage that guests use hangs or returns errors on a node that runs none of them.',
+    title: ({ node }) => `Guest storage is unavailable on ${node}`,
+    impact: ({ node }) => `its guests cannot start on ${node} or migrate there`,
+    render: ({ node }: DeadStorage) => ({ remedies: [restoreStorage(node)] }),
+  },
+  'guest.stalled': {
+    severity: 'critical',
+    area: 'storage',
+    meaning: 'The storage of running or starting guests hangs or returns errors.',
+    title: ({ node }) => `Guests on ${node} are stalled by their storage`,
+    render: ({
+      node,
+      cause,
+      guests,
+      survivor,
+    }: DeadStorage & { guests: readonly string[]; survivor: string | undefined }) => ({
+      cause: `${cause}, which affects ${firstOf(guests, 5)}`,
+      remedies: [
+        restoreStorage(node),
+        // A guest can neither migrate nor stop reliably while its disks hang.
+        ...(survivor === undefined
+          ? []
+          : [
+              advise`restart the guests on ${survivor} by fencing ${node}, which also interrupts its other services: ${{ ...picket('fence', node), on: survivor }}`,
+            ]),
+      ],
     }),
   },
   'network.down': {

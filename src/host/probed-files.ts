@@ -4,7 +4,7 @@
  * pool.
  */
 import { isOwnStorage } from './own-storage.ts';
-import { type Commands, type Files, HostError, type Millis } from './ports.ts';
+import { type Commands, type Files, HostError, type Millis, type ProcessId } from './ports.ts';
 
 const PROBE_TIMEOUT_MS: Millis = 5_000;
 const ENV = { PATH: '/usr/bin:/bin', LC_ALL: 'C' };
@@ -15,11 +15,26 @@ const PROBES = { stat: '[ -e "$0" ]', read: '[ ! -f "$0" ] || exec head --bytes=
 /** Probes before each read and stat, the only operations that the daemon performs on external storage. */
 export function probedFiles(
   files: Files,
-  commands: Pick<Commands, 'run'>,
+  commands: Pick<Commands, 'run' | 'groupAlive'>,
   probeTimeout = PROBE_TIMEOUT_MS,
 ): Files {
+  /** The last probe that timed out in each directory. It may be unkillable. */
+  const hung = new Map<string, { readonly process: ProcessId; readonly until: number }>();
+
+  /** Whether a further probe would only leave another process behind, or delay a check of many paths each time. */
+  function isHung(directory: string): boolean {
+    const last = hung.get(directory);
+    if (last !== undefined && (performance.now() < last.until || commands.groupAlive(last.process))) return true;
+    hung.delete(directory);
+    return false;
+  }
+
   async function probe(operation: keyof typeof PROBES, path: string): Promise<void> {
     if (isOwnStorage(path)) return;
+    const directory = path.slice(0, path.lastIndexOf('/'));
+    const failure = (): HostError => new HostError('ETIMEDOUT', `${path}: the storage does not respond`);
+    if (isHung(directory)) throw failure();
+    let process: ProcessId | undefined;
     const args = ['-c', PROBES[operation], path];
     const { kind } = await commands.run({
       file: '/bin/sh',
@@ -27,8 +42,13 @@ export function probedFiles(
       env: ENV,
       timeout: probeTimeout,
       childless: true,
+      started(id) {
+        process = id;
+      },
     });
-    if (kind === 'timed-out') throw new HostError('ETIMEDOUT', `${path}: the storage does not respond`);
+    if (kind !== 'timed-out') return;
+    if (process !== undefined) hung.set(directory, { process, until: performance.now() + probeTimeout });
+    throw failure();
   }
 
   return {

@@ -1,7 +1,7 @@
 /** Real hung storage: a file system whose server never responds. Requires root. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createSpawner } from '#src/apps/daemon/spawner.ts';
@@ -9,6 +9,8 @@ import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
+import { disksHere } from '#src/preflight/guests/disk-check.ts';
+import { readStorage } from '#src/preflight/disks/storage-read.ts';
 import { until } from '#test/lab/until.ts';
 
 /** When the server exits, all access fails, so a blocked test resumes and fails. */
@@ -23,12 +25,15 @@ beforeEach(async () => {
   server = spawn('sh', ['-c', SERVER, directory], { stdio: ['ignore', 'pipe', 'inherit'] });
   if (server.stdout !== null) await once(server.stdout, 'data');
 });
+async function stopServer(): Promise<void> {
+  if (server.kill('SIGKILL')) await once(server, 'exit');
+}
+
 afterEach(async () => {
-  server.kill('SIGKILL');
-  await once(server, 'exit');
+  await stopServer();
   execFileSync('umount', ['--lazy', directory]);
   rmSync(directory, { recursive: true });
-  for (const suffix of ['log', 'pipe']) rmSync(`${directory}.${suffix}`, { force: true });
+  for (const suffix of ['log', 'pipe', 'disk: $(x)']) rmSync(`${directory}.${suffix}`, { force: true });
 });
 
 /** Verifies that other work proceeds. If it were blocked, it would complete only after the server exits. */
@@ -94,6 +99,41 @@ it('the daemon does not access a file on hung storage directly', async () => {
     Array.from({ length: 9 }, () => 'ETIMEDOUT'),
   );
   await expectNotBlocked();
+});
+
+it('a read of hung storage hides no other result, and changes nothing', async () => {
+  const [disk, hung, pipe] = [`${directory}.disk: $(x)`, join(directory, 'disk'), `${directory}.pipe`];
+  writeFileSync(disk, Buffer.alloc(8192, 1));
+  utimesSync(disk, 0, 1_000);
+  execFileSync('mkfifo', [pipe]);
+  const commands = createCommands();
+  const others = [disk, `${directory}.missing`, pipe, '/mnt'];
+  const requests = [
+    { name: directory, paths: [hung, disk] },
+    { name: '/mnt', paths: others },
+  ];
+  const [first, second] = await readStorage(commands, requests, 3_000);
+  expect(first).toEqual({ completed: new Map(), pending: { path: hung, process: expect.anything() } });
+  expect(first?.pending?.process.startTicks).toBeGreaterThan(0);
+  expect(second).toEqual({ completed: new Map(others.map((path) => [path, ''])) });
+  expect(statSync(disk).atimeMs).toBe(0);
+});
+
+it('storage that hangs, storage that fails and a missing disk are distinguished', async () => {
+  const commands = createCommands();
+  const check = async (source: string, timeout: number): Promise<string | undefined> => {
+    const ports = { commands, files: probedFiles(createFiles(), commands, timeout) };
+    const domain = { name: 'g', disks: [{ kind: 'file', device: 'disk', target: 'vda', source }] };
+    return (await disksHere(ports, undefined as never, domain as never, [])).findings[0]?.text;
+  };
+  const disk = join(directory, 'disk');
+  expect(await check(disk, 300)).toBe(`disk vda: the storage of ${disk} does not respond`);
+  expect(await check(`${directory}.missing`, 60_000)).toMatch(/does not exist$/);
+  await stopServer();
+  expect(await check(disk, 60_000)).toMatch(/^disk vda: cannot stat .*ENOTCONN/);
+  expect(await readStorage(commands, [{ name: directory, paths: [disk] }], 60_000)).toEqual([
+    { completed: new Map([[disk, 'Transport endpoint is not connected']]) },
+  ]);
 });
 
 /** Prints whether a group without its leader is alive, and then waits until the output files have been scanned. */

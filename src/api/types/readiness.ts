@@ -20,6 +20,7 @@ export const ReadinessCause = object({
         'memory',
         'health',
         'network',
+        'storage',
         'failed-start',
         'domain',
         'rule',

@@ -194,6 +194,7 @@ function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
     case 'ready':
     case 'health':
     case 'network':
+    case 'storage':
     case 'memory':
     case 'failed':
     case 'disk':

@@ -169,6 +169,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     unhealthy: health.finding,
     healthySince: health.since,
     networks: health.networks,
+    storageFault: health.storageFault,
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     migratable: (service) => migratable(service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),

@@ -23,13 +23,15 @@ import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';
 import { createConfiguredUsers } from './recorded-users.ts';
+import { createStorageManager, type StorageManager, type StorageManagerDeps } from './storage-manager.ts';
 import { createDiskSurvey, type DiskSurvey } from './survey.ts';
 import { createDiskWatch, currentUsers, type DiskWatch, type DiskWatchDeps } from './watch.ts';
 
 export interface DiskManagerDeps
   extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'rpc'>,
+    Pick<StorageManagerDeps, 'storageChanged' | 'storageChecked'>,
     Pick<DiskWatchDeps, 'store'> {
-  readonly node: Pick<NodeDeps, 'self' | 'agents' | 'ports' | 'guestsDirectory'>;
+  readonly node: Pick<NodeDeps, 'self' | 'agents' | 'ports' | 'guestsDirectory' | 'drbd'>;
   readonly definitionOf: (guest: ResourceConfig) => Promise<string | undefined>;
   /** Why this node's ledger may be outdated. Undefined if it is current. */
   readonly doubt: () => string | undefined;
@@ -37,6 +39,8 @@ export interface DiskManagerDeps
 
 /** No method rejects. */
 export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
+  /** Absent on a node without libvirt. */
+  readonly storage: StorageManager | undefined;
   guard(agents: AgentRegistry): AgentRegistry;
   /** Admits a start that libvirt's hook has intercepted. */
   claimForHook(guest: string, disks: readonly DiskUse[]): Promise<GuestVerdict>;
@@ -83,10 +87,16 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
   });
   const eligible = (of: ClusterConfig) => configured.list(of).filter(({ isEligible }) => isEligible);
 
+  const users = (): readonly DiskUser[] => [
+    ...eligible(config()),
+    ...local.list(configured.list(config())).filter(({ stage }) => stage === 'running'),
+  ];
+  const storage = hasLibvirt ? createStorageManager({ ...deps, ledger, identities, users }) : undefined;
+
   async function configuredConflicts(of: ClusterConfig): Promise<readonly DiskConflict[]> {
     await configured.load(of, true);
-    const users = eligible(of).filter(({ isEnabled }) => isEnabled);
-    return survey.compare(users, users);
+    const enabled = eligible(of).filter(({ isEnabled }) => isEnabled);
+    return survey.compare(enabled, enabled);
   }
 
   return {
@@ -96,7 +106,11 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
       watch.follow();
     },
     answer: survey.answer,
-    guard: (registry) => guardDisks(registry, parts),
+    storage,
+    guard(registry) {
+      const admitting = guardDisks(registry, parts);
+      return storage?.guard(admitting) ?? admitting;
+    },
     async claimForHook(guest, disks) {
       const service = guestsOf(config()).get(guest)?.service;
       const user: DiskUser = { id: `vm:${guest}`, service, node: self.name, stage: 'claiming', disks };

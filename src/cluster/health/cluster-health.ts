@@ -12,6 +12,7 @@ import {
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
+import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
 import type { ClusterConfig, HealthCheck, ServiceConfig } from '#src/config/model.ts';
 import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
@@ -34,6 +35,8 @@ export interface ClusterHealth {
   finding(node: NodeId, check: string): HealthFinding | undefined;
   since(node: NodeId, service: ServiceConfig): Millis;
   networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
+  /** Why the node cannot read the service's disks. Undefined if no fault is known. */
+  storageFault(node: NodeId, service: ServiceConfig): string | undefined;
   /** The reason why the node accepts no services, if it has not reported successful unfencing yet. */
   unfencing(node: NodeId): string | undefined;
   /** Whether the node is making its first unfence attempt, which is bounded by its devices' timeouts. */
@@ -143,6 +146,7 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
     },
     since: (node, service) => healthySince(recordOf(node), service),
     networks: (node, { id }) => networksOf(recordOf(node), bootOf(node), id),
+    storageFault: (node, { id }) => storageFaultOf(recordOf(node), bootOf(node), id)?.why,
     unfencing(node) {
       const state = unfenceState(node);
       if (state === undefined || state.ok) return undefined;

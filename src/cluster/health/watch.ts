@@ -14,6 +14,7 @@ import {
   healthKey,
   healthRecord,
   type NetworkState,
+  type StorageFault,
   UNFENCE_CHECK,
 } from '#src/cluster/ledger/health-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
@@ -28,6 +29,7 @@ export interface HealthWatchDeps extends NodeContext {
   /** See UnfenceController.state. */
   readonly unfence: () => HealthState | undefined;
   readonly networks: () => readonly NetworkState[];
+  readonly storage: () => readonly StorageFault[];
   readonly redact: (text: string) => string;
 }
 
@@ -126,11 +128,13 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor {
     const unfence = deps.unfence();
     const known = unfence === undefined ? [...states] : [...states, [UNFENCE_CHECK, unfence] as const];
     const networks = deps.networks();
-    const mustClear = healthRecord(deps.ledger(), deps.self)?.networks !== undefined;
-    if (known.length === 0 && networks.length === 0 && !mustClear) return undefined;
+    const storage = deps.storage();
+    const stored = healthRecord(deps.ledger(), deps.self);
+    const mustClear = (stored?.networks ?? stored?.storage) !== undefined;
+    if (known.length + networks.length + storage.length === 0 && !mustClear) return undefined;
     // The checks are sorted so that equal records serialize identically.
     const checks = known.sort(([a], [b]) => (a < b ? -1 : 1));
-    return { boot: deps.boot, checks: Object.fromEntries(checks), ...(networks.length > 0 && { networks }) };
+    return { boot: deps.boot, checks: Object.fromEntries(checks), ...(networks.length > 0 && { networks }), ...(storage.length > 0 && { storage }) };
   }
 
   const publisher = createPublisher({

@@ -39,6 +39,21 @@ const NetworkState = object({
   services: list(text()),
 });
 
+/** A file system or device with guests' disks that hangs or fails. See storage-records.ts. */
+export type StorageFault = Infer<typeof StorageFault>;
+const StorageFault = object({
+  /** The mount point or the device. */
+  name: text(),
+  /** A clause such as `/srv/nas does not respond`. */
+  why: text(),
+  /** Wall-clock ms. */
+  since: number(),
+  /** The services that cannot start on the node. */
+  services: list(text()),
+  /** The services that also stall if they are running there, unlike those that only have a CD image on the storage. */
+  writers: list(text()),
+});
+
 /** The value of the record `health:ID`. A check that is not listed has not run yet. */
 export type HealthRecord = Infer<typeof HealthRecord>;
 export const HealthRecord = object({
@@ -46,6 +61,7 @@ export const HealthRecord = object({
   boot: text(),
   checks: record(HealthState),
   networks: optional(list(NetworkState)),
+  storage: optional(list(StorageFault)),
 });
 
 /**

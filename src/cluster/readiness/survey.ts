@@ -17,9 +17,11 @@ import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { restoreStorage } from '#src/conditions/remedies.ts';
 import { run } from '#src/conditions/step.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -48,6 +50,8 @@ export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
   unhealthy(node: NodeId, check: string): HealthFinding | undefined;
   networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
   memory(node: NodeId): NodeMemory | undefined;
+  /** Whether the service is stalled on that node, because its storage hangs or fails there. */
+  isStalled(node: NodeId, service: ServiceConfig): boolean;
   /** Whether the service's owner has no usable copy of its data, and reads it from `node`. */
   usesDiskOf(node: NodeId, service: ServiceConfig, owner: NodeId): boolean;
   /** Whether DRBD or the lock manager suspends the service's I/O from the loss of `node` until it has been fenced. */
@@ -98,6 +102,7 @@ export function createSurvey(input: SurveyInput): Survey {
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
     networks: (node, { id }) => members.get(node)?.networks(id) ?? [],
     memory: (node) => members.get(node)?.memory,
+    isStalled: (node, { id }) => members.get(node)?.stalls(id) === true,
     usesDiskOf(node, service, owner) {
       if (members.get(owner)?.disks(service.id)?.start === undefined) return false;
       return copyOn(node, service)?.leave !== undefined;
@@ -118,6 +123,7 @@ interface MemberSurvey {
   unhealthy(check: string): HealthFinding | undefined;
   networks(service: string): readonly NetworkState[];
   disks(service: string): Unready | undefined;
+  stalls(service: string): boolean;
 }
 
 function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: SurveyInput): MemberSurvey {
@@ -156,6 +162,11 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
     return { kind: 'data', node, text: `on ${node}, ${why}`, ...fixedBy(fix) };
   }
 
+  function storage(service: ServiceConfig): Cause | undefined {
+    const fault = storageFaultOf(health, boot, service.id);
+    return fault && { kind: 'storage', node, text: `on ${node}, ${fault.why}`, ...fixedBy(restoreStorage(node)) };
+  }
+
   function host({ id: service }: ServiceConfig): Cause | undefined {
     const [finding] = findings[service] ?? [];
     if (finding?.prevents !== 'start') return undefined;
@@ -166,9 +177,10 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
 
   return {
     memory: memoryOf(ledger, id),
-    obstacle: (service) => unavailable ?? data(service) ?? host(service),
+    obstacle: (service) => unavailable ?? data(service) ?? storage(service) ?? host(service),
     unhealthy: (check) => healthFinding(health, boot, check),
     networks: (service) => networksOf(health, boot, service),
     disks: (service) => disks?.[service],
+    stalls: (service) => storageFaults(health, boot).some(({ writers }) => writers.includes(service)),
   };
 }

@@ -243,11 +243,12 @@ export function suspendedBy(survey: Survey, failed: NodeId): readonly string[] {
   return withDependents(index, waiting).flatMap((one) => (isRunning(survey.entry(one)) ? one.id : []));
 }
 
-/** The services on the failed node, those that have their only current data there, and their dependents. */
+/** The services on the failed node, those whose only current data is there, the stalled ones, and their dependents. */
 function interruptedBy(survey: Survey, index: ServiceIndex, failed: NodeId): readonly ServiceConfig[] {
   return withDependents(index, [
     ...index.on(failed),
     ...index.services.filter((service) => survey.usesDiskOf(failed, service, ownerOf(index, service))),
+    ...index.services.filter((service) => survey.isStalled(ownerOf(index, service), service)),
   ]);
 }
 

@@ -64,6 +64,8 @@ export interface NodeFacts {
   readonly unhealthy: (node: NodeId, check: string) => Unhealthy | undefined;
   /** The state of the service's networks on the node. */
   readonly networks?: (node: NodeId, service: ServiceConfig) => readonly NetworkState[];
+  /** Why the node cannot read the service's disks. */
+  readonly storageFault?: (node: NodeId, service: ServiceConfig) => string | undefined;
 }
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
@@ -167,7 +169,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
   /** Why the node cannot take the service itself, ignoring its keep_together group. Undefined if it can. */
   function refusal(service: ServiceConfig, node: PlacementNode): NodeRank | undefined {
     const around = (): Surroundings => ({
-      objections: objections(relations(), service, node.id),
+      objections: [...objections(relations(), service, node.id), ...storageObjections(service, node.id)],
       company: 0,
       strands: 0,
     });
@@ -206,15 +208,22 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return lost === undefined ? [] : [{ kind: 'network', message: faultText(lost), passing: false }];
   }
 
+  /** The owner is exempt, because any attempt to move a stalled guest would hang too. */
+  function storageObjections(service: ServiceConfig, node: NodeId): readonly Objection[] {
+    const message = deps.storageFault?.(node, service);
+    if (message === undefined || index().entry(service.id)?.owner === node) return [];
+    return [{ kind: 'storage', message, passing: false }];
+  }
+
   function isWaiting({ id }: ServiceConfig): boolean {
     const entry = index().entry(id);
     return entry !== undefined && wantsStart(entry);
   }
 
-  /** Whether other services, health checks, networks or memory affect the placement. Usually none of them does. */
+  /** Whether other services, health checks, networks, storage or memory affect the placement. Usually none of them does. */
   function hasSurroundings(service: ServiceConfig): boolean {
     const hasConstraints = service.exclusive !== 0 || service.needs.length > 0;
-    const hasFault = deps.nodes().some(({ id }) => networks(id, service).some(isDown));
+    const hasFault = deps.nodes().some(({ id }) => networks(id, service).some(isDown) || deps.storageFault?.(id, service) !== undefined);
     return hasConstraints || hasFault || index().isRelated(service) || budget.isEnforced();
   }
 
@@ -281,7 +290,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       .filter((other) => isWaiting(other));
     const around = (at: NodeId): Surroundings => {
       const node = nodes.find((one) => one.id === at);
-      const found = [...objections(about, service, at)];
+      const found = [...objections(about, service, at), ...storageObjections(service, at)];
       if (withGroup && node !== undefined) found.push(...groupObjections(service, node));
       const together = withGroup ? undefined : togetherObjection(about, service, at);
       if (together !== undefined) found.push(together);

@@ -2,8 +2,10 @@
 
 import type { Explanation, Why } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
 import { isFenceable } from '#src/cluster/ledger/votes.ts';
 import { cleanUp, needsCleanup, whyOf } from '#src/cluster/services/clean-up.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -11,7 +13,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { correctFile } from '#src/conditions/remedies.ts';
+import { correctFile, restoreStorage } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -32,7 +34,13 @@ export function whyService(service: ServiceConfig, input: WhyInput, explained: E
   const { ledger, status } = input;
   const entry = serviceEntry(ledger, service.id) ?? newEntry(service, status.at);
   const found = explainState({ service, entry, input, explained });
-  return { about: 'service', name: service.id, ...found, known: serviceFacts(entry, input) };
+  const boot = nodeRecord(ledger, entry.owner).incarnation?.boot;
+  const fault = storageFaultOf(healthRecord(ledger, entry.owner), boot, service.id);
+  const stall = fault && {
+    because: [`its storage has failed: ${fault.why}`, ...found.because],
+    next: [restoreStorage(nameOf(entry.owner, input)), ...found.next],
+  };
+  return { about: 'service', name: service.id, ...found, ...stall, known: serviceFacts(entry, input) };
 }
 
 interface Case {

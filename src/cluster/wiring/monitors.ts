@@ -6,6 +6,7 @@ import { type AlertMonitor, createAlertMonitor } from '#src/cluster/alerts/monit
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { combined, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks, NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { StorageManager } from '#src/cluster/disks/storage-manager.ts';
 import type { CopyTracker } from '#src/cluster/drbd/copy-tracker.ts';
 import { createNotifier } from '#src/cluster/events/notifier.ts';
 import { createPeerNews } from '#src/cluster/events/peer-news.ts';
@@ -50,6 +51,7 @@ export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coo
   readonly strays: Monitor;
   readonly guests: GuestNetworks;
   readonly status: () => StatusDocument;
+  readonly storage: StorageManager | undefined;
   /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
   readonly redact: (text: string) => string;
@@ -59,6 +61,8 @@ export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coo
 export interface Watches extends Required<Monitor>, FencingMonitors {
   /** Must be called when the reasons that prevent services from running here have changed. */
   prerequisitesChanged(): void;
+  /** Must be called when a part of this node's health record has changed. */
+  healthChanged(): void;
   readonly networks: UplinkWatch['networks'];
   readonly sinceOf: OwnWarnings['sinceOf'];
   readonly fitness: FitnessWatch;
@@ -96,7 +100,7 @@ export function createWatches(deps: WatchesDeps): Watches {
       nodeRecord(ledger(), id).standing === 'member' &&
       !devices.knownFaults().some((fault) => fault.node === name && fault.device === label),
   });
-  const health = createHealthWatch({ ...deps, unfence: unfence.state, networks: uplinks.networks });
+  const health = createHealthWatch({ ...deps, unfence: unfence.state, networks: uplinks.networks, storage: () => deps.storage?.faults() ?? [] });
   const prerequisites = wirePrerequisites(deps);
   const fitness = createFitnessWatch({
     ...named,
@@ -151,6 +155,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     }),
     uplinks,
     bridges,
+    deps.storage ?? {},
     // This precedes `devices`, because it must give up its BMC session before a late peer's devices are opened.
     { ...hardware, reloaded: hardware.start, peerChanged: hardware.follow },
     // This precedes `health`, whose record includes its state.
@@ -176,6 +181,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     ...all,
     ...fencing,
     prerequisitesChanged: prerequisites.follow,
+    healthChanged: () => health.follow?.(),
     networks: uplinks.networks,
     sinceOf: own.sinceOf,
     fitness,

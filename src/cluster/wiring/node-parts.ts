@@ -113,6 +113,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     definitionOf: (guest) => guests.definitionOf(guest),
     store: (users) => guests.storeDiskUsers(users),
     doubt: () => orderExecutor.doubts(),
+    storageChanged: () => watches.healthChanged(),
+    storageChecked: (guest, findings) => watches.fitness.guestChecked(guest, findings, 'storage'),
   });
   const configManager = createConfigManager({
     ...shared,
@@ -293,6 +295,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     departure,
     copies: drbd.copies,
     guests: guests.networks,
+    storage: disks.storage,
     strays,
     redact: configManager.redact,
     status: hooks.status,

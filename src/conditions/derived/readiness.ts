@@ -29,6 +29,7 @@ const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]
   witness: ['witness.unreachable'],
   data: ['drbd.copy-unusable', 'drbd.split-brain'],
   network: ['network.down', 'guest.cut-off'],
+  storage: ['storage.unavailable', 'guest.stalled'],
   host: ['service.requirement-missing', 'guest.host-unfit'],
 };
 

@@ -21,6 +21,8 @@ export interface DiskIdentities {
   require(sources: readonly string[], timeout: Millis): Promise<Error | undefined>;
   /** The last result. A disk that is missing or was never examined is identified by its name alone. */
   of(source: string): DiskIdentity;
+  /** The disk's path without symbolic links. Undefined if the disk is missing or was never examined. */
+  pathOf(source: string): string | undefined;
 }
 
 const SCRIPT = `realpath -m -- "$@" || exit
@@ -41,6 +43,7 @@ const FORGET_AFTER: Millis = 24 * 3_600_000;
 interface Result extends DiskIdentity {
   readonly at: Millis;
   readonly exists: boolean;
+  readonly resolved: string;
 }
 
 export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
@@ -81,7 +84,7 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
         ...own,
         ...(LOCAL_DEVICE.test(resolved) ? [`id ${deps.nodeName} ${resolved}`] : []),
       ];
-      results.set(path, { keys, underlying: block?.underlying ?? [], at, exists: kind !== '' });
+      results.set(path, { keys, underlying: block?.underlying ?? [], at, exists: kind !== '', resolved });
     }
     return undefined;
   }
@@ -112,6 +115,10 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
       await examine(paths, TIMEOUT);
     },
     require: async (sources, timeout) => examine(await pathsOf(sources), timeout),
+    pathOf(source) {
+      const result = results.get(pathOf(source));
+      return result?.exists === true ? result.resolved : undefined;
+    },
     of(source) {
       const { keys = [], underlying = [] } = results.get(pathOf(source)) ?? {};
       return { keys: [nameKey(source), ...keys], underlying };

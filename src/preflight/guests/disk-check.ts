@@ -2,7 +2,7 @@
  * Checks that a guest's disks exist on this host, and identifies them. The same path may refer to different disks on
  * two hosts, so disks are identified by their LUN, logical volume or DRBD resource.
  */
-import type { Commands, Files, Millis } from '#src/host/ports.ts';
+import type { Commands, Files, HostError, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
@@ -93,7 +93,11 @@ async function inspectDisk(
 async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevices): Promise<Inspection> {
   const { target, source } = disk;
   const bare: HostDisk = { target, source, identity: '', size: 0 };
-  const stat = await ports.files.stat(source).catch(() => undefined);
+  const stat = await ports.files.stat(source).catch((cause: HostError) => cause);
+  if (stat instanceof Error) {
+    const why = stat.code === 'ETIMEDOUT' ? `the storage of ${source} does not respond` : stat.message;
+    return [bare, [error(`disk ${target}: ${why}`, "restore this host's access to the storage")]];
+  }
   if (stat === undefined) {
     if (disk.optional) return [bare, []];
     const fix = isRemovable(disk)

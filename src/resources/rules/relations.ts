@@ -17,6 +17,7 @@ export type Obstacle =
   | 'disk'
   | 'health'
   | 'network'
+  | 'storage'
   | 'depend'
   | 'exclusive'
   | 'apart'

@@ -248,13 +248,15 @@ function withReadiness(well: HealthyArea, status: StatusDocument): HealthyArea {
   return note === undefined ? well : { ...well, text: `${well.text}. ${note}` };
 }
 
-export function healthyClusterAreas(status: StatusDocument): readonly HealthyArea[] {
+/** The readiness is omitted below an error, which the periodic checks may not have detected yet. */
+export function healthyClusterAreas(status: StatusDocument, findings: readonly Finding[] = []): readonly HealthyArea[] {
   const { nodes, view, at, configVersion } = status;
   if (view === null) return [];
   const armed = nodes.filter(({ fencing: state }) => state?.armed === 'yes');
   const tested = armed.flatMap(({ fencing: state }) => state?.proven?.at ?? []);
   const proof = tested.length === 0 ? '' : `, tested ${duration(at - Math.min(...tested))} ago`;
   const members = listed(view.members);
+  const hasError = findings.some(({ severity }) => severity === 'error');
   return [
     ...(armed.length > 0
       ? [{ area: 'fencing', text: `${listed(armed.map(({ name }) => name))} can be fenced${proof}` } as const]
@@ -263,6 +265,6 @@ export function healthyClusterAreas(status: StatusDocument): readonly HealthyAre
     { area: 'cluster.xml', text: `version ${configVersion} is active on ${members}` },
     ...(view.quorate ? [{ area: 'quorum', text: `quorate with ${members}` } as const] : []),
     ...healthyLinks(status),
-    ...healthyServices(status).map((well) => withReadiness(well, status)),
+    ...healthyServices(status).map((well) => (hasError ? well : withReadiness(well, status))),
   ];
 }

@@ -65,6 +65,7 @@ function briefly({ kind, node, text }: ReadinessCause): string | undefined {
   if (kind === 'fencing') return `${node} cannot be fenced`;
   if (kind === 'data') return `${node} has no usable copy of the data`;
   if (kind === 'network') return `${node} has no uplink`;
+  if (kind === 'storage') return `${node} cannot read the storage`;
   if (kind === 'host') return `${node} does not meet the requirements`;
   return kind === 'frozen' || kind === 'witness' ? text : undefined;
 }

@@ -74,7 +74,7 @@ export async function examine(
   ];
   const well = [
     ...(collected instanceof ControlError ? [] : healthyNodeAreas(collected)),
-    ...healthyClusterAreas(status).filter(({ area }) => area !== 'fencing' || !isFencingUnknown),
+    ...healthyClusterAreas(status, findings).filter(({ area }) => area !== 'fencing' || !isFencingUnknown),
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];

@@ -1,0 +1,75 @@
+/** The faults of the guests' storage on each node, which are part of the node's health record. */
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { type HealthRecord, healthRecord, type StorageFault } from './health-records.ts';
+import { serviceEntry } from './records.ts';
+import { isFenceable } from './votes.ts';
+
+/** The faults of a node with the given boot ID. Older versions report none. */
+export function storageFaults(
+  record: HealthRecord | undefined,
+  boot: string | undefined,
+): readonly StorageFault[] {
+  return record?.storage === undefined || record.boot !== boot ? [] : record.storage;
+}
+
+export function storageFaultOf(
+  record: HealthRecord | undefined,
+  boot: string | undefined,
+  service: string,
+): StorageFault | undefined {
+  return storageFaults(record, boot).find(({ services }) => services.includes(service));
+}
+
+export interface StorageWarningsInput {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly view: View | undefined;
+  readonly self: NodeId;
+  /** This node's faults, which it also reports without a view. */
+  readonly own: readonly StorageFault[];
+}
+
+/** Covers all members. The warnings are derived from the ledger, so that they change together with a guest's owner. */
+export function storageWarnings({
+  config,
+  ledger,
+  view,
+  self,
+  own,
+}: StorageWarningsInput): readonly Condition[] {
+  const faults = new Map([[self, own]]);
+  for (const { id, incarnation } of view?.members ?? [])
+    if (id !== self) faults.set(id, storageFaults(healthRecord(ledger, id), incarnation.boot));
+  const members = [...faults.keys()];
+
+  /** A member that could restart one of the guests. */
+  function survivor(node: NodeId, guests: readonly string[]): string | undefined {
+    const services = config.services.filter(({ id }) => guests.includes(id));
+    const [found] = [...faults].filter(
+      ([id, there]) =>
+        id !== node &&
+        services.some(
+          (one) => mayRunOn(one, config, id) && !there.some((fault) => fault.services.includes(one.id)),
+        ),
+    );
+    return found && isFenceable(config, node, members) ? nameOfNode(config.nodes, found[0]) : undefined;
+  }
+
+  return [...faults].flatMap(([id, there]) =>
+    there.map(({ name: resource, why: cause, since, writers }) => {
+      const node = nameOfNode(config.nodes, id);
+      const facts = { node, resource, cause, since };
+      const guests = writers.filter((service) => serviceEntry(ledger, service)?.owner === id);
+      const warning =
+        guests.length === 0
+          ? condition('storage.unavailable', facts)
+          : condition('guest.stalled', { ...facts, guests, survivor: survivor(id, guests) });
+      return id === self ? warning : { ...warning, reportedBy: node };
+    }),
+  );
+}

@@ -1,0 +1,94 @@
+/**
+ * Reads one block of each disk in child processes, to find out whether its storage works. The read bypasses the page
+ * cache, so a network file system has to ask its server. It takes no lock, and does not update the access time.
+ */
+import type { Commands, Millis, ProcessId } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
+
+/** The paths of one storage, which are read in turn, so that at most one process hangs on it. */
+export interface ReadRequest {
+  /** The mount point or the device. */
+  readonly name: string;
+  readonly paths: readonly string[];
+}
+
+export interface ReadResult {
+  /** The system's error message for each path whose read has completed. It is empty if the storage works. */
+  readonly completed: ReadonlyMap<string, string>;
+  /** The read that did not complete. Its process may be unkillable. */
+  readonly pending?: { readonly path: string; readonly process: ProcessId };
+}
+
+/**
+ * Each group of arguments is a name and its paths, and ends with an empty argument. If the file system has no direct I/O
+ * or squashes root, statfs(2) replaces the read, because it is not cached either.
+ */
+const SCRIPT = `
+exec 3>&1
+probe() {
+  read -r self </proc/self/stat
+  echo "$at began $self" >&3
+  exec "$@" 2>&1 >/dev/null 3>&-
+}
+storage() {
+  name=$1
+  while shift; at=$((at + 1)); [ -n "$1" ]; do
+    error=$(probe dd "if=$1" bs=4096 count=1 iflag=direct,noatime,nonblock status=none)
+    case $?:$error in
+    0:*) error= ;;
+    *'Invalid argument' | *'Permission denied' | *'not permitted') error=$(probe stat -f -- "$name") ;;
+    1:*) ;;
+    *) error=unknown ;;
+    esac
+    echo "$at done \${error##*: }"
+  done
+}
+at=0
+while [ $# -gt 0 ]; do
+  storage "$@" &
+  while [ -n "$1" ]; do shift; at=$((at + 1)); done
+  shift
+  at=$((at + 1))
+done
+wait`;
+
+/** These errors concern the path, or a device that is not in use. Other checks report them. */
+const RESPONSIVE =
+  /^(?:No such file or directory|(?:Not|Is) a directory|Permission denied|No medium found|Wrong medium type|Resource temporarily unavailable)$/;
+
+/** Returns one result for each request. A result is empty if nothing could be read. Never rejects. */
+export async function readStorage(
+  commands: Pick<Commands, 'run'>,
+  requests: readonly ReadRequest[],
+  timeout: Millis,
+  cancel?: AbortSignal,
+): Promise<readonly ReadResult[]> {
+  const args = requests.flatMap(({ name, paths }) => [name, ...paths, '']);
+  const env = { PATH: USUAL_PATH, LC_ALL: 'C' };
+  const outcome = await commands.run(
+    { file: '/bin/sh', args: ['-c', SCRIPT, 'sh', ...args], env, timeout, childless: true },
+    cancel,
+  );
+  const output = outcome.kind === 'not-started' ? '' : outcome.stdout;
+  const lines = new Map([...output.matchAll(/^(\d+ \w+) (.*)$/gm)].map(([, key, rest]) => [key, rest]));
+  let next = 0;
+  return requests.map(({ paths }) => {
+    const first = next + 1;
+    next = first + paths.length + 1;
+    const completed = new Map<string, string>();
+    for (const [index, path] of paths.entries()) {
+      const began = lines.get(`${first + index} began`);
+      const error = lines.get(`${first + index} done`);
+      if (began === undefined || error === 'unknown') break;
+      if (error === undefined) return { completed, pending: { path, process: processOf(began) } };
+      completed.set(path, RESPONSIVE.test(error) ? '' : error);
+    }
+    return { completed };
+  });
+}
+
+/** Parses /proc/PID/stat of a shell, whose name contains no space. */
+function processOf(stat: string): ProcessId {
+  const fields = stat.split(' ');
+  return { pid: Number(fields[0]), startTicks: Number(fields[21]) };
+}
