@@ -11,7 +11,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'host/': [],
   'conditions/': ['host/ports.ts', 'config/elapsed-time.ts'],
   'conditions/derived/': [...BASE, 'api/types/', 'config/safe-text.ts'],
-  'libvirt/': ['host/ports.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
+  'libvirt/': ['host/ports.ts', 'host/changed-host-key.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
   'agents/': [...BASE, 'config/', 'libvirt/'],

@@ -698,6 +698,14 @@ export const WARNINGS = {
       ],
     }),
   },
+  'migration.unreachable': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'A node cannot open the connection that a live migration requires. A failover does not use it.',
+    title: ({ node }) => `Live migration from ${node} would fail`,
+    impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
+    render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
+  },
   'network.down': {
     area: 'guests',
     meaning: 'A network that guests use has no uplink on a node that runs none of them.',

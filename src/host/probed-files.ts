@@ -24,7 +24,8 @@ export function probedFiles(
   /** Whether a further probe would only leave another process behind, or delay a check of many paths each time. */
   function isHung(directory: string): boolean {
     const last = hung.get(directory);
-    if (last !== undefined && (performance.now() < last.until || commands.groupAlive(last.process))) return true;
+    if (last !== undefined && (performance.now() < last.until || commands.groupAlive(last.process)))
+      return true;
     hung.delete(directory);
     return false;
   }

@@ -1,5 +1,6 @@
 /** The real Shell: `sh` or `ssh HOST sh`. The child shares this terminal, so that ssh can prompt for a password. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+import { changedKeyText, hostWithChangedKey } from '#src/host/changed-host-key.ts';
 import { HostError, type Program, type Shell, type ShellAnswer } from '#src/host/ports.ts';
 
 /** How much of the end of the shell's error output is kept. */
@@ -87,11 +88,9 @@ function answerIn(received: string): ShellAnswer | undefined {
   return { code: Number(code), stdout: received.slice(from + BEGIN.length + 1, to) };
 }
 
-/** The last line from ssh reports only that the verification failed. */
 function changedHostKey(errors: string): string | undefined {
-  const host = /host key for ([\w.:%[\]-]+) has changed/i.exec(errors)?.[1];
-  if (host === undefined) return undefined;
-  return `the host key of ${host} has changed. If that host was reinstalled, run ssh-keygen -R '${host}' and try again`;
+  const host = hostWithChangedKey(errors);
+  return host && `${changedKeyText(host)} and try again`;
 }
 
 function lastLine(errors: string): string | undefined {

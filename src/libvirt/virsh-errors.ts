@@ -1,5 +1,6 @@
 /** Translates virsh errors into readable messages, and detects conditions that only its text reveals (LC_ALL=C). */
 
+import { changedKeyText, hostWithChangedKey } from '#src/host/changed-host-key.ts';
 import { REFUSAL, type Refusal } from './refusal.ts';
 
 const LONGEST = 300;
@@ -110,6 +111,9 @@ const BY_NUMBER: Readonly<Record<number, string>> = {
 
 /** Explains a failed migration in one line. */
 export function migrationText({ code, stderr }: Refusal): string {
+  const host = hostWithChangedKey(stderr);
+  if (host !== undefined)
+    return `${changedKeyText(host)} as root on the source, and connect once with ssh to accept the new key`;
   for (const [pattern, template] of MIGRATION) {
     const match = pattern.exec(stderr);
     if (match === null) continue;

@@ -1,5 +1,6 @@
 /** Calls libvirt with virsh arguments and a timeout, and distinguishes an error reply from no response. */
 
+import { hostWithChangedKey } from '#src/host/changed-host-key.ts';
 import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { askDaemon, type DaemonOutcome } from './daemon-socket.ts';
@@ -12,7 +13,14 @@ export type Answer =
   /** libvirt returned an error. `message` is its last line. */
   | ({ readonly kind: 'refused'; readonly message: string } & Refusal)
   /** libvirt did not respond. `missing` means virsh is not installed. With `late`, the call may still take effect. */
-  | { readonly kind: 'silent'; readonly message: string; readonly missing: boolean; readonly late: boolean };
+  | {
+      readonly kind: 'silent';
+      readonly message: string;
+      readonly missing: boolean;
+      readonly late: boolean;
+      /** The host whose key ssh has refused, because it has changed. */
+      readonly changedKey?: string;
+    };
 
 export interface VirshPorts {
   readonly clock: Pick<Clock, 'now' | 'after'>;
@@ -85,7 +93,10 @@ function answerOf([verb]: readonly string[], outcome: DaemonOutcome, timeout: Mi
       if (code === 0) return { kind: 'done', stdout, ...(reading ?? readingOf(verb, stdout)) };
       // A comparison that finds a difference fails without an error.
       const message = lastError(stderr) || lastError(stdout) || `virsh failed with exit code ${code}`;
-      if (refusal === undefined && isSilence(stderr)) return silent(`libvirt does not respond: ${message}`);
+      if (refusal === undefined && isSilence(stderr)) {
+        const changedKey = hostWithChangedKey(stderr);
+        return { ...silent(`libvirt does not respond: ${message}`), ...(changedKey && { changedKey }) };
+      }
       return { kind: 'refused', code: refusal, stderr, message };
     }
     case 'signalled':

@@ -9,8 +9,8 @@ import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { errorCode } from '#src/host/host-error.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
-import { disksHere } from '#src/preflight/guests/disk-check.ts';
 import { readStorage } from '#src/preflight/disks/storage-read.ts';
+import { disksHere } from '#src/preflight/guests/disk-check.ts';
 import { until } from '#test/lab/until.ts';
 
 /** When the server exits, all access fails, so a blocked test resumes and fails. */

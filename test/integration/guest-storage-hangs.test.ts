@@ -49,34 +49,37 @@ async function picket(...args: readonly string[]): Promise<{ code: number | null
   return { code, text: (stdout + stderr).replace(/\s+/g, ' ') };
 }
 
-test.skipIf(missing)('the stalled guest is reported, none is sent there, and it continues afterward', async () => {
-  await signalNas('n2', 'STOP');
-  const t0 = Date.now(); // DEBUG
-  await hosts.statusShows('n1', /Guests on n2 are stalled/, WITHIN);
-  console.log('reported after', Date.now() - t0); // DEBUG
-  const status = await picket('status');
-  expect(status.text).toContain('/srv/nas does not respond, which affects vm:db0');
-  expect(status.text).not.toContain('Failover ready');
-  expect((await hosts.status('n1')).readiness?.state).toBe('not-ready');
-  expect((await picket('status', '--check')).code).toBe(2);
-  expect((await picket('why', 'vm:db0')).text).toContain('/srv/nas does not respond');
-  for (const command of [
-    ['migrate', 'vm:web0', 'n2'],
-    ['relocate', 'vm:web0'],
-    ['reboot', 'n1', '--dry-run'],
-  ]) {
-    const { code, text } = await picket(...command);
-    expect(code).not.toBe(0);
-    expect(text).toContain('/srv/nas does not respond');
-  }
-  const doctor = await picket('doctor');
-  expect(doctor.text).toContain('/srv/nas does not respond');
-  expect(doctor.text).not.toMatch(/raw does not exist|Failover ready/);
-  await signalNas('n2', 'CONT');
-  await hosts.statusShows('n1', /Failover ready/, WITHIN);
-  await hosts.guest('db0').ticks();
-  expect([await hosts.boots('web0'), await hosts.boots('db0')]).toEqual([1, 1]);
-});
+test.skipIf(missing)(
+  'the stalled guest is reported, none is sent there, and it continues afterward',
+  async () => {
+    await signalNas('n2', 'STOP');
+    const t0 = Date.now(); // DEBUG
+    await hosts.statusShows('n1', /Guests on n2 are stalled/, WITHIN);
+    console.log('reported after', Date.now() - t0); // DEBUG
+    const status = await picket('status');
+    expect(status.text).toContain('/srv/nas does not respond, which affects vm:db0');
+    expect(status.text).not.toContain('Failover ready');
+    expect((await hosts.status('n1')).readiness?.state).toBe('not-ready');
+    expect((await picket('status', '--check')).code).toBe(2);
+    expect((await picket('why', 'vm:db0')).text).toContain('/srv/nas does not respond');
+    for (const command of [
+      ['migrate', 'vm:web0', 'n2'],
+      ['relocate', 'vm:web0'],
+      ['reboot', 'n1', '--dry-run'],
+    ]) {
+      const { code, text } = await picket(...command);
+      expect(code).not.toBe(0);
+      expect(text).toContain('/srv/nas does not respond');
+    }
+    const doctor = await picket('doctor');
+    expect(doctor.text).toContain('/srv/nas does not respond');
+    expect(doctor.text).not.toMatch(/raw does not exist|Failover ready/);
+    await signalNas('n2', 'CONT');
+    await hosts.statusShows('n1', /Failover ready/, WITHIN);
+    await hosts.guest('db0').ticks();
+    expect([await hosts.boots('web0'), await hosts.boots('db0')]).toEqual([1, 1]);
+  },
+);
 
 test.skipIf(missing)('the suggested fence restarts the stalled guest on the peer', async () => {
   await signalNas('n2', 'STOP');

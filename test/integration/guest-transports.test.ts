@@ -39,6 +39,12 @@ it.skipIf(missing).each([
   expect(await fixture.state(here, guest.name)).toMatch(/^running/);
 });
 
+it.skipIf(missing)('a changed host key is explained with the command that removes the old key', async () => {
+  await ways.trust('changed');
+  const reason = expect.stringMatching(/^the host key of \S+ has changed\. .* run ssh-keygen -R '\S+' /);
+  expect(await migrate({})).toEqual({ ok: false, timedOut: false, reason });
+});
+
 it.skipIf(missing).each([
   ['ssh', {}],
   ['ssh, tunneled', { tunnelled: 'yes' }],

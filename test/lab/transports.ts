@@ -10,8 +10,8 @@ import { must } from './run.ts';
 /** For `migration_uri`: where each node has its certificates. */
 export const TLS_URI = 'qemu+tls://%s/system?pkipath=/run/pki';
 
-/** Root's SSH setup: nothing, known host keys, or also an authorized key on the other hosts. */
-export type Trust = 'nobody' | 'hosts' | 'all';
+/** Root's SSH setup: nothing, known host keys, also an authorized key on the other hosts, or outdated host keys. */
+export type Trust = 'nobody' | 'hosts' | 'all' | 'changed';
 
 export interface Transports {
   trust(trust: Trust): Promise<void>;
@@ -47,13 +47,14 @@ export async function openTransports(lab: Lab, hosts: LibvirtHosts): Promise<Tra
   return {
     async trust(trust) {
       const known = lab.nodes.map(
-        (node) => `${lab.address(node, 'lan0')},${node} $(cut -d' ' -f1,2 ${directory}/host.pub)`,
+        (node) =>
+          `${lab.address(node, 'lan0')},${node} $(cut -d' ' -f1,2 ${directory}/${trust === 'changed' ? 'root' : 'host'}.pub)`,
       );
       for (const node of lab.nodes)
         await onNode(
           node,
           `${trust === 'nobody' ? 'rm -f /root/.ssh/known_hosts' : `printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts`}
-           ${trust === 'all' ? `cp ${directory}/root.pub` : 'rm -f'} /run/ssh/authorized`,
+           ${trust === 'all' || trust === 'changed' ? `cp ${directory}/root.pub` : 'rm -f'} /run/ssh/authorized`,
         );
     },
   };

@@ -16,6 +16,7 @@ import {
   text,
   union,
 } from '#src/api/types/schema.ts';
+import { steps } from '#src/api/types/step.ts';
 import { BLOCKED } from '#src/host/ports.ts';
 import { PORT_PURPOSES } from '#src/preflight/host-facts.ts';
 import { strict } from './validation.ts';
@@ -164,7 +165,15 @@ export const guestFit = object({
     }),
   ),
   cpu: text(),
-  peers: list(object({ node: text(), uri: text(), why: text(), timedOut: optional(flag()) })),
+  peers: list(
+    object({
+      node: text(),
+      uri: text(),
+      why: text(),
+      timedOut: optional(flag()),
+      changedKey: optional(text()),
+    }),
+  ),
 });
 
 export const diskUser = object({
@@ -296,4 +305,13 @@ export const PortReply = object({
   firewall: v.optional(text()),
   isListening: optional(flag()),
   result: optional(oneOf([...BLOCKED, 'open', 'untested'])),
+});
+
+/** Guests that a member cannot migrate to the node `to`, because it cannot connect to libvirt there. */
+export type MigrationFault = Infer<typeof MigrationFault>;
+export const MigrationFault = object({
+  to: number(),
+  services: list(text()),
+  cause: text(),
+  fix: object({ text: text(), steps }),
 });

@@ -167,6 +167,8 @@ export const CALLS = {
   ),
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
+  /** Tests the member's migration connections now. Each address of a node may take 10 s. */
+  'check-migration': member(none, object({ faults: list(schemas.MigrationFault) }), 45_000),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
 
   'drbd-claim': command(schemas.DrbdClaim),

@@ -25,7 +25,7 @@ import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -39,6 +39,8 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly status: () => StatusDocument;
   readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
   readonly refreshDevices: DeviceWatch['refresh'];
+  /** Tests the migration connections now. Absent on a node without libvirt. */
+  readonly refreshConnections?: (() => Promise<unknown>) | undefined;
 }
 
 export interface NodeDoctor extends HandlersOf<'doctor'> {
@@ -111,10 +113,12 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
+    const connections = deps.refreshConnections && waitAtMost(clock, DEVICES_MS, deps.refreshConnections());
     const silent = (await deps.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
     );
+    if (connections !== undefined) await connections;
     return { silent };
   }
 

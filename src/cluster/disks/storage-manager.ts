@@ -1,6 +1,5 @@
 /** Connects the watch of the guests' storage to the node: its disks, its ledger and its agents. */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
-import { readMounts } from '#src/agents/mapped/mount-table.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -13,7 +12,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
-import { groupByStorage, readableDisks, type Storage } from './storage-targets.ts';
+import { groupByStorage, readableDisks, type Storage } from '../../preflight/disks/storage-targets.ts';
 import { createStorageWatch } from './storage-watch.ts';
 
 export interface StorageManagerDeps extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'membership'> {
@@ -53,14 +52,19 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
 
   async function targets(): Promise<readonly Storage[]> {
     if (guestsOf(config()).size === 0) return [];
-    const mounts = await readMounts(ports.files).catch(() => []);
-    const disks = readableDisks({ config: config(), self: self.id, users: deps.users(), identities, isSettled });
+    const disks = readableDisks({
+      config: config(),
+      self: self.id,
+      users: deps.users(),
+      identities,
+      isSettled,
+    });
     // The paths are resolved for the next round, because hung storage must not delay this one.
     void identities.refresh(
       disks.map(({ source }) => source),
       Infinity,
     );
-    return groupByStorage(disks, identities, mounts);
+    return groupByStorage(disks, identities, ports.files);
   }
 
   async function isFencing(): Promise<boolean> {
@@ -76,7 +80,9 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
       async start(operation) {
         const result = await agent.start(operation);
         const fault = watch.faults().find(({ services }) => services.includes(operation.service));
-        return result.ok || fault === undefined ? result : { ...result, reason: `${fault.why} (${result.reason})` };
+        return result.ok || fault === undefined
+          ? result
+          : { ...result, reason: `${fault.why} (${result.reason})` };
       },
     };
   }
@@ -86,7 +92,13 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
     stop: watch.stop,
     faults: watch.faults,
     warnings: () =>
-      storageWarnings({ config: config(), ledger: ledger(), view: view(), self: self.id, own: watch.faults() }),
+      storageWarnings({
+        config: config(),
+        ledger: ledger(),
+        view: view(),
+        self: self.id,
+        own: watch.faults(),
+      }),
     guard(agents) {
       const guarded = new Map<Agent, Agent>();
       return {

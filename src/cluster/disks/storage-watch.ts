@@ -7,7 +7,7 @@ import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { type ReadResult, readStorage } from '#src/preflight/disks/storage-read.ts';
-import type { Storage } from './storage-targets.ts';
+import type { Storage } from '../../preflight/disks/storage-targets.ts';
 
 export interface StorageWatchDeps {
   readonly clock: Clock;
@@ -82,7 +82,8 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     return history;
   }
 
-  const isAlive = (process: ProcessId | undefined): boolean => process !== undefined && commands.alive(process);
+  const isAlive = (process: ProcessId | undefined): boolean =>
+    process !== undefined && commands.alive(process);
 
   /** Omits the disks whose providers are stopping. Other guests' disks keep a shared file system under observation. */
   function withoutStopping(all: readonly Storage[]): readonly Storage[] {
@@ -99,7 +100,8 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
   function pathsOf(storage: Storage): readonly string[] {
     const { last, pending, trouble } = historyOf(storage);
     const all = [...new Set(storage.disks.map(({ path }) => path))];
-    const first = pending === undefined ? all.indexOf(last ?? '') + 1 : Math.max(0, all.indexOf(pending.path));
+    const first =
+      pending === undefined ? all.indexOf(last ?? '') + 1 : Math.max(0, all.indexOf(pending.path));
     const rotated = [...all.slice(first), ...all.slice(0, first)];
     return trouble === undefined ? rotated.slice(0, 1) : rotated;
   }
@@ -181,7 +183,11 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     const idle = withoutStopping(targets)
       .filter(({ key }) => !busy.has(key))
       .toSorted((a, b) => historyOf(a).readAt - historyOf(b).readAt || 0);
-    const { stuck = [], troubled = [], working = [] } = Object.groupBy(idle, (one) => {
+    const {
+      stuck = [],
+      troubled = [],
+      working = [],
+    } = Object.groupBy(idle, (one) => {
       const { pending, trouble } = historyOf(one);
       if (isAlive(pending?.process)) return 'stuck';
       return trouble === undefined ? 'working' : 'troubled';
@@ -224,7 +230,8 @@ function faultOf({ name, disks }: Storage, trouble: Trouble | undefined): Storag
   const affected = disks.filter(({ path }) => hangs || errors.has(path));
   const [path] = affected.map((disk) => disk.path).toSorted();
   if (path === undefined) return undefined;
-  const servicesOf = (all: typeof disks): string[] => [...new Set(all.map(({ service }) => service))].toSorted();
+  const servicesOf = (all: typeof disks): string[] =>
+    [...new Set(all.map(({ service }) => service))].toSorted();
   return {
     name,
     why: hangs ? `${name} does not respond` : `cannot read ${path}: ${errors.get(path)}`,

@@ -134,7 +134,12 @@ export function createHealthWatch(deps: HealthWatchDeps): Monitor {
     if (known.length + networks.length + storage.length === 0 && !mustClear) return undefined;
     // The checks are sorted so that equal records serialize identically.
     const checks = known.sort(([a], [b]) => (a < b ? -1 : 1));
-    return { boot: deps.boot, checks: Object.fromEntries(checks), ...(networks.length > 0 && { networks }), ...(storage.length > 0 && { storage }) };
+    return {
+      boot: deps.boot,
+      checks: Object.fromEntries(checks),
+      ...(networks.length > 0 && { networks }),
+      ...(storage.length > 0 && { storage }),
+    };
   }
 
   const publisher = createPublisher({

@@ -164,7 +164,9 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
 
   function storage(service: ServiceConfig): Cause | undefined {
     const fault = storageFaultOf(health, boot, service.id);
-    return fault && { kind: 'storage', node, text: `on ${node}, ${fault.why}`, ...fixedBy(restoreStorage(node)) };
+    return (
+      fault && { kind: 'storage', node, text: `on ${node}, ${fault.why}`, ...fixedBy(restoreStorage(node)) }
+    );
   }
 
   function host({ id: service }: ServiceConfig): Cause | undefined {

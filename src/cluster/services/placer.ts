@@ -223,7 +223,9 @@ export function createPlacement(deps: PlacingDeps): Placement {
   /** Whether other services, health checks, networks, storage or memory affect the placement. Usually none of them does. */
   function hasSurroundings(service: ServiceConfig): boolean {
     const hasConstraints = service.exclusive !== 0 || service.needs.length > 0;
-    const hasFault = deps.nodes().some(({ id }) => networks(id, service).some(isDown) || deps.storageFault?.(id, service) !== undefined);
+    const hasFault = deps
+      .nodes()
+      .some(({ id }) => networks(id, service).some(isDown) || deps.storageFault?.(id, service) !== undefined);
     return hasConstraints || hasFault || index().isRelated(service) || budget.isEnforced();
   }
 

@@ -29,6 +29,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
+    'check-migration': async () => ({ faults: (await parts.connections?.refresh()) ?? [] }),
     'disk-users': ({ maxAge }) => parts.disks.answer(maxAge),
     'drbd-claim': drbd.claimed,
     'drbd-use-data': drbd.decided,

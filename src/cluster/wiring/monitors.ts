@@ -51,6 +51,7 @@ export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coo
   readonly strays: Monitor;
   readonly guests: GuestNetworks;
   readonly status: () => StatusDocument;
+  readonly connections: Monitor | undefined;
   readonly storage: StorageManager | undefined;
   /** This node's warnings about itself, which are published to the other members. */
   readonly ownWarnings: () => readonly Condition[];
@@ -100,7 +101,12 @@ export function createWatches(deps: WatchesDeps): Watches {
       nodeRecord(ledger(), id).standing === 'member' &&
       !devices.knownFaults().some((fault) => fault.node === name && fault.device === label),
   });
-  const health = createHealthWatch({ ...deps, unfence: unfence.state, networks: uplinks.networks, storage: () => deps.storage?.faults() ?? [] });
+  const health = createHealthWatch({
+    ...deps,
+    unfence: unfence.state,
+    networks: uplinks.networks,
+    storage: () => deps.storage?.faults() ?? [],
+  });
   const prerequisites = wirePrerequisites(deps);
   const fitness = createFitnessWatch({
     ...named,
@@ -156,6 +162,7 @@ export function createWatches(deps: WatchesDeps): Watches {
     uplinks,
     bridges,
     deps.storage ?? {},
+    deps.connections ?? {},
     // This precedes `devices`, because it must give up its BMC session before a late peer's devices are opened.
     { ...hardware, reloaded: hardware.start, peerChanged: hardware.follow },
     // This precedes `health`, whose record includes its state.

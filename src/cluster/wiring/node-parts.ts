@@ -52,6 +52,7 @@ import { createPreview } from '../readiness/preview.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
+import { wireMigrationWatch } from './migration.ts';
 import { createWatches } from './monitors.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -265,12 +266,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     warn: hooks.warn,
     checked: (guest, findings) => watches.fitness.guestChecked(guest, findings),
   });
+  const connections = wireMigrationWatch(context, node, configManager.redact);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const doctor = createNodeDoctor({
     ...shared,
     status: hooks.status,
     configManager,
     findStrays: strays.scan,
+    refreshConnections: connections?.refresh,
     refreshDevices: (limit) => watches.devices.refresh(limit),
   });
   const replication = createReplication(shared, node.drbd);
@@ -296,6 +299,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     copies: drbd.copies,
     guests: guests.networks,
     storage: disks.storage,
+    connections,
     strays,
     redact: configManager.redact,
     status: hooks.status,
@@ -303,6 +307,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...hooks.warnings(),
       ...configManager.warnings(),
       ...rolling.warnings(),
+      ...(connections?.warnings() ?? []),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
   });
@@ -312,6 +317,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     readiness: readiness.current,
     reboot: directives.reboots.execute,
     testFencing: watches.tests.run,
+    hasLibvirt: connections !== undefined,
   });
 
   function isUnanswered(peer: Member): boolean {
@@ -332,6 +338,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     node,
     changes,
     configManager,
+    connections,
     local,
     membership,
     rpc,

@@ -1,5 +1,6 @@
 /** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
 
+import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -60,6 +61,8 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly lockspaces: LockspaceManager;
   readonly disks: DiskManager;
   readonly guests: GuestManager;
+  /** Absent on a node without libvirt. */
+  readonly connections: MigrationWatch | undefined;
   readonly doctor: NodeDoctor;
   readonly replication: Replication;
   readonly notifyTest: NotifyTest;

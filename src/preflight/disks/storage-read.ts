@@ -16,7 +16,7 @@ export interface ReadResult {
   /** The system's error message for each path whose read has completed. It is empty if the storage works. */
   readonly completed: ReadonlyMap<string, string>;
   /** The read that did not complete. Its process may be unkillable. */
-  readonly pending?: { readonly path: string; readonly process: ProcessId };
+  readonly pending?: { readonly path: string; readonly process: ProcessId } | undefined;
 }
 
 /**

@@ -1,15 +1,12 @@
 /** Implements `guests-fit-here`, a read-only check of whether this host can run guests that are defined elsewhere. */
-import { driverOf } from '#src/agents/vm/driver.ts';
-import { routesTo } from '#src/agents/vm/migrate-command.ts';
-import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
-import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
-import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
+import { type ConnectionTest, migrationUris, testConnection } from './connection.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {
   error,
@@ -28,9 +25,9 @@ export async function fitsHere(
   node: string,
 ): Promise<HostFits> {
   const virsh = virshAt(ports, await hostUri(ports.files));
-  const reached = new Map<string, Promise<Answer>>();
+  const reached = new Map<string, Promise<ConnectionTest>>();
   const others = guests.flatMap(({ peers }) => peers).filter((peer) => peer.node !== node);
-  for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, virshAt(ports, uri)(['uri']));
+  for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, testConnection(ports, uri));
   const fits: GuestFit[] = [];
   for (const guest of guests) {
     const domain = parseDomain(guest.definition);
@@ -38,11 +35,7 @@ export async function fitsHere(
     const peers = await Promise.all(
       guest.peers
         .filter((peer) => peer.node !== node)
-        .map(async (peer) => {
-          const answer = await reached.get(peer.uri);
-          const why = answer === undefined || answer.kind === 'done' ? '' : answer.message;
-          return { ...peer, why, timedOut: answer?.kind === 'silent' && answer.late };
-        }),
+        .map(async (peer) => ({ ...peer, why: '', ...(await reached.get(peer.uri)) })),
     );
     const { name, findings, disks, cpu } = await fitOf(ports, virsh, domain, guest);
     fits.push({ name, findings, disks, cpu, peers });
@@ -129,14 +122,11 @@ export async function findPeers(
   config: ClusterConfig,
 ): Promise<(attributes: Readonly<Record<string, string>>) => Peers> {
   const here = await hostUri(files);
-  return (attributes) => {
-    const driver = driverOf(hypervisorUri(attributes) ?? here);
-    const settings = migrationSettings(attributes, driver);
-    return config.nodes.map((node) => {
-      const target = { nodeName: node.name, addresses: migrationAddresses(config, node) };
-      return { node: node.name, uri: routesTo(target, settings, driver)[0]?.uri ?? '' };
-    });
-  };
+  return (attributes) =>
+    config.nodes.map((node) => ({
+      node: node.name,
+      uri: migrationUris(config, here, attributes, node)[0] ?? '',
+    }));
 }
 
 const LATE =

@@ -66,6 +66,8 @@ export interface PeerReach {
   readonly why: string;
   /** Absent in replies from older daemons. */
   readonly timedOut?: boolean;
+  /** The host whose key ssh has refused, because it has changed. */
+  readonly changedKey?: string;
 }
 
 /** A guest's disk as seen on one host. */

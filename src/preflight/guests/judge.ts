@@ -2,6 +2,7 @@
 import { legacy } from '#src/conditions/legacy.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
+import { connectionRemedy } from './connection.ts';
 import {
   error,
   type GuestFinding,
@@ -264,16 +265,10 @@ function unreached(
         return [error(silent, `on ${one.node}: ${query(peer.uri)}`, 'migration')];
       }
       const text = `${one.node} cannot reach libvirt on ${node} (${peer.uri}): ${peer.why}`;
-      return [error(text, connectionRemedy(one.node, peer.uri), 'migration')];
+      return [error(text, connectionRemedy(one.node, peer).text, 'migration')];
     });
 }
 
 function query(uri: string): string {
   return `virsh -c '${uri}' uri`;
-}
-
-function connectionRemedy(from: string, uri: string): string {
-  const works = `${query(uri)} must succeed as root without prompting`;
-  const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
-  return host === undefined ? `on ${from}: ${works}` : `on ${from} as root: ssh-copy-id ${host}; ${works}`;
 }

@@ -222,10 +222,10 @@ function withManualRemedy(finding: Finding, one: Condition): Finding {
 function oneLine(steps: readonly Step[], otherwise: Step): readonly Step[] {
   if (steps.length === 0) return [otherwise];
   const [first, second] = steps.map(({ command }) => command.join(' '));
-  // These pairs are sequences: a copied key requires a restart, a firewalld rule must be made permanent, and a
-  // cleaned-up service must be enabled again.
+  // These pairs are sequences: a copied key requires a restart, a firewalld rule must be made permanent, a new host
+  // key must be accepted, and a cleaned-up service must be enabled again.
   const isSequence =
-    /^(?:scp|firewall-cmd) /.test(first ?? '') ||
+    /^(?:scp|firewall-cmd|ssh-keygen -R) /.test(first ?? '') ||
     second === first?.replace('picket disable ', 'picket enable ');
   if (isSequence) return steps.slice(0, 2);
   const best = steps.find(({ condition }) => condition === undefined) ?? steps[0];
@@ -249,7 +249,10 @@ function withReadiness(well: HealthyArea, status: StatusDocument): HealthyArea {
 }
 
 /** The readiness is omitted below an error, which the periodic checks may not have detected yet. */
-export function healthyClusterAreas(status: StatusDocument, findings: readonly Finding[] = []): readonly HealthyArea[] {
+export function healthyClusterAreas(
+  status: StatusDocument,
+  findings: readonly Finding[] = [],
+): readonly HealthyArea[] {
   const { nodes, view, at, configVersion } = status;
   if (view === null) return [];
   const armed = nodes.filter(({ fencing: state }) => state?.armed === 'yes');

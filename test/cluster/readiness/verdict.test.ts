@@ -64,6 +64,13 @@ const lacks = (prevents: 'start' | 'migration', boot = bootOf(2)) => ({
     ['service:web', [{ prevents, cause: 'no unit', fix: '', steps: [] }]],
   ]),
 });
+const hangs = (node: number, writers: readonly string[] = ['service:web'], boot = bootOf(node)) => ({
+  [`health:${node}`]: {
+    boot,
+    checks: {},
+    storage: [{ name: '/nas', why: '/nas does not respond', since: NOW, services: ['service:web'], writers }],
+  },
+});
 const only = (...nodes: readonly number[]) => [
   {
     name: 'only',
@@ -284,4 +291,22 @@ test('services that are bound to a node are listed, but do not make it unready',
     down: [],
     bound: ['service:fs@node1', 'service:usb', 'service:fax'],
   });
+});
+
+test.each<[string, Situation, string]>([
+  ['on the standby', { records: hangs(2) }, 'not-ready: web: storage'],
+  ['on the standby before its reboot', { records: hangs(2, [], 'earlier') }, 'ready'],
+  ['on the failing node', { records: hangs(1) }, 'ready'],
+  [
+    'below a guest on the survivor',
+    { services: [{ name: 'web', is: { owner: 2 } }], records: hangs(2) },
+    'not-ready: web: storage',
+  ],
+  [
+    'below only its CD image',
+    { services: [{ name: 'web', is: { owner: 2 } }], records: hangs(2, []) },
+    'ready',
+  ],
+])('storage that hangs %s', (_where, situation, expected) => {
+  expect(outcome(situation)).toBe(expected);
 });

@@ -184,6 +184,20 @@ describe('services that are kept together', () => {
   });
 });
 
+test('a node whose storage hangs keeps its services, and starts no other until the storage returns', async () => {
+  const made = await settled({ nodes: 2, services: [{ name: 'a' }, { name: 'b' }] });
+  made.hung.add(2);
+  made.leaving.add(1);
+  made.controller.move('service:a', { why: 'node1 is leaving', must: true });
+  await made.pass();
+  expect(made.where()).toBe('b@2');
+  expect(why(made, 'service:a')).toContain('node2: not eligible: /nas does not respond');
+  made.hung.clear();
+  made.controller.evaluate();
+  await made.pass();
+  expect(made.where()).toBe('a@2 b@2');
+});
+
 describe('a node that fails a health check', () => {
   const plan: ServicesPlan = { nodes: 2, services: [{ name: 'a', needs: ['br0'] }, { name: 'b' }] };
 

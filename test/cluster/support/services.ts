@@ -38,6 +38,8 @@ export interface Bench {
   /** Nodes that fail the check `br0`, and nodes that are leaving. */
   readonly unhealthy: Set<number>;
   readonly leaving: Set<number>;
+  /** Nodes on which the storage of all services hangs. */
+  readonly hung: Set<number>;
   /** The nodes on which the service is actually running. */
   runs(service: string): readonly number[];
   /** Advances time by `ms`, or until the cluster is idle. */
@@ -60,6 +62,7 @@ export function bench(
   const clock = createClock(timeline, NOW, { over: false });
   const orders: string[] = [];
   const running = new Map<string, Set<number>>();
+  const hung = new Set<number>();
   const unhealthy = new Set<number>();
   const leaving = new Set<number>();
   const runs = (service: string): readonly number[] => [...(running.get(service) ?? [])];
@@ -109,6 +112,7 @@ export function bench(
     leaving: () => leaving,
     unhealthy: (node, check) =>
       unhealthy.has(node) ? { words: `health check ${check}: no carrier`, known: true } : undefined,
+    storageFault: (node) => (hung.has(node) ? '/nas does not respond' : undefined),
     clock,
     log: SILENT,
     changed: () => {},
@@ -118,6 +122,7 @@ export function bench(
     timeline,
     orders,
     unhealthy,
+    hung,
     leaving,
     runs,
     pass: (ms = 5_000) => timeline.run(ms, () => {}),

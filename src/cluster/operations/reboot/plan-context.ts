@@ -1,9 +1,10 @@
 /** What rolling reboots and drills need from the node. */
 import type { Readiness } from '#src/api/types/readiness.ts';
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import type { RebootCommands } from '#src/cluster/operations/reboot/commands.ts';
-import type { Ledger } from '#src/membership/types.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import type { OperationTracker } from '../tracker.ts';
 
@@ -18,6 +19,8 @@ export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'n
   /** The caller must have checked for other operations. */
   readonly reboot: RebootCommands['execute'];
   readonly testFencing: FenceTests['run'];
+  /** The results of testing the migration connections, by their source. Absent if they were not tested. */
+  readonly migrationFaults?: ReadonlyMap<NodeId, readonly MigrationFault[]>;
   /** The time since this function was first called with that step in this view. */
   readonly elapsed: (step: string) => number;
 }

@@ -1,14 +1,16 @@
 /** Predicts on the coordinator what taking a node down would do to its services, and finds the reasons to refuse it. */
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
-import { inState } from '#src/conditions/format.ts';
+import { firstOf, inState } from '#src/conditions/format.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { fallsBack } from '#src/resources/migratable.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** Servers with a lot of memory can take ten minutes to boot. */
@@ -20,8 +22,14 @@ export function planReboot(context: RebootContext, { id, name }: NodeConfig, sto
     ...(objection === undefined
       ? result('SUCCESS', `Would reboot ${name}`)
       : result('FAIL', `Cannot reboot ${name}: ${objection}`)),
-    nodes: [nodePlan(context, id)],
-    warnings: [...targetFaults(context, id), ...soleNodeRisk(context)],
+    nodes: [nodePlan(context, id, stop)],
+    warnings: [
+      ...(objection === undefined
+        ? migrationProblems(context, id, context.coordinator.services.index.on(id))
+        : []),
+      ...targetFaults(context, id),
+      ...soleNodeRisk(context),
+    ],
   };
 }
 
@@ -33,7 +41,9 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
   ];
 }
 
-export function nodePlan({ coordinator, nodeName }: RebootContext, node: NodeId): NodePlan {
+/** A guest whose migration would fail and leave it on the node is in no group, because it prevents the reboot. */
+export function nodePlan(context: RebootContext, node: NodeId, stop = false): NodePlan {
+  const { coordinator, nodeName } = context;
   const { services, drain } = coordinator;
   const { index } = services;
   const stranded = drain.preview(node, false).map(({ service }) => service);
@@ -43,23 +53,55 @@ export function nodePlan({ coordinator, nodeName }: RebootContext, node: NodeId)
     [service, ...index.together(service)].every((one) => services.migratable(one).can);
   const groups = Object.groupBy(index.on(node), (service) => {
     if (service.only === node || stranded.includes(service.id)) return 'stop';
-    return isLive(service) ? 'migrate' : 'restart';
+    if (!isLive(service)) return 'restart';
+    if (migrationFault(context, node, service) === undefined) return 'migrate';
+    return stop || fallsBack(service) ? 'restart' : 'stay';
   });
   const ids = (group: keyof typeof groups): readonly string[] => groups[group]?.map(({ id }) => id) ?? [];
   return { node: nodeName(node), migrate: ids('migrate'), restart: ids('restart'), stop: ids('stop') };
 }
 
 /** Why `picket reboot` would refuse the node. */
-function rebootObjection(
-  { coordinator, nodeName }: RebootContext,
-  node: NodeId,
-  stop: boolean,
-): string | undefined {
-  const { view, rebooting, drain } = coordinator;
+function rebootObjection(context: RebootContext, node: NodeId, stop: boolean): string | undefined {
+  const { coordinator, nodeName } = context;
+  const { view, rebooting, drain, services } = coordinator;
   if (!view.members.some(({ id }) => id === node)) return `${nodeName(node)} is not a member`;
   const stays = drain.preview(node, stop);
   if (stays.length > 0) return remains({ moving: [], stays });
-  return rebooting.objection(node, stop) ?? (stop ? undefined : rebooting.soleCopy(node));
+  const liveOnly = services.index.on(node).filter((service) => !fallsBack(service));
+  return (
+    rebooting.objection(node, stop) ??
+    (stop ? undefined : (rebooting.soleCopy(node) ?? migrationProblems(context, node, liveOnly)[0]))
+  );
+}
+
+/** Why the node cannot migrate the service to any node that could take it. */
+function migrationFault(
+  { coordinator, migrationFaults }: RebootContext,
+  node: NodeId,
+  { id }: ServiceConfig,
+): MigrationFault | undefined {
+  const faults = migrationFaults?.get(node)?.filter(({ services }) => services.includes(id)) ?? [];
+  if (faults.length === 0) return undefined;
+  const ranks = coordinator.services.ranks(id, { withGroup: true });
+  const targets = ranks.filter((rank) => rank.eligible && rank.node !== node);
+  return targets.every((rank) => faults.some(({ to }) => to === rank.node)) ? faults[0] : undefined;
+}
+
+function migrationProblems(
+  context: RebootContext,
+  node: NodeId,
+  services: readonly ServiceConfig[],
+): readonly string[] {
+  return [...Map.groupBy(services, (service) => migrationFault(context, node, service))].flatMap(
+    ([fault, same]) => {
+      const names = firstOf(
+        same.map(({ id }) => id),
+        3,
+      );
+      return fault === undefined ? [] : `${names} cannot migrate live: ${fault.cause} (${fault.fix.text})`;
+    },
+  );
 }
 
 /** The faults that placement does not detect in advance, so that the drain would fail halfway. */
@@ -90,4 +132,10 @@ export function strictObjection(context: RebootContext, node: NodeId): string | 
     rebootObjection(context, node, false) ??
     targetFaults(context, node)[0]
   );
+}
+
+/** In a rolling reboot, guests also leave the nodes that are empty now, so every connection must work. */
+export function migrationObjection({ migrationFaults }: RebootContext): string | undefined {
+  const [fault] = [...(migrationFaults?.values() ?? [])].flat();
+  return fault && `${fault.cause} (${fault.fix.text})`;
 }

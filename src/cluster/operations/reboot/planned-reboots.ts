@@ -8,6 +8,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
@@ -24,6 +25,7 @@ export interface PlannedRebootsDeps
   extends NodeContext,
     Pick<RebootContext, 'readiness' | 'operations' | 'reboot' | 'testFencing'> {
   readonly self: NodeId;
+  readonly hasLibvirt: boolean;
   readonly coordinator: () => CoordinatorParts | undefined;
 }
 
@@ -85,6 +87,20 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     return { nodes: [], warnings: [], ...outcome };
   }
 
+  /** A member that does not reply, such as one with an older release, is assumed to have no fault. */
+  async function withMigrationFaults(
+    context: RebootContext,
+    nodes: readonly NodeConfig[],
+  ): Promise<RebootContext> {
+    const replies = nodes.map(async ({ id }) => {
+      const reply = await deps.rpc().ask(id, 'check-migration', {});
+      return [id, reply instanceof Error ? [] : reply.faults] as const;
+    });
+    return { ...context, migrationFaults: new Map(await Promise.all(replies)) };
+  }
+
+  const hasGuests = (): boolean => deps.hasLibvirt && guestsOf(config()).size > 0;
+
   function forNode(
     name: string,
     work: (context: RebootContext, node: NodeConfig) => PlanResult | Promise<PlanResult>,
@@ -93,7 +109,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
       const node = config().nodes.find((one) => one.name === name);
       return node === undefined
         ? result('NODE', `there is no node ${name} in cluster.xml`)
-        : work(context, node);
+        : work(hasGuests() ? await withMigrationFaults(context, [node]) : context, node);
     };
   }
 
@@ -134,8 +150,12 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
         forNode(command.node, (context, node) => beginDrill(context, node, command)),
       ),
     all({ last = deps.self, ...command }: RollingRebootCommand & { readonly last?: NodeId }) {
-      return planned('rolling-reboot', { ...command, last }, (context) =>
-        beginRollingReboot(context, command, last),
+      return planned('rolling-reboot', { ...command, last }, async (context) =>
+        beginRollingReboot(
+          hasGuests() ? await withMigrationFaults(context, config().nodes) : context,
+          command,
+          last,
+        ),
       );
     },
     cancel: () => onCoordinator('rolling-reboot-cancel', {}, cancelRollingReboot),

@@ -16,7 +16,7 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection } from './plan.ts';
+import { migrationObjection, nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -57,6 +57,7 @@ export async function beginRollingReboot(
   const objection =
     context.operations.objection('rolling-reboot') ??
     order.flatMap(({ id }) => strictObjection(context, id) ?? [])[0] ??
+    migrationObjection(context) ??
     (obstacle?.kind === 'failed' ? obstacle.why : undefined);
   if (objection !== undefined) return { ...result('FAIL', `Cannot reboot all nodes: ${objection}`), ...plan };
   const names = nodes.map(({ node }) => node).join(', then ');

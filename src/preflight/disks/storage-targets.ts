@@ -1,9 +1,9 @@
 /** Selects the guests' disks that this node may read now, and groups them by their storage. */
-import { isWithin, type Mount } from '#src/agents/mapped/mount-table.ts';
+import { isWithin, type Mount, readMounts } from '#src/agents/mapped/mount-table.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import type { Files } from '#src/host/ports.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { mayProvideAnything } from '#src/preflight/provided.ts';
@@ -34,7 +34,7 @@ export interface Storage {
 
 export interface DiskSelection {
   readonly config: ClusterConfig;
-  readonly self: NodeId;
+  readonly self: number;
   /** The users that may run on this node. A running user replaces an earlier one with the same ID. */
   readonly users: readonly DiskUser[];
   readonly identities: Pick<DiskIdentities, 'pathOf'>;
@@ -92,11 +92,13 @@ function withDependencies(own: ServiceConfig, all: readonly ServiceConfig[]): re
   return [...found];
 }
 
-export function groupByStorage(
+/** Never rejects. */
+export async function groupByStorage(
   disks: readonly GuestDisk[],
   identities: Pick<DiskIdentities, 'of' | 'pathOf'>,
-  mounts: readonly Mount[],
-): readonly Storage[] {
+  files: Pick<Files, 'read'>,
+): Promise<readonly Storage[]> {
+  const mounts = await readMounts(files).catch(() => []);
   const found = new Map<string, Storage>();
   for (const disk of disks) {
     const place = placeOf(disk, identities, mounts);

@@ -1,10 +1,9 @@
 /** Which of the guests' disks a node reads, and which it must never open. */
 import { expect, test } from 'vitest';
-import { parseMounts } from '#src/agents/mapped/mount-table.ts';
-import { groupByStorage, readableDisks } from '#src/cluster/disks/storage-targets.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
+import { groupByStorage, readableDisks } from '#src/preflight/disks/storage-targets.ts';
 
-const MOUNTS = parseMounts(`1 0 8:1 / / rw - ext4 /dev/sda1 rw
+const MOUNTS = Buffer.from(`1 0 8:1 / / rw - ext4 /dev/sda1 rw
 2 1 0:50 / /srv/nas rw - nfs4 nas:/guests rw
 3 1 147:1 / /images rw - gfs2 /dev/drbd1 rw
 4 1 8:32 / /mnt/own rw - ext4 /dev/sdc rw`);
@@ -38,7 +37,10 @@ interface Situation {
 }
 
 /** Returns `STORAGE PATH` for each disk that is read. */
-function reads(source: string, { resources = [], settled = [], stage = 'configured' }: Situation): string[] {
+async function reads(
+  source: string,
+  { resources = [], settled = [], stage = 'configured' }: Situation,
+): Promise<string[]> {
   const instance = { instanceOf: 'service:shared', depend: [], resources: [DRBD, GFS2] };
   const services = [
     {
@@ -56,9 +58,8 @@ function reads(source: string, { resources = [], settled = [], stage = 'configur
     identities,
     isSettled: (id) => settled.includes(id),
   });
-  return groupByStorage(disks, identities, MOUNTS).flatMap(({ name, disks: all }) =>
-    all.map(({ path }) => `${name} ${path}`),
-  );
+  const found = await groupByStorage(disks, identities, { read: async () => MOUNTS });
+  return found.flatMap(({ name, disks: all }) => all.map(({ path }) => `${name} ${path}`));
 }
 
 const OWNER: Situation = { settled: ['own'], stage: 'running' };
@@ -74,8 +75,8 @@ test.each<[string, string, Situation, string]>([
   ['DRBD on the owner', '/dev/drbd0', { ...OWNER, resources: [DRBD] }, '/dev/drbd0 /dev/drbd0'],
   ['a mount on the owner', '/mnt/own/g', { ...OWNER, resources: [MOUNT] }, '/mnt/own /mnt/own/g'],
   ['GFS2 through its device', '/images/g', { settled: ['shared@1'] }, '/images /dev/drbd1'],
-])('%s is read', (_what, source, situation, expected) => {
-  expect(reads(source, situation)).toEqual([expected]);
+])('%s is read', async (_what, source, situation, expected) => {
+  expect(await reads(source, situation)).toEqual([expected]);
 });
 
 test.each<[string, string, Situation]>([
@@ -91,6 +92,6 @@ test.each<[string, string, Situation]>([
   ['a device that has not been identified', '/dev/unresolved', {}],
   ['an optical drive', '/dev/sr0', {}],
   ['a network disk', 'rbd:pool/g', {}],
-])('%s is not opened', (_what, source, situation) => {
-  expect(reads(source, situation)).toEqual([]);
+])('%s is not opened', async (_what, source, situation) => {
+  expect(await reads(source, situation)).toEqual([]);
 });

@@ -1,0 +1,156 @@
+/**
+ * Tests the connections through which this node would migrate guests. Each test may be an SSH login, so the guests share
+ * it, and it is rare while it succeeds.
+ */
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
+import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
+import { mapTexts } from '#src/config/safe-text.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { type ConnectionTest, connectionRemedy } from '#src/preflight/guests/connection.ts';
+import { migratable } from '#src/resources/migratable.ts';
+
+export interface MigrationWatchDeps
+  extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
+  readonly agents: AgentRegistry;
+  /** The members of the active view. */
+  readonly members: () => readonly NodeId[];
+  /** The libvirt URIs that a migration of the guest to that node tries in turn. Never rejects. */
+  readonly routes: (guest: ResourceConfig, to: NodeConfig) => Promise<readonly string[]>;
+  /** Never rejects. */
+  readonly connect: (uri: string) => Promise<ConnectionTest>;
+  readonly redact: (text: string) => string;
+}
+
+export interface MigrationWatch
+  extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>> {
+  /** Tests the connections to all members now. Never rejects. */
+  refresh(): Promise<readonly MigrationFault[]>;
+}
+
+const TICK_MS: Millis = 5_000;
+const INTERVAL_MS: Millis = 5 * 60_000;
+/** The delay of the first test, because libvirt may start after picketd. It doubles after each failure. */
+const RETRY_MS: Millis = 15_000;
+const LONGEST_RETRY_MS: Millis = 2 * 60_000;
+/** A restart of libvirt or sshd must not cause a warning. */
+const FAILURES_TO_WARN = 3;
+
+interface Peer {
+  dueAt: Millis;
+  failures: number;
+  faults: readonly MigrationFault[];
+  testing?: Promise<void> | undefined;
+}
+
+export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
+  const { self, clock, config } = deps;
+  const peers = new Map<NodeId, Peer>();
+  let migrating: readonly string[] = [];
+  const loop = createLoop(clock, round);
+
+  function migrants(active: ClusterConfig, to: NodeId) {
+    const services = active.services.filter(
+      (one) => mayRunOn(one, active, self) && mayRunOn(one, active, to) && migratable(one, deps.agents).can,
+    );
+    return [...guestsOf(active).values()].filter(({ service }) => services.some(({ id }) => id === service));
+  }
+
+  async function findFaults(to: NodeConfig): Promise<readonly MigrationFault[]> {
+    const tests = new Map<string, Promise<ConnectionTest>>();
+    async function firstFailure(uris: readonly string[]): Promise<ConnectionTest | undefined> {
+      const failures: ConnectionTest[] = [];
+      for (const uri of uris) {
+        const attempt = tests.get(uri) ?? deps.connect(uri);
+        tests.set(uri, attempt);
+        const result = await attempt;
+        if (result.why === '') return undefined;
+        failures.push(result);
+      }
+      return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
+    }
+    const results = await Promise.all(
+      migrants(config(), to.id).map(async ({ service, resource }) => ({
+        service,
+        failure: await firstFailure(await deps.routes(resource, to)),
+      })),
+    );
+    const from = deps.nodeName(self);
+    return [...Map.groupBy(results, ({ failure }) => failure)].flatMap(([failure, same]) => {
+      if (failure === undefined) return [];
+      const cause = `${from} cannot connect to libvirt on ${to.name} (${failure.uri}): ${failure.why}`;
+      const services = same.map(({ service }) => service);
+      return mapTexts({ to: to.id, services, cause, fix: connectionRemedy(from, failure) }, deps.redact);
+    });
+  }
+
+  function test(node: NodeConfig, peer: Peer): Promise<void> {
+    peer.testing ??= findFaults(node).then((faults) => {
+      peer.testing = undefined;
+      peer.faults = faults;
+      peer.failures = faults.length === 0 ? 0 : peer.failures + 1;
+      const retry = Math.min(RETRY_MS * 2 ** (peer.failures - 1), LONGEST_RETRY_MS);
+      peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
+    });
+    return peer.testing;
+  }
+
+  /** A node that is not a member has a problem of its own, and is tested again when it returns. */
+  function current(): readonly (readonly [NodeConfig, Peer])[] {
+    const members = deps.members();
+    for (const id of peers.keys()) if (!members.includes(id)) peers.delete(id);
+    return config().nodes.flatMap((node) => {
+      if (node.id === self || !members.includes(node.id)) return [];
+      const peer = peers.get(node.id) ?? { dueAt: clock.now() + RETRY_MS, failures: 0, faults: [] };
+      peers.set(node.id, peer);
+      return [[node, peer] as const];
+    });
+  }
+
+  function round(): Millis {
+    for (const [node, peer] of current()) if (clock.now() >= peer.dueAt) void test(node, peer);
+    return TICK_MS;
+  }
+
+  function testSoon(isWanted: (peer: Peer) => boolean): void {
+    for (const peer of peers.values()) if (isWanted(peer)) peer.dueAt = Math.min(peer.dueAt, clock.now());
+  }
+
+  return {
+    start: loop.start,
+    stop: loop.stop,
+    reloaded: () => testSoon(() => true),
+    follow() {
+      const entryOf = (service: string) => serviceEntry(deps.ledger(), service);
+      const ended = migrating.map(entryOf).filter((entry) => entry?.state !== 'migrating');
+      const hasFailed = ended.some((entry) => entry?.owner === self);
+      if (ended.length > 0) testSoon(({ failures }) => hasFailed || failures > 0);
+      migrating = [...guestsOf(config()).values()].flatMap(({ service }) => {
+        const entry = entryOf(service);
+        return entry?.state === 'migrating' && entry.owner === self ? service : [];
+      });
+    },
+    async refresh() {
+      const all = current();
+      await Promise.all(all.map(([node, peer]) => test(node, peer)));
+      // The operator has just seen this result, so the status must agree with it.
+      for (const [, peer] of all)
+        if (peer.failures > 0) peer.failures = Math.max(peer.failures, FAILURES_TO_WARN);
+      return all.flatMap(([, { faults }]) => faults);
+    },
+    warnings: (): readonly Condition[] =>
+      [...peers.values()]
+        .flatMap(({ failures, faults }) => (failures >= FAILURES_TO_WARN ? faults : []))
+        .map(({ cause, fix }) =>
+          condition('migration.unreachable', { node: deps.nodeName(self), cause, fix }),
+        ),
+  };
+}

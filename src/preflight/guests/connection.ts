@@ -1,0 +1,46 @@
+/** Tests the connection that a migration opens to the target's libvirt, and suggests how to repair it. */
+import { driverOf } from '#src/agents/vm/driver.ts';
+import { routesTo } from '#src/agents/vm/migrate-command.ts';
+import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { run } from '#src/conditions/step.ts';
+import { migrationAddresses } from '#src/config/migration-addresses.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import type { PeerReach } from './guest-types.ts';
+
+export type ConnectionTest = Omit<PeerReach, 'node'>;
+
+/** The URIs that a migration of a guest with these attributes tries in turn. `here` is this host's own URI. */
+export function migrationUris(
+  config: ClusterConfig,
+  here: string,
+  attributes: Readonly<Record<string, string>>,
+  to: NodeConfig,
+): readonly string[] {
+  const driver = driverOf(hypervisorUri(attributes) ?? here);
+  const target = { nodeName: to.name, addresses: migrationAddresses(config, to) };
+  return routesTo(target, migrationSettings(attributes, driver), driver).map(({ uri }) => uri);
+}
+
+/** Never rejects. */
+export async function testConnection(ports: VirshPorts, uri: string): Promise<ConnectionTest> {
+  const answer = await virshAt(ports, uri)(['uri']);
+  if (answer.kind !== 'silent')
+    return { uri, why: answer.kind === 'done' ? '' : answer.message, timedOut: false };
+  const { message, late, changedKey } = answer;
+  return changedKey === undefined
+    ? { uri, why: message, timedOut: late }
+    : { uri, why: `the SSH host key of ${changedKey} has changed`, timedOut: false, changedKey };
+}
+
+export function connectionRemedy(from: string, { uri, changedKey, timedOut }: ConnectionTest): Advice {
+  const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
+  const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
+  if (host === undefined || timedOut === true) return advise`on ${from}: ${works}`;
+  // ssh-copy-id also asks whether to accept an unknown host key.
+  const login = run(from, 'ssh-copy-id', host);
+  if (changedKey === undefined) return advise`on ${from} as root: ${login}; ${works}`;
+  const forget = run(from, 'ssh-keygen', '-R', changedKey);
+  return advise`if that key was replaced on purpose, run on ${from} as root: ${forget}; ${login}`;
+}
