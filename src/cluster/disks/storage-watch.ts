@@ -96,14 +96,18 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
       .filter(({ disks }) => disks.length > 0);
   }
 
-  /** Storage that works is represented by one of its disks in turn. After a fault, all its disks are read. */
+  /**
+   * Storage that works is represented by one of its disks in turn. After a fault, all its disks are read. A network mount
+   * is then queried first, because a single file may hang, for example while a failed host holds an NFS delegation.
+   */
   function pathsOf(storage: Storage): readonly string[] {
-    const { last, pending, trouble } = historyOf(storage);
+    const { last = '', pending, trouble } = historyOf(storage);
     const all = [...new Set(storage.disks.map(({ path }) => path))];
-    const first =
-      pending === undefined ? all.indexOf(last ?? '') + 1 : Math.max(0, all.indexOf(pending.path));
+    const isRetried = pending !== undefined && trouble?.errors.has(pending.path) !== true;
+    const first = isRetried ? Math.max(0, all.indexOf(pending.path)) : all.indexOf(pending?.path ?? last) + 1;
     const rotated = [...all.slice(first), ...all.slice(0, first)];
-    return trouble === undefined ? rotated.slice(0, 1) : rotated;
+    if (trouble === undefined) return rotated.slice(0, 1);
+    return storage.isBlock ? rotated : [storage.name, ...rotated];
   }
 
   async function read(wanted: readonly Storage[], timeout: Millis): Promise<void> {
@@ -134,12 +138,13 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     const isFencing = mayBeSuspended && (await deps.isFencing());
     for (const [index, one] of storage.entries()) {
       const result = results[index];
-      if (result !== undefined) record(historyOf(one), result, began, isFencing && one.isBlock);
+      if (result !== undefined) record(one, result, began, isFencing && one.isBlock);
     }
     publish();
   }
 
-  function record(history: History, result: ReadResult, began: Millis, isSuspended: boolean): void {
+  function record(storage: Storage, result: ReadResult, began: Millis, isSuspended: boolean): void {
+    const history = historyOf(storage);
     const { completed, pending } = result;
     const { trouble } = history;
     history.readAt = began;
@@ -150,6 +155,7 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     const hangs = completed.size === 0;
     const earlier = pending === undefined ? [] : (trouble?.errors ?? []);
     const errors = new Map([...new Map([...earlier, ...completed])].filter(([, error]) => error !== ''));
+    if (pending !== undefined && completed.size === 1 && completed.has(storage.name)) errors.set(pending.path, 'no response');
     const isFine = hangs ? isSuspended && trouble?.isConfirmed !== true : errors.size === 0;
     const { at, since } = trouble ?? { at: began, since: clock.wall() - (clock.now() - began) };
     const isConfirmed = trouble !== undefined && clock.now() - at >= CONFIRM_MS;

@@ -20,8 +20,8 @@ export interface ReadResult {
 }
 
 /**
- * Each group of arguments is a name and its paths, and ends with an empty argument. If the file system has no direct I/O
- * or squashes root, statfs(2) replaces the read, because it is not cached either.
+ * Each group of arguments is a name and its paths, and ends with an empty argument. For a directory, and if the
+ * file system has no direct I/O or squashes root, statfs(2) replaces the read, because it is not cached either.
  */
 const SCRIPT = `
 exec 3>&1
@@ -36,7 +36,7 @@ storage() {
     error=$(probe dd "if=$1" bs=4096 count=1 iflag=direct,noatime,nonblock status=none)
     case $?:$error in
     0:*) error= ;;
-    *'Invalid argument' | *'Permission denied' | *'not permitted') error=$(probe stat -f -- "$name") ;;
+    *'Invalid argument' | *'Is a directory' | *'Permission denied' | *'not permitted') error=$(probe stat -f -- "$name") ;;
     1:*) ;;
     *) error=unknown ;;
     esac
@@ -54,7 +54,7 @@ wait`;
 
 /** These errors concern the path, or a device that is not in use. Other checks report them. */
 const RESPONSIVE =
-  /^(?:No such file or directory|(?:Not|Is) a directory|Permission denied|No medium found|Wrong medium type|Resource temporarily unavailable)$/;
+  /^(?:No such file or directory|Not a directory|Permission denied|No medium found|Wrong medium type|Resource temporarily unavailable)$/;
 
 /** Returns one result for each request. A result is empty if nothing could be read. Never rejects. */
 export async function readStorage(

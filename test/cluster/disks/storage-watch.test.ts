@@ -100,6 +100,19 @@ test('an error in one file affects only its guest, and a missing file is no faul
   expect(faults()).toEqual(['cannot read /a/g2: Input/output error (g2)']);
 });
 
+test('files that hang on a mount that responds affect only their guests', async () => {
+  const { host, faults, run } = watching(storage('/a', ['g1', 'g2', 'g3']));
+  host.faults.set('/a/g1', 'hang').set('/a/g2', 'hang');
+  for (let second = 0; second < 120; second += 1) {
+    await run(1_000);
+    expect(faults().join()).not.toContain('g3');
+  }
+  expect(faults()).toEqual(['cannot read /a/g1: no response (g1 g2)']);
+  host.faults.clear();
+  await run(30_000);
+  expect(faults()).toEqual([]);
+});
+
 test('a round reads one file of a mount and at most 15 devices, and finds 1 of 30 within a minute', async () => {
   const names = Array.from({ length: 30 }, (_, index) => `g${index}`);
   const nas = watching(storage('/a', names));
