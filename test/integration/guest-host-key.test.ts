@@ -20,7 +20,6 @@ afterAll(async () => hosts?.destroy());
 /** Runs on n2, so that the results of n1 have to travel. */
 async function picket(...args: readonly string[]): Promise<{ code: number | null; text: string }> {
   const { code, stdout, stderr } = await hosts.picket('n2', ...args);
-  console.log(args.join(' '), code, '\n', stdout + stderr); // DEBUG
   return { code, text: (stdout + stderr).replace(/\s+/g, ' ') };
 }
 

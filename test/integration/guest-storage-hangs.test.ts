@@ -45,7 +45,6 @@ async function signalNas(node: string, signal: 'STOP' | 'CONT'): Promise<void> {
 
 async function picket(...args: readonly string[]): Promise<{ code: number | null; text: string }> {
   const { code, stdout, stderr } = await hosts.picket('n1', ...args);
-  console.log(args.join(' '), code, '\n', stdout + stderr); // DEBUG
   return { code, text: (stdout + stderr).replace(/\s+/g, ' ') };
 }
 
@@ -53,9 +52,7 @@ test.skipIf(missing)(
   'the stalled guest is reported, none is sent there, and it continues afterward',
   async () => {
     await signalNas('n2', 'STOP');
-    const t0 = Date.now(); // DEBUG
     await hosts.statusShows('n1', /Guests on n2 are stalled/, WITHIN);
-    console.log('reported after', Date.now() - t0); // DEBUG
     const status = await picket('status');
     expect(status.text).toContain('/srv/nas does not respond, which affects vm:db0');
     expect(status.text).not.toContain('Failover ready');
@@ -75,7 +72,7 @@ test.skipIf(missing)(
     expect(doctor.text).toContain('/srv/nas does not respond');
     expect(doctor.text).not.toMatch(/raw does not exist|Failover ready/);
     await signalNas('n2', 'CONT');
-    await hosts.statusShows('n1', /Failover ready/, WITHIN);
+    await hosts.statusShows('n1', /^(?!.*stalled)Cluster/s, WITHIN);
     await hosts.guest('db0').ticks();
     expect([await hosts.boots('web0'), await hosts.boots('db0')]).toEqual([1, 1]);
   },

@@ -155,7 +155,8 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     const hangs = completed.size === 0;
     const earlier = pending === undefined ? [] : (trouble?.errors ?? []);
     const errors = new Map([...new Map([...earlier, ...completed])].filter(([, error]) => error !== ''));
-    if (pending !== undefined && completed.size === 1 && completed.has(storage.name)) errors.set(pending.path, 'no response');
+    if (pending !== undefined && completed.size === 1 && completed.has(storage.name))
+      errors.set(pending.path, 'no response');
     const isFine = hangs ? isSuspended && trouble?.isConfirmed !== true : errors.size === 0;
     const { at, since } = trouble ?? { at: began, since: clock.wall() - (clock.now() - began) };
     const isConfirmed = trouble !== undefined && clock.now() - at >= CONFIRM_MS;
