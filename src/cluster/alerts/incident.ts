@@ -59,10 +59,9 @@ export function dueAlert(situation: Situation): Due | undefined {
 
   function due(phase: Due['phase'], severity: Announced['severity'], change: Partial<Announced> = {}): Due {
     const shown = severity === 'ok' ? [] : reported(problems, current);
+    const since = Math.min(now, ...[...missed, ...shown].flatMap((one) => (one.isExpected ? [] : one.since)));
     const incident =
-      last === 'ok' || announced === undefined
-        ? { incident: String(Math.round(now)), since: now }
-        : announced;
+      last === 'ok' || announced === undefined ? { incident: String(Math.round(now)), since } : announced;
     // An expected problem causes an alert of its own if it outlasts its tolerance.
     const added = [...missed, ...shown].flatMap(({ id, isExpected }) => (isExpected ? [] : id));
     const ids = [...new Set([...known, ...added])].slice(-MAX_IDS);

@@ -65,7 +65,7 @@ export function createObserver(deps: ObserverDeps): Observer {
       ...[...recent.values()].map(({ one }) => one),
       ...problemsOf(status, { starting, isTurnedOff }),
     ];
-    const result = settle(histories, observed, status.view !== null);
+    const result = settle(histories, observed, { hasView: status.view !== null, wall: status.at });
     histories = result.histories;
     const weight = ({ isSettled, severity }: Problem): number =>
       2 * Number(isSettled) + Number(severity === 'critical');

@@ -13,7 +13,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { type Intentions, toleranceOf } from './planned-work.ts';
 
 /** A problem in one status document, before its duration is known. */
-export interface Observed extends Omit<Problem, 'isSettled' | 'isExpected'> {
+export interface Observed extends Omit<Problem, 'since' | 'isSettled' | 'isExpected'> {
   /** Unlike `id`, the key stays the same when the remedy of an outage changes. */
   readonly key: string;
   /** How long planned work explains the problem; 0 if it does not. */
@@ -105,7 +105,8 @@ function instruction(step: Step): string {
 }
 
 /** A state summarizes other problems, so it follows them. */
-function rankOf({ kind, area }: Condition): number {
-  const index = CAUSES_FIRST.indexOf(area);
+function rankOf(one: Condition): number {
+  const { kind, area } = one;
+  const index = CAUSES_FIRST.indexOf(hasCode(one, 'guest.cut-off') ? 'links' : area);
   return 1 + (index < 0 ? CAUSES_FIRST.length : index) + (kind === 'state' ? CAUSES_FIRST.length + 1 : 0);
 }

@@ -14,6 +14,7 @@ const FORGET_MS: Millis = 60_000;
 
 interface History {
   readonly id: string;
+  readonly since: Millis;
   /** How long the problem has been present, by the tolerance that applied at the time. */
   readonly present: ReadonlyMap<Millis, Millis>;
   readonly absent: Millis;
@@ -24,7 +25,7 @@ export type Histories = ReadonlyMap<string, History>;
 export function settle(
   before: Histories,
   observed: readonly Observed[],
-  hasView: boolean,
+  { hasView, wall }: { readonly hasView: boolean; readonly wall: Millis },
 ): { readonly histories: Histories; readonly problems: readonly Problem[] } {
   const histories = new Map<string, History>();
   for (const [key, history] of before)
@@ -35,7 +36,8 @@ export function settle(
     // An ID that has only lost commands is no news.
     const earlier = before.get(key)?.id;
     const id = earlier?.startsWith(problem.id) ? earlier : problem.id;
-    histories.set(key, { id, present: present.set(tolerance, duration), absent: 0 });
+    const since = before.get(key)?.since ?? Math.round(wall);
+    histories.set(key, { id, since, present: present.set(tolerance, duration), absent: 0 });
     const isAftermath = problem.severity === 'warning' && present.size > 1;
     const usual = Math.max(
       SETTLE_MS[problem.severity],
@@ -43,7 +45,7 @@ export function settle(
       isAftermath ? AFTERMATH_MS : 0,
     );
     const isSettled = duration >= Math.max(usual, tolerance);
-    return { ...problem, id, isSettled, isExpected: !isSettled && (tolerance > 0 || isAftermath) };
+    return { ...problem, id, since, isSettled, isExpected: !isSettled && (tolerance > 0 || isAftermath) };
   });
   return { histories, problems };
 }

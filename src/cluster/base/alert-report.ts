@@ -13,6 +13,8 @@ const Problem = object({
   subject: text(),
   /** A lower rank is more likely to be the cause of other problems. */
   rank: number(),
+  /** When the member first detected the problem, in wall-clock ms. */
+  since: number(),
   /** The problem has lasted long enough for an alert. */
   isSettled: flag(),
   /** Planned work or a normal transition explains the problem. */

@@ -77,7 +77,7 @@ async function alertsOver(
     const result = settle(
       histories,
       problemsAt(now / 1_000).filter((one) => one !== false),
-      true,
+      { hasView: true, wall: now },
     );
     histories = result.histories;
     recipient.round(target, { problems: result.problems, peers: [], isQuorate: true, isChecking: false });
@@ -181,7 +181,7 @@ test('a failed delivery is retried with back-off, and then reports the current s
 
 test('an incident that ended before it could be delivered is one alert', async () => {
   const alerts = await alertsOver(HOUR, (t) => [t < 100 && outage('down')], { fails: (t) => t < 400 });
-  expect(alerts).toMatchObject([{ phase: 'cleared', title: 'resolved: down' }]);
+  expect(alerts).toMatchObject([{ phase: 'cleared', title: 'resolved: down', since: 0 }]);
 });
 
 test('a target for critical alerts receives outages and failovers, but no other warnings', async () => {

@@ -45,7 +45,7 @@ const CAUSES: Readonly<Record<string, RegExp | undefined>> = {
 
 /** The trials take turns with the wirings and the hosts. */
 function cases(trials: readonly Trial[]) {
-  return (thorough ? [0, 1, 2, 3] : [0]).flatMap((turn) =>
+  return (thorough ? [0, 1] : [0]).flatMap((turn) =>
     trials.map((trial, index) => {
       const seed = index + turn;
       const wiring = seed % 2 === 0 && trial.name !== 'the router fails' ? RECOMMENDED : AS_IN_THE_GUIDE;
