@@ -36,6 +36,11 @@ export interface Agent {
    * false, which it must do after a timeout.
    */
   isBooting?(operation: Operation): Promise<boolean>;
+  /**
+   * The path of a disk on NFSv4, if there is one. If the server has delegated that file to a host that has failed, a start
+   * blocks until the lease of that host expires. Called while the start is in progress.
+   */
+  leasedDisk?(operation: Operation): Promise<string | undefined>;
   /** Calls `changed` as soon as the resource may have died. Returns a function that cancels the watch. */
   watch?(operation: Operation, changed: () => void): () => void;
   /**

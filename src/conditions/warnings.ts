@@ -34,9 +34,8 @@ type RaidArray = Named<'node' | 'name' | 'cause'> & {
 };
 type LockHeld = Named<'service' | 'resource' | 'node' | 'fenced' | 'error'> & {
   readonly hasLease: boolean;
-  /** Milliseconds. */
-  readonly interval: number;
-  readonly limit: number;
+  /** The retries, in ms. Absent if the start blocks instead of failing. */
+  readonly schedule?: { readonly interval: number; readonly limit: number };
 };
 
 export const WARNINGS = {
@@ -764,13 +763,16 @@ export const WARNINGS = {
     area: 'guests',
     meaning: "After a fence, a start waits until the file server releases the fenced node's lock on a disk.",
     title: ({ service, node }) => `${service} is waiting for a disk lock on ${node}`,
-    render({ fenced, error, hasLease, interval, limit }: LockHeld) {
+    render({ fenced, error, hasLease, schedule }: LockHeld) {
       const rule = hasLease
         ? 'a file server keeps the locks of a failed client until its lease expires, typically after 90 s with NFSv4'
         : 'an NFSv3 server keeps the locks of a failed client until that client boots again';
-      const retries = `The start is retried every ${interval / 1_000} s for up to ${limit / 60_000} min`;
+      const retries =
+        schedule === undefined
+          ? ''
+          : `. The start is retried every ${schedule.interval / 1_000} s for up to ${schedule.limit / 60_000} min`;
       return {
-        cause: `${error}. ${fenced} was fenced, and ${rule}. ${retries}`,
+        cause: `${error}. ${fenced} was fenced, and ${rule}${retries}`,
         remedies: [
           hasLease ? advise`wait for the lease to expire` : advise`power on ${fenced}`,
           advise`release the locks of ${fenced} on the file server`,

@@ -28,11 +28,20 @@ export async function lockKindOf(
   image: string | undefined,
   env: Readonly<Record<string, string>>,
 ): Promise<LockKind> {
-  if (image === undefined) return 'lease';
-  const args = ['-nro', 'FSTYPE,OPTIONS', '-T', image];
+  const mount = image === undefined ? undefined : await mountOf(commands, image, env);
+  return mount === undefined ? 'lease' : lockKindOn(mount.type, mount.options);
+}
+
+/** The file system that contains the path, or undefined if that cannot be determined. Never rejects. */
+export async function mountOf(
+  commands: Pick<Commands, 'run'>,
+  path: string,
+  env: Readonly<Record<string, string>>,
+): Promise<{ readonly type: string; readonly options: string } | undefined> {
+  const args = ['-nro', 'FSTYPE,OPTIONS', '-T', path];
   const found = await commands.run({ file: 'findmnt', args, env, timeout: TIMEOUT });
-  if (found.kind !== 'exited' || found.code !== 0) return 'lease';
+  if (found.kind !== 'exited' || found.code !== 0) return undefined;
   // With an automounter, the first line is that of autofs.
   const [type = '', options = ''] = found.stdout.trim().split('\n').at(-1)?.split(' ') ?? [];
-  return lockKindOn(type, options);
+  return { type, options };
 }

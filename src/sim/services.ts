@@ -421,6 +421,7 @@ export const simAgent: Agent = {
     monitors: [{ depth: 0, interval: 10_000, timeout: 5_000 }],
   },
   disks: ({ attributes: { disk } }) => (disk === undefined ? [] : [{ source: disk, access: 'exclusive' }]),
+  leasedDisk: async ({ resource }) => resource.attributes['leased'],
   start: (operation) => change(operation, 'start'),
   stop: (operation) => change(operation, 'stop'),
   async monitor(operation) {

@@ -11,6 +11,7 @@ import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
 import { removeHandoverNote } from './handover-note.ts';
+import { leasedDisk } from './leased-disk.ts';
 import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
@@ -57,6 +58,7 @@ export function createVmAgent(): Agent {
       return result;
     },
     savesMemory,
+    leasedDisk,
     isBooting: liveness.isBooting,
     stop(operation) {
       // The saved memory of a hung guest would still be hung after the next start.

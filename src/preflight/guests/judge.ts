@@ -176,7 +176,7 @@ function nodeFindings(
 }
 
 function nfs3Warning({ target, source }: HostDisk): GuestFinding {
-  const text = `disk ${target} is on NFSv3, so the guest cannot fail over from this host until the host has booted again and released its locks`;
+  const text = `disk ${target} is on NFSv3, whose server keeps the locks of a failed host until that host boots again, which can prevent a failover`;
   return warning('start', text, `mount the file system of ${source} with vers=4.1 or later on every host`);
 }
 

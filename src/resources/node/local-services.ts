@@ -62,6 +62,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   let { configId } = deps;
   const locks = createLockWait({
     ...deps,
+    runner,
     mustFinish: (id) => boot.mustFinish() || deps.isUnmanaged?.(id) === true,
   });
   const trees = { clock, runner, locks, reported: deps.reported, isUsedByOthers };

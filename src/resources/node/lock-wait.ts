@@ -5,13 +5,18 @@
 import type { OperationResult } from '#src/agents/agent.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ResourceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
-import type { Work } from './resource-runner.ts';
+import type { ResourceRunner, Work } from './resource-runner.ts';
 
 export interface LockWait {
   /** Runs `attempt`, which starts the resource, until it no longer fails on a fenced host's lock. */
-  start(work: Work, resource: string, attempt: () => Promise<OperationResult>): Promise<OperationResult>;
+  start(
+    work: Work,
+    resource: ResourceConfig,
+    attempt: () => Promise<OperationResult>,
+  ): Promise<OperationResult>;
   /** Must be called when the service runs, because a later conflict has another cause. */
   forget(service: string): void;
   warnings(): readonly Condition[];
@@ -19,6 +24,7 @@ export interface LockWait {
 
 interface LockWaitDeps
   extends Pick<LocalDeps, 'ports' | 'nodeName' | 'reported' | 'previousOwner' | 'mayRepeatStart'> {
+  readonly runner: Pick<ResourceRunner, 'leasedDisk'>;
   /** Whether the start of the service must end now. */
   readonly mustFinish: (service: string) => boolean;
 }
@@ -31,9 +37,16 @@ interface Holder {
 
 type Failure = Extract<OperationResult, { ok: false }>;
 
-const RETRY_MS: Millis = 5_000;
-/** This covers an NFS lease (90 s), a grace period after it, and the timeout of sanlock (140 s). */
-const LIMIT_MS: Millis = 300_000;
+interface Symptom {
+  readonly error: string;
+  readonly hasLease: boolean;
+  readonly schedule?: typeof RETRIES;
+}
+
+/** The limit covers an NFS lease (90 s), a grace period after it, and the timeout of sanlock (140 s). */
+const RETRIES: { readonly interval: Millis; readonly limit: Millis } = { interval: 5_000, limit: 300_000 };
+/** A start that takes longer is suspected of being blocked. */
+const SLOW_MS: Millis = 10_000;
 
 export function createLockWait(deps: LockWaitDeps): LockWait {
   const { clock } = deps.ports;
@@ -48,31 +61,44 @@ export function createLockWait(deps: LockWaitDeps): LockWait {
     return holders.get(service);
   }
 
-  function announce(service: string, resource: string, { node: fenced }: Holder, failure: Failure): void {
-    if (waiting.has(service)) return;
-    const warning = condition('guest.lock-held', {
-      service,
-      resource,
-      node: deps.nodeName,
-      fenced,
-      error: failure.reason,
-      hasLease: failure.lock === 'lease',
-      interval: RETRY_MS,
-      limit: LIMIT_MS,
-    });
+  function announce(service: string, { id }: ResourceConfig, { node }: Holder, symptom: Symptom): void {
+    const facts = { service, resource: id, node: deps.nodeName, fenced: node };
+    const warning = condition('guest.lock-held', { ...facts, ...symptom });
+    const isNew = !waiting.has(service);
     waiting.set(service, warning);
-    deps.reported({ type: 'locked', service, resource, reason: warning.cause ?? '' });
+    if (isNew) deps.reported({ type: 'locked', service, resource: id, reason: warning.cause ?? '' });
+  }
+
+  /** A delegation that the fenced node holds causes no error. The server delays the open until the lease expires. */
+  async function explainDelay(
+    service: string,
+    resource: ResourceConfig,
+    holder: Holder,
+    attempt: Promise<OperationResult>,
+  ): Promise<OperationResult> {
+    let isOver = false;
+    const cancel = clock.after(SLOW_MS, async () => {
+      const disk = await deps.runner.leasedDisk(service, resource);
+      if (disk === undefined || isOver) return;
+      const error = `the start is probably blocked by a lock on disk ${disk}`;
+      announce(service, resource, holder, { error, hasLease: true });
+    });
+    const result = await attempt;
+    isOver = true;
+    cancel();
+    return result;
   }
 
   return {
     async start({ service, cancel, sleep }, resource, attempt) {
       const holder = sleep && holderOf(service);
-      let result = await attempt();
+      let result = await (holder ? explainDelay(service, resource, holder, attempt()) : attempt());
       while (holder !== undefined && isRemoteLock(result)) {
-        holder.end ??= clock.now() + LIMIT_MS;
+        holder.end ??= clock.now() + RETRIES.limit;
         if (clock.now() >= holder.end) break;
-        announce(service, resource, holder, result);
-        await sleep?.(RETRY_MS);
+        const symptom = { error: result.reason, hasLease: result.lock === 'lease', schedule: RETRIES };
+        announce(service, resource, holder, symptom);
+        await sleep?.(RETRIES.interval);
         if (cancel.aborted || deps.mustFinish(service)) break;
         // The view that requested the start may have ended, so each attempt needs its own permission (S3).
         if (deps.mayRepeatStart?.(service) !== false) result = await attempt();

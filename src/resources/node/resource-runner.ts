@@ -76,6 +76,7 @@ export interface ResourceRunner {
   /** Whether the start of the resource may have to wait for a boot. */
   readonly mayBoot: (resource: ResourceConfig) => boolean;
   isBooting(service: string, resource: ResourceConfig, cancel: AbortSignal): Promise<boolean>;
+  leasedDisk(service: string, resource: ResourceConfig): Promise<string | undefined>;
   watch(service: string, resource: ResourceConfig, changed: () => void): () => void;
   objection(service: string, resource: ResourceConfig): Promise<string | undefined>;
   /**
@@ -316,6 +317,13 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
         .find(resource.type)
         ?.isBooting?.(operation(service, resource, CHECK_MS, cancel));
       return job !== undefined && within(clock, CHECK_MS, job, () => true).catch(() => false);
+    },
+    leasedDisk: async (service, resource) => {
+      const request = operation(service, resource, CHECK_MS, never);
+      return deps.registry
+        .find(resource.type)
+        ?.leasedDisk?.(request)
+        .catch(() => undefined);
     },
     objection: async (service, resource) => {
       const request = deps.registry

@@ -180,7 +180,7 @@ async function runReported(
   const began = deps.clock.now();
   deps.reported({ ...event, phase: 'begin', ms: 0, reason: '' });
   const run = (): Promise<OperationResult> => deps.runner.run(op, resource, work);
-  const result = await (op === 'start' && deps.locks ? deps.locks.start(work, resource.id, run) : run());
+  const result = await (op === 'start' && deps.locks ? deps.locks.start(work, resource, run) : run());
   const ms = deps.clock.now() - began;
   if (result.ok) deps.reported({ ...event, phase: 'done', ms, reason: '' });
   else deps.reported({ ...event, phase: 'failed', ms, reason: result.reason });

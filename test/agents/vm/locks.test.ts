@@ -1,5 +1,6 @@
 /** A start that fails on a lock. The messages are those of QEMU 10.0 and virtlockd. */
 import { expect, test } from 'vitest';
+import { leasedDisk } from '#src/agents/vm/leased-disk.ts';
 import { LATE, type Reply, scriptLibvirt } from './scripted-libvirt.ts';
 
 const QEMU = `internal error: process exited while connecting to monitor: qemu-system-x86_64: -device virtio-blk-pci: Failed to get "write" lock
@@ -32,4 +33,14 @@ test.each<[Reply, string]>([
 test("a lock manager's lock may belong to another host", async () => {
   const error = "resource busy: Lockspace resource '1a2b' is locked";
   expect(await start(error, 'ext4 rw')).toMatchObject({ diskInUse: true, lock: 'lease' });
+});
+
+test.each([
+  ['nfs4 rw', '/srv/g.raw'],
+  ['ext4 rw', undefined],
+])('on %s, the leased disk is %s, and only its directory is inspected', async (mount, disk) => {
+  const xml = `<domain><name>g</name><devices><disk type='file' device='disk'><source file='/srv/g.raw'/><target dev='vda'/></disk></devices></domain>`;
+  const { operation, during, calls } = scriptLibvirt({ dumpxml: [xml], findmnt: [mount] });
+  expect(await during(leasedDisk(operation))).toBe(disk);
+  expect(calls.at(-1)).toMatch(/^findmnt .* \/srv\/$/);
 });

@@ -1,5 +1,6 @@
 /** A start that fails on an image lock, which the file server may still keep for a fenced node. */
 import { expect, test } from 'vitest';
+import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
@@ -55,6 +56,28 @@ test('the guest starts within seconds of the release, with one event and no reco
   ]);
   expect(lockWaits(world, 2)).toEqual([]);
   expect(JSON.stringify(await asked(world, world.host(2).daemon?.why(WEB)))).not.toContain('failed on');
+});
+
+test.each([
+  [
+    { leased: '/srv/web.raw' },
+    [expect.stringMatching(/blocked by a lock on disk \/srv\/web.raw.*lease expires/)],
+  ],
+  [{}, []],
+])('a start that blocks is explained only if a disk is on NFSv4: %j', async (attributes, causes) => {
+  const resources = [{ ...RESOURCE_DEFAULTS, type: 'sim', name: 'web', id: 'sim:web', attributes }];
+  const world = await runningCluster({
+    nodes: 2,
+    services: [{ name: 'web', domain: 'first', resources }],
+    domains,
+  });
+  world.services.behave(WEB, 2, { start: 'hang' });
+  world.host(1).powerOff();
+  await world.until('the start has begun', () => attempts(world) === 1);
+  await world.run(12_000);
+  expect(lockWaits(world, 2).map(({ cause }) => cause)).toEqual(causes);
+  await world.run(10_000);
+  expect(lockWaits(world, 2)).toEqual([]);
 });
 
 test('every member explains the wait, and no other node is tried', async () => {
