@@ -245,5 +245,6 @@ function faultOf({ name, disks }: Storage, trouble: Trouble | undefined): Storag
     since,
     services: servicesOf(affected),
     writers: servicesOf(affected.filter(({ isWritten }) => isWritten)),
+    hangs,
   };
 }

@@ -52,6 +52,8 @@ const StorageFault = object({
   services: list(text()),
   /** The services that also stall if they are running there, unlike those that only have a CD image on the storage. */
   writers: list(text()),
+  /** Whether the whole storage hangs. Otherwise some disks hang or return errors. */
+  hangs: flag(),
 });
 
 /** The value of the record `health:ID`. A check that is not listed has not run yet. */

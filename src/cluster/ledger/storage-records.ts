@@ -61,10 +61,14 @@ export function storageWarnings({
   }
 
   return [...faults].flatMap(([id, there]) =>
-    there.map(({ name: resource, why: cause, since, writers }) => {
+    there.map(({ name: resource, why: cause, since, writers, hangs }) => {
       const node = nameOfNode(config.nodes, id);
       const facts = { node, resource, cause, since };
-      const guests = writers.filter((service) => serviceEntry(ledger, service)?.owner === id);
+      const guests = writers.filter((service) => {
+        const { owner, state } = serviceEntry(ledger, service) ?? {};
+        // After a failover, a single file blocks until the failed host's NFS delegation expires. A fence would not help.
+        return owner === id && (hangs || state !== 'starting');
+      });
       const warning =
         guests.length === 0
           ? condition('storage.unavailable', facts)

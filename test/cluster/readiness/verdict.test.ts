@@ -68,7 +68,16 @@ const hangs = (node: number, writers: readonly string[] = ['service:web'], boot 
   [`health:${node}`]: {
     boot,
     checks: {},
-    storage: [{ name: '/nas', why: '/nas does not respond', since: NOW, services: ['service:web'], writers }],
+    storage: [
+      {
+        name: '/nas',
+        why: '/nas does not respond',
+        since: NOW,
+        services: ['service:web'],
+        writers,
+        hangs: true,
+      },
+    ],
   },
 });
 const only = (...nodes: readonly number[]) => [
