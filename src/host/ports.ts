@@ -63,7 +63,7 @@ export function pause(clock: Clock, delay: Millis, cancel?: AbortSignal): Promis
 
 /** Resolves with undefined if `limit` expires or `cancel` is aborted before the work finishes. The work is not stopped. */
 export async function waitAtMost<T>(
-  clock: Clock,
+  clock: Pick<Clock, 'after'>,
   limit: Millis,
   work: Promise<T>,
   cancel?: AbortSignal,

@@ -1,6 +1,6 @@
 /** Reads and replaces the images that a domain's writable disks refer to. */
 
-import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
+import { find, memoized, readTree, renderTree, type XmlNode } from '../config/xml/tree.ts';
 import { diskOf } from './domain-xml.ts';
 
 export interface DiskImage {
@@ -47,7 +47,7 @@ export function withImagesOf(reference: string, xml: string, targets: readonly s
     const disk = readTree(text);
     const target = disk === undefined ? '' : diskOf(disk).target;
     const model = targets.includes(target) ? wanted.get(target) : undefined;
-    return disk === undefined || model === undefined ? text : render(withImage(disk, model));
+    return disk === undefined || model === undefined ? text : renderTree(withImage(disk, model));
   });
 }
 
@@ -78,13 +78,4 @@ function backingOf(node: XmlNode): readonly string[] {
   const [store] = find(node, 'backingStore');
   const source = store === undefined ? '' : diskOf(store).source;
   return store === undefined || source === '' ? [] : [source, ...backingOf(store)];
-}
-
-function render({ name, attributes, children, text }: XmlNode): string {
-  const pairs = Object.entries(attributes).map(([key, value]) => ` ${key}='${escaped(value)}'`);
-  return `<${name}${pairs.join('')}>${escaped(text)}${children.map(render).join('')}</${name}>`;
-}
-
-function escaped(text: string): string {
-  return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll("'", '&apos;');
 }

@@ -3,6 +3,7 @@
  * not affect whether a host can run the guest are ignored.
  */
 import { find, memoized, readTree, textAt, type XmlNode } from '../config/xml/tree.ts';
+import { type HostPath, hostPathsOf } from './host-paths.ts';
 
 export interface DomainDefinition {
   readonly name: string;
@@ -23,8 +24,8 @@ export interface DomainDefinition {
   readonly networks: readonly DomainNetwork[];
   /** Required files other than disks, such as the kernel and firmware. */
   readonly files: readonly { readonly what: string; readonly path: string }[];
-  /** The PCI devices and directories of the host that the guest uses. `what` includes the address or the path. */
-  readonly hostPaths: DomainDefinition['files'];
+  /** The devices, directories and sockets of the host that the guest uses. */
+  readonly hostPaths: readonly HostPath[];
   /** Reasons why the guest is tied to a host and cannot migrate. */
   readonly tied: readonly string[];
   /** Its TPM: the directory or file with the state of an emulated one, or `host` for the host's own chip. */
@@ -99,7 +100,8 @@ function readDefinition(xml: string): DomainDefinition | undefined {
   };
 }
 
-function memoryOf(node: XmlNode | undefined): number {
+/** In KiB. */
+export function memoryOf(node: Pick<XmlNode, 'text' | 'attributes'> | undefined): number {
   return Math.max(0, Math.round(Number(node?.text) * (KIB[node?.attributes['unit'] ?? 'KiB'] ?? 1)) || 0);
 }
 
@@ -162,26 +164,6 @@ function filesOf(root: XmlNode): DomainDefinition['files'] {
     path: textAt(root, 'os', what),
   }));
   return named.filter(({ path }) => path.startsWith('/'));
-}
-
-function hostPathsOf(root: XmlNode): DomainDefinition['hostPaths'] {
-  const devices = [...find(root, 'devices', 'hostdev'), ...find(root, 'devices', 'interface')]
-    .filter(({ attributes }) => ['pci', 'hostdev'].includes(attributes['type'] ?? ''))
-    .flatMap((device) => find(device, 'source', 'address'))
-    .filter(({ attributes }) => attributes['slot'] !== undefined)
-    .map(({ attributes }) => {
-      const hex = (name: string, digits: number): string =>
-        Number(attributes[name] ?? 0)
-          .toString(16)
-          .padStart(digits, '0');
-      const address = `${hex('domain', 4)}:${hex('bus', 2)}:${hex('slot', 2)}.${hex('function', 1)}`;
-      return { what: `PCI device ${address}`, path: `/sys/bus/pci/devices/${address}` };
-    });
-  const directories = find(root, 'devices', 'filesystem', 'source')
-    .map(({ attributes }) => attributes['dir'] ?? '')
-    .filter((path) => path.startsWith('/'))
-    .map((path) => ({ what: `shared directory ${path}`, path }));
-  return [...devices, ...directories];
 }
 
 function tiesOf(root: XmlNode): readonly string[] {

@@ -142,6 +142,7 @@ const VERBS: Readonly<Record<string, Verb>> = {
 
 /** Translates virsh arguments, starting with the verb, into a request. Undefined if only virsh supports them. */
 export function requestFor([name = '', ...rest]: readonly string[], input?: string): Request | undefined {
+  if (input !== undefined && name === 'create') return creation(rest, input);
   if (input !== undefined)
     return name === 'define' && !rest.includes('--validate') ? definition(input) : undefined;
   if (name === 'list') return list(rest);
@@ -169,6 +170,13 @@ export function requestFor([name = '', ...rest]: readonly string[], input?: stri
 
 function definition(xml: string): Request {
   return { guest: undefined, procedure: 11, content: () => text(xml), answer: () => '', inactiveOnly: false };
+}
+
+/** The domain is destroyed when the connection closes. */
+function creation(args: readonly string[], xml: string): Request | undefined {
+  if (args.join(' ') !== '--paused --autodestroy /dev/stdin') return undefined;
+  const [paused, autodestroy] = [1, 2];
+  return { ...definition(xml), procedure: 10, content: () => joined(text(xml), word(paused + autodestroy)) };
 }
 
 const [ACTIVE, INACTIVE] = [1, 2];

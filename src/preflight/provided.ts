@@ -1,11 +1,24 @@
 /** Determines what the services themselves provide, which a host therefore lacks while they run elsewhere. */
+import { IP } from '#src/agents/mapped/addresses.ts';
+import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Provided } from './guests/fit-check.ts';
 import { networkOf } from './networks.ts';
 import type { HostItem } from './requirements.ts';
 import { mountPointsOf } from './resource-requirements.ts';
+
+/**
+ * What exists only where the guest's service runs: its logical volumes (see KeptGuest) and everything below the
+ * directories, and its IP addresses. `anything` means that the service may create any file or interface.
+ */
+export type Provided =
+  | {
+      readonly volumes: readonly string[];
+      readonly directories: readonly string[];
+      readonly addresses?: readonly string[];
+    }
+  | 'anything';
 
 /** Matches physical disks, as opposed to devices that a volume manager creates. */
 const DISK = /^\/dev\/(?:sd|vd|hd|xvd|nvme|mmcblk)[a-z0-9]+$/;
@@ -55,6 +68,9 @@ export function providedFor(config: ClusterConfig, guest: string): Provided {
   return {
     volumes: kept?.volumes ?? [],
     directories: [...mountPointsOf([...others, ...own]), ...(hasDevices ? ['/dev'] : [])],
+    addresses: [...others, ...own].flatMap(({ type, name, attributes }) =>
+      type === 'ip' ? (parametersOf(IP, attributes, name)['ip'] ?? []) : [],
+    ),
   };
 }
 

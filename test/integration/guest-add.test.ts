@@ -79,7 +79,8 @@ test.skipIf(missing)('a running guest is added after both hosts are checked, and
   );
   expect(plan.stderr).toBe('');
   expect(plan.stdout).toContain('web0 is running on n1');
-  expect(plan.stdout).toContain('n2: can run on and migrate to this node');
+  expect(plan.stdout).toContain('n2: can run on and migrate to this node\n    trial start: passed\n');
+  expect(plan.stdout.match(/trial start/g)).toHaveLength(1);
   expect(plan.stdout).toContain('warning: cannot verify that disk vda (/run/luns/web0) is the same disk');
   expect(plan.stdout).toMatch(/^-.*config_version="1"/m);
   expect(plan.stdout).toMatch(/^\+.*config_version="2"/m);

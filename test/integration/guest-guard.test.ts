@@ -1,6 +1,7 @@
 /** The libvirt hook prevents a guest from starting on the wrong host, and missing definitions are copied. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { lastOutput } from '#test/lab/picket.ts';
@@ -95,7 +96,7 @@ test.skipIf(missing)('a manual start is refused on a host where the guest may no
 
 test.skipIf(missing)('a host that lacks the guest receives its definition, without passwords', async () => {
   await begin();
-  expect(await hosts.virsh('n2', 'list', '--all', '--name')).toBe('');
+  expect(guestNames(await hosts.virsh('n2', 'list', '--all', '--name'))).toEqual([]);
   expect((await hosts.picket('n2', 'doctor', 'web0')).stdout).toMatch(
     /n2: .*\n(?:.*\n)*? +warning: on this node, the guest's vnc console would have no password, unlike on n1/,
   );

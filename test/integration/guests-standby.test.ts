@@ -1,5 +1,6 @@
 /** Guests migrate live off a host that is put in standby or shuts down, and fail back live. */
 import { expect, test } from 'vitest';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
@@ -22,7 +23,7 @@ test('standby moves all guests live, and online brings them back', { timeout: 24
     await hosts.watch.seenOn(name, 'n2');
     expect(hosts.watch.places(name)).toEqual(['n1', 'n2']);
   }
-  expect((await hosts.libvirt.virsh('n1', 'list', '--name')).stdout.trim()).toBe('');
+  expect(guestNames((await hosts.libvirt.virsh('n1', 'list', '--name')).stdout)).toEqual([]);
   expect(await control.restrict({ verb: 'online', node: 'n1' })).toMatchObject({ code: 'SUCCESS' });
   for (const name of NAMES) {
     await hosts.started(name, 'n1', 120_000);

@@ -47,6 +47,7 @@ export const GuestReport = schemaOf<Report>()(
         node: text(),
         starts: flag('Nothing prevents a start on this node'),
         migrates: flag('No known problem prevents a live migration to this node'),
+        trial: optional(text('The result of the trial start on this node, unless it is among the findings')),
         findings: list(finding),
       }),
     ),

@@ -212,8 +212,9 @@ function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (r
 function findingLines(guest: GuestReport, colors: Palette): readonly string[] {
   return [
     ...guest.findings.flatMap((one) => lines(one, colors)),
-    ...guest.nodes.flatMap(({ node, starts, migrates, findings }) => [
+    ...guest.nodes.flatMap(({ node, starts, migrates, findings, trial }) => [
       `  ${node}: ${verdict(starts, migrates, colors)}`,
+      ...(trial === undefined || !starts ? [] : [`    trial start: ${oneLine(trial)}`]),
       ...findings.flatMap((one) => lines(one, colors).map((line) => `  ${line}`)),
     ]),
   ];

@@ -1,5 +1,7 @@
 /** The setup that `picket disk init` and `picket node rebuild` perform on a new host. */
+
 import { parseJson } from '#src/host/json.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import {
   isScanned,
   LVM_SETTINGS,
@@ -126,7 +128,7 @@ export async function disableUnits(nodes: readonly SurveyedNode[]): Promise<read
     nodes,
     async (node) =>
       node.definitions.length === 0 &&
-      !/\S/.test((await node.runIfInstalled(['virsh', 'list', '--name'])) ?? ''),
+      guestNames((await node.runIfInstalled(['virsh', 'list', '--name'])) ?? '').length === 0,
   );
   for (const unit of ['drbd.service', 'libvirt-guests.service']) {
     const enabled = await select(

@@ -165,6 +165,7 @@ export const guestFit = object({
     }),
   ),
   cpu: text(),
+  trial: optional(text()),
   peers: list(
     object({
       node: text(),

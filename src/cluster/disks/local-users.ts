@@ -1,7 +1,9 @@
 /** Tracks the users of disks on this host: the starts in progress, the started resources, and all guests in libvirt. */
+
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';
@@ -52,7 +54,7 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
     const listed = await virsh?.(['list', '--name']);
     if (listed !== undefined && listed.kind !== 'done') return;
     const found: typeof running = new Map();
-    for (const guest of listed?.stdout.split('\n').filter(Boolean) ?? []) {
+    for (const guest of guestNames(listed?.stdout ?? '')) {
       const dumped = await virsh?.(['dumpxml', '--domain', guest]);
       if (dumped?.kind === 'silent') return;
       if (dumped?.kind === 'done') found.set(`vm:${guest}`, guestDiskUses(dumped.stdout));

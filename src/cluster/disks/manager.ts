@@ -1,4 +1,5 @@
 /** Keeps each writable disk to one user (S1): when the configuration changes, at each start, and in libvirt's hook. */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -7,6 +8,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { isStandIn, SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import {
@@ -112,6 +114,9 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
       return storage?.guard(admitting) ?? admitting;
     },
     async claimForHook(guest, disks) {
+      // Hooks before version 7 also ask about the scratch files of a stand-in.
+      if (isStandIn(guest) && disks.every(({ source }) => source.startsWith(`${SCRATCH}/`)))
+        return { allowed: true, message: '' };
       const service = guestsOf(config()).get(guest)?.service;
       const user: DiskUser = { id: `vm:${guest}`, service, node: self.name, stage: 'claiming', disks };
       const refused = (reason: string) => ({ allowed: false, message: `Cannot start ${guest}: ${reason}` });

@@ -33,6 +33,7 @@ import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/pref
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
+import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 
 export interface GuestCommandsDeps
@@ -41,6 +42,7 @@ export interface GuestCommandsDeps
   readonly self: NodeId;
   readonly disks: Pick<DiskManager, 'checker'>;
   readonly node: Pick<NodeDeps, 'checkHost'>;
+  readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
 }
@@ -66,6 +68,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const { text } = deps.configManager().localConfig.current;
     const problems = await deps.node.checkHost?.({ text, name: 'cluster.xml', only: 'drbd' }, services);
     return [...found, ...asFindings(problems ?? [])];
+  }
+
+  function providedTo(guest: string): Provided | undefined {
+    return guestsOf(deps.config()).has(guest) ? providedFor(deps.config(), guest) : undefined;
   }
 
   function withPostcopy(): readonly string[] {
@@ -116,9 +122,15 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
     const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
     const wanted = [...new Set(all)].toSorted();
+    // The only libvirt that has a guest may be that of a failed node.
+    const stored = new Map<string, HostGuest>();
+    for (const name of wanted.filter((one) => services.has(one) && definedBy(one, hosts) === undefined)) {
+      const definition = await deps.storedDefinition(name);
+      if (definition !== undefined) stored.set(name, stoppedGuest(name, definition));
+    }
     const peers = await findPeers(deps.ports, deps.config());
     const guests = wanted.flatMap((name) => {
-      const { definition, runningCpu } = definedBy(name, hosts) ?? {};
+      const { definition, runningCpu } = definedBy(name, hosts) ?? stored.get(name) ?? {};
       if (definition === undefined) return [];
       const kept = services.get(name);
       const attributes = kept?.resource.attributes ?? added?.attributes ?? {};
@@ -140,7 +152,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       })),
       guests: wanted.map((name) => {
         const definition = definedBy(name, hosts)?.definition ?? '';
-        const alone = judge(name, services.get(name)?.service ?? null, hosts, fits);
+        const alone = judge(name, services.get(name)?.service ?? null, hosts, fits, stored.get(name));
         const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
         if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
         const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
@@ -212,7 +224,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       ),
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
-      'guests-fit-here': (question) => fitsHere(deps.ports, question, deps.nodeName(deps.self)),
+      'guests-fit-here': (question) => fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo),
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;
         return guest === undefined ? {} : devicesHere(deps.ports, guest);
@@ -224,10 +236,12 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
 
 /** A guest that `picket guest create` is about to define is checked as if every node had its definition. */
 function plannedGuest(added: GuestAddCommand | undefined): readonly HostGuest[] {
-  if (added?.definition === undefined) return [];
-  const { name, definition } = added;
+  return added?.definition === undefined ? [] : [stoppedGuest(added.name, added.definition)];
+}
+
+function stoppedGuest(name: string, definition: string): HostGuest {
   const uuid = parseDomain(definition)?.uuid ?? '';
-  return [{ name, uuid, definition, state: 'off', autostart: false, transient: false, runningCpu: '' }];
+  return { name, uuid, definition, state: 'off', autostart: false, transient: false, runningCpu: '' };
 }
 
 /** Whether nothing would detect a hang of a managed guest. */

@@ -23,6 +23,7 @@ import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
+import { sweepStandIn } from '#src/preflight/guests/trial-start.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
@@ -40,7 +41,7 @@ import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<GuestCommandsDeps, 'self' | 'agents' | 'ports'>,
+  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn' | 'checked'> {
   readonly node: NodeDeps;
@@ -83,7 +84,13 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const ledger = (): Ledger => committedLedger(agreement());
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
-  const commands = createGuestCommands({ ...deps, self: self.id, agents: node.agents, ports: node.ports });
+  const commands = createGuestCommands({
+    ...deps,
+    self: self.id,
+    agents: node.agents,
+    ports: node.ports,
+    storedDefinition: (guest) => storedDefinition(guest),
+  });
   // Without this directory nothing is stored, and `lifecycle` is never called.
   const state = node.guestsDirectory;
   const directories = { state: state ?? '', run: `${node.runDirectory}/guests` };
@@ -262,6 +269,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     lifecycle,
     async begin() {
       if (state === undefined) return;
+      void sweepStandIn(ports);
       await notes.begin();
       await notes.managed(config());
       synchronizer.start();

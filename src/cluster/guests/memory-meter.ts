@@ -7,6 +7,7 @@ import type { KeptGuest } from '#src/config/guests.ts';
 import { readTextOrEmpty } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type XenMemory, xenMemory } from '#src/libvirt/xl.ts';
 import { definitionFile, type GuestPorts, libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
@@ -70,9 +71,9 @@ export function createMemoryMeter({ ports, stored, live }: MemoryMeterDeps): Mea
     const [first] = guests.values();
     const virsh = await libvirtOf(ports, first?.resource.attributes ?? {});
     const listed = await virsh(['list', '--name']);
-    const names = listed.kind === 'done' ? listed.stdout.split('\n') : [...unmanaged.keys()];
+    const names = listed.kind === 'done' ? guestNames(listed.stdout) : [...unmanaged.keys()];
     const found = new Map<string, Size>();
-    for (const name of names.filter((one) => one !== '' && one !== DOM0 && !guests.has(one))) {
+    for (const name of names.filter((one) => one !== DOM0 && !guests.has(one))) {
       const answer = listed.kind === 'done' ? await virsh(['dumpxml', '--domain', name]) : listed;
       const size = answer.kind === 'done' ? sizeOf(answer.stdout) : unmanaged.get(name);
       if (size !== undefined) found.set(name, size);

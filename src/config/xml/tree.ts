@@ -102,3 +102,17 @@ export function descendants(node: XmlNode | undefined, name: string): readonly X
   }
   return found;
 }
+
+/** Writes a tree as XML, without any layout. */
+export function renderTree({ name, attributes, children, text }: XmlNode): string {
+  const pairs = Object.entries(attributes).map(([key, value]) => ` ${key}='${escaped(value)}'`);
+  return `<${name}${pairs.join('')}>${escaped(text)}${children.map(renderTree).join('')}</${name}>`;
+}
+
+function escaped(text: string): string {
+  return text
+    .replaceAll('&', '&amp;')
+    .replaceAll('<', '&lt;')
+    .replaceAll('>', '&gt;')
+    .replaceAll("'", '&apos;');
+}

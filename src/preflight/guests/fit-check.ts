@@ -1,11 +1,15 @@
-/** Implements `guests-fit-here`, a read-only check of whether this host can run guests that are defined elsewhere. */
+/** Implements `guests-fit-here`, which checks whether this host can run guests that are defined elsewhere. */
 import type { ClusterConfig } from '#src/config/model.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
-import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
+import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
+import type { Provided } from '../provided.ts';
+import { inspectBackingFiles } from './backing-files.ts';
 import { type ConnectionTest, migrationUris, testConnection } from './connection.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {
@@ -17,17 +21,32 @@ import {
   warning,
 } from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
+import { type Inspected, inspectResources } from './host-resources.ts';
+import { CPU_FIX, HOW_TO_EDIT, remedyFor } from './trial-errors.ts';
+import { mergeFindings, type TrialCache, type TrialVerdict, trialStart } from './trial-start.ts';
 
-/** `node` is this node, which is excluded from the connection test. Never rejects. */
+/** Without arguments, `picket doctor` waits 60 s for all guests. It waits longer for a single guest. */
+const TRIALS_OF_ALL: Millis = 35_000;
+const TRIAL_OF_ONE: Millis = 90_000;
+
+/**
+ * `node` is this node, which is excluded from the connection test. `providedTo` is undefined for a guest that is not
+ * managed. Never rejects.
+ */
 export async function fitsHere(
   ports: HostPorts & VirshPorts,
   { guests }: FitQuestion,
   node: string,
+  providedTo: (guest: string) => Provided | undefined = () => undefined,
 ): Promise<HostFits> {
-  const virsh = virshAt(ports, await hostUri(ports.files));
+  const local = await hostUri(ports.files);
+  const virsh = virshAt(ports, local);
   const reached = new Map<string, Promise<ConnectionTest>>();
   const others = guests.flatMap(({ peers }) => peers).filter((peer) => peer.node !== node);
   for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, testConnection(ports, uri));
+  const late = new AbortController();
+  const stopTimer = ports.clock.after(guests.length > 1 ? TRIALS_OF_ALL : TRIAL_OF_ONE, () => late.abort());
+  const trials: TrialCache = new Map();
   const fits: GuestFit[] = [];
   for (const guest of guests) {
     const domain = parseDomain(guest.definition);
@@ -37,19 +56,51 @@ export async function fitsHere(
         .filter((peer) => peer.node !== node)
         .map(async (peer) => ({ ...peer, why: '', ...(await reached.get(peer.uri)) })),
     );
-    const { name, findings, disks, cpu } = await fitOf(ports, virsh, domain, guest);
-    fits.push({ name, findings, disks, cpu, peers });
+    const { name } = domain;
+    const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
+    const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided);
+    const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
+    const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
+    const verdict = isOff
+      ? await trialStart(ports, local, guest.definition, provided, late.signal, trials)
+      : undefined;
+    fits.push({
+      name,
+      findings: [
+        ...(await machineFindings(virsh, domain, capable, guest.runningCpu)),
+        ...withVerdict(name, findings, verdict),
+      ],
+      disks,
+      cpu: capable.kind === 'done' ? hostCpu(readTree(capable.stdout)) : '',
+      peers,
+      ...trialNote(verdict),
+    });
   }
+  stopTimer();
   return { guests: fits };
 }
 
-/**
- * What exists only where the guest's service runs: its logical volumes (see KeptGuest) and everything below the
- * directories. `anything` means that the service may create any file or interface.
- */
-export type Provided =
-  | { readonly volumes: readonly string[]; readonly directories: readonly string[] }
-  | 'anything';
+async function isRunning(virsh: Virsh, guest: string): Promise<boolean> {
+  const listed = await virsh(['list', '--name']);
+  return listed.kind === 'done' && guestNames(listed.stdout).includes(guest);
+}
+
+function withVerdict(
+  guest: string,
+  direct: readonly GuestFinding[],
+  verdict: TrialVerdict | undefined,
+): readonly GuestFinding[] {
+  if (verdict?.kind !== 'inconclusive')
+    return verdict === undefined ? direct : mergeFindings(direct, verdict);
+  const text = `the guest was not verified with a trial start: ${verdict.why}`;
+  return [...direct, warning('start', text, `repeat the check with picket doctor ${guest}`)];
+}
+
+function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {
+  if (verdict?.kind === 'unproven') return { trial: `not possible: ${verdict.why}` };
+  if (verdict?.kind !== 'proven') return {};
+  return { trial: verdict.omitted.length === 0 ? 'passed' : `passed without ${verdict.omitted.join(', ')}` };
+}
 
 export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly findings: readonly GuestFinding[];
@@ -59,7 +110,10 @@ export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly indicators: readonly string[];
 }
 
-/** Finds problems that would prevent the guest from moving to this host, or make it lose state. Never rejects. */
+/**
+ * Finds problems that would prevent the guest from moving to this host, or make it lose state. The machine, the CPU and
+ * the device models are left to `trialStart`. Never rejects.
+ */
 export async function standbyFit(
   ports: HostPorts,
   virsh: Virsh,
@@ -69,12 +123,13 @@ export async function standbyFit(
   const whole = parseDomain(definition);
   if (whole === undefined) return undefined;
   const domain = withoutProvided(whole, provided);
-  const { findings, disks, writable } = await fitOf(ports, virsh, domain, {
-    definition,
-    runningCpu: '',
-    drbd: [],
-    peers: [],
-  });
+  const { findings, disks, writable, paths } = await fitOf(
+    ports,
+    virsh,
+    domain,
+    { definition, drbd: [] },
+    provided,
+  );
   const isPath = (path: string): boolean => path.startsWith('/');
   const required = [
     ...disks.map(({ source }) => source),
@@ -83,6 +138,7 @@ export async function standbyFit(
       kind === 'bridge' || kind === 'direct' ? [`/sys/class/net/${source}`] : [],
     ),
     domain.emulator ?? '',
+    ...paths,
   ];
   // libvirt keeps a file for each active network and for each secret.
   const indicators = [
@@ -94,11 +150,18 @@ export async function standbyFit(
   return { findings, required: required.filter(isPath), indicators, writable };
 }
 
+function belongsToHost(path: string, provided: Provided): boolean {
+  return (
+    provided !== 'anything' &&
+    !provided.directories.some((one) => `${path}/`.startsWith(`${one}/`)) &&
+    !provided.volumes.some((one) => isOn(one, path))
+  );
+}
+
 function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDefinition {
   if (provided === 'anything') return { ...domain, disks: [], files: [], hostPaths: [], networks: [] };
   const { directories, volumes } = provided;
-  const isOwn = (path: string): boolean =>
-    !directories.some((one) => `${path}/`.startsWith(`${one}/`)) && !volumes.some((one) => isOn(one, path));
+  const isOwn = (path: string): boolean => belongsToHost(path, provided);
   return {
     ...domain,
     // The path of a pool's volume is unknown while the pool's storage is not active.
@@ -132,26 +195,24 @@ export async function findPeers(
 const LATE =
   'retry when the host is less busy, and check for a hang with systemctl status libvirtd (or virtqemud)';
 
+/** The direct checks of what a stand-in replaces or omits. */
 async function fitOf(
   ports: HostPorts,
   virsh: Virsh,
   domain: DomainDefinition,
-  { runningCpu, drbd, volumes = [] }: FitQuestion['guests'][number],
-): Promise<Omit<GuestFit, 'peers'> & DisksHere> {
+  { definition, drbd, volumes = [] }: Pick<FitQuestion['guests'][number], 'definition' | 'drbd' | 'volumes'>,
+  provided: Provided,
+): Promise<DisksHere & Inspected> {
   const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes);
-  const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
-  const capabilities = capable.kind === 'done' ? readTree(capable.stdout) : undefined;
+  const tree = readTree(definition);
+  const backing = await inspectBackingFiles(ports, tree, disks, (path) => belongsToHost(path, provided));
+  const resources = await inspectResources(ports, tree, provided);
   const all = [
-    ...(capable.kind === 'done'
-      ? [...capabilityFindings(domain, capabilities), ...(await cpuFindings(virsh, domain, runningCpu))]
-      : [
-          capable.kind === 'silent' && capable.late
-            ? error(capable.message, LATE)
-            : machineFinding(domain, capable.message),
-        ]),
     ...findings,
+    ...backing.findings,
     ...(await fileFindings(ports, domain)),
     ...(await hostPathFindings(ports, domain)),
+    ...resources.findings,
     ...(await stateFindings(virsh, domain)),
     ...(await networkFindings(ports, virsh, domain)),
     ...(await memoryFindings(ports, domain)),
@@ -163,7 +224,7 @@ async function fitOf(
       ),
     ),
   ];
-  return { name: domain.name, findings: all, disks, cpu: hostCpu(capabilities), writable };
+  return { findings: all, disks, writable, paths: [...backing.paths, ...resources.paths] };
 }
 
 function hypervisorArgs(
@@ -174,69 +235,22 @@ function hypervisorArgs(
   return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
 }
 
-function machineFinding({ machine }: DomainDefinition, why: string): GuestFinding {
-  const message = why.replace(/^invalid argument: /, '');
-  // The message may be localized, but it always contains the machine type.
-  const isType = /machine/.test(message) || (machine !== undefined && message.includes(machine));
-  const fix = isType
-    ? `install the same version of QEMU on all nodes, or change the guest's machine type (${machine})`
-    : 'install the same virtualization packages on all nodes';
-  return error(message, fix);
-}
-
-function capabilityFindings(
-  domain: DomainDefinition,
-  capabilities: XmlNode | undefined,
-): readonly GuestFinding[] {
-  const found: GuestFinding[] = [];
-  const most = Number(find(capabilities, 'vcpu')[0]?.attributes['max'] ?? Number.POSITIVE_INFINITY);
-  if (domain.vcpus > most)
-    found.push(
-      error(
-        `the guest has ${domain.vcpus} CPUs, but this host supports at most ${most}`,
-        "reduce the guest's CPU count",
-      ),
-    );
-  const { mode, model } = domain.cpu;
-  const supported = find(capabilities, 'cpu', 'mode').find(({ attributes }) => attributes['name'] === mode);
-  if (mode !== '' && supported !== undefined && supported.attributes['supported'] !== 'yes')
-    found.push(error(`CPU mode ${mode} is not supported on this host`, 'choose another <cpu> for the guest'));
-  if (mode === 'custom' && model !== '') {
-    const known = find(supported, 'model').find(({ text }) => text === model);
-    if (known === undefined) found.push(error(`CPU model ${model} is unknown on this host`, CPU_FIX));
-    else if (known.attributes['usable'] === 'no' && !hasCustomFeatures(domain))
-      found.push(error(`this host cannot provide CPU model ${model}`, CPU_FIX));
-  }
-  return found;
-}
-
-const CPU_FIX = 'choose a CPU model that all nodes support; virsh hypervisor-cpu-baseline computes one';
-
-/** libvirt's `usable` attribute applies only to an unmodified CPU model. */
-function hasCustomFeatures({ cpu }: DomainDefinition): boolean {
-  return cpu.mode === 'custom' && find(readTree(cpu.xml), 'feature').length > 0;
-}
-
-/** A running guest may have CPU features that are not in its definition (`host-model`), so both are compared. */
-async function cpuFindings(
+/** A running guest may have CPU features that are not in its definition (`host-model`), which a trial start cannot know. */
+async function machineFindings(
   virsh: Virsh,
   domain: DomainDefinition,
+  capable: Answer,
   runningCpu: string,
 ): Promise<readonly GuestFinding[]> {
-  const isIncompatible = async (cpu: string): Promise<boolean> => {
-    const compared = await virsh(
-      ['hypervisor-cpu-compare', ...hypervisorArgs(domain, 'emulator'), '/dev/stdin'],
-      cpu,
-    );
-    return compared.kind !== 'done' && /incompatible/.test(compared.message);
-  };
-  if (hasCustomFeatures(domain) && (await isIncompatible(domain.cpu.xml)))
-    return [
-      error(`this host cannot provide CPU model ${domain.cpu.model} with the guest's features`, CPU_FIX),
-    ];
-  if (!runningCpu.includes('<model') || !(await isIncompatible(runningCpu))) return [];
-  const text = 'the running guest uses CPU features that this host lacks';
-  return [{ severity: 'error', stops: 'migration', text, fix: CPU_FIX }];
+  if (capable.kind !== 'done') {
+    const cause = capable.message.replace(/^invalid argument: /, '');
+    return [error(cause, capable.kind === 'silent' && capable.late ? LATE : remedyFor(cause))];
+  }
+  if (!runningCpu.includes('<model')) return [];
+  const args = ['hypervisor-cpu-compare', ...hypervisorArgs(domain, 'emulator'), '/dev/stdin'];
+  const compared = await virsh(args, runningCpu);
+  if (compared.kind === 'done' || !/incompatible/.test(compared.message)) return [];
+  return [error('the running guest uses CPU features that this host lacks', CPU_FIX, 'migration')];
 }
 
 async function fileFindings(
@@ -266,7 +280,7 @@ async function hostPathFindings(
   const there = await Promise.all(
     domain.hostPaths.map(({ path }) => files.stat(path).catch(() => undefined)),
   );
-  const fix = `provide it on this host, or remove it from the guest with virsh edit ${domain.name}`;
+  const fix = `provide it on this host, or remove it from the guest ${HOW_TO_EDIT}`;
   return domain.hostPaths
     .filter((_, index) => there[index] === undefined)
     .map(({ what }) => error(`${what} does not exist`, fix));

@@ -56,6 +56,8 @@ export interface GuestFit {
   /** The host's CPU as guests would see it: model and vendor. */
   readonly cpu: string;
   readonly peers: readonly PeerReach[];
+  /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
+  readonly trial?: string;
 }
 
 /** The result of connecting to libvirt on another node. */
@@ -133,5 +135,7 @@ export interface GuestNode {
   readonly starts: boolean;
   /** Whether the guest can also migrate live to the node, as far as the checks can determine. */
   readonly migrates: boolean;
+  /** See GuestFit. */
+  readonly trial?: string;
   readonly findings: readonly GuestFinding[];
 }

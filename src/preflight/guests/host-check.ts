@@ -10,7 +10,7 @@ import type { GuestFinding } from './guest-types.ts';
 
 const HOOKS = '/etc/libvirt/hooks';
 /** Must match the version in packaging/libvirt/picket. */
-export const HOOK_VERSION = 6;
+export const HOOK_VERSION = 7;
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /** `postcopy` lists the guests that are configured for post-copy migration. Never rejects. */

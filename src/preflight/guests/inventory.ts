@@ -1,7 +1,9 @@
 /** Implements `guests-here`, which lists the guests in the local libvirt and their states. */
+
 import type { Files } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { guardedConsoles } from './console-passwords.ts';
 import type { HostGuest, HostGuests } from './guest-types.ts';
@@ -71,5 +73,5 @@ async function names(virsh: Virsh, which: string): Promise<readonly string[] | s
   const all = which === '--autostart' || which === '--transient' ? ['--all'] : [];
   const answer = await virsh(['list', '--name', ...all, which]);
   if (answer.kind !== 'done') return answer.message;
-  return answer.stdout.split('\n').filter((line) => line !== '');
+  return guestNames(answer.stdout);
 }

@@ -35,16 +35,18 @@ export function definedBy(name: string, hosts: readonly NodeGuests[]): HostGuest
   return all.find(({ state }) => state !== 'off') ?? all[0];
 }
 
+/** `stored` is the cluster's own definition, which applies if no libvirt that responded has the guest. */
 export function judge(
   name: string,
   service: string | null,
   hosts: readonly NodeGuests[],
   fits: readonly NodeFits[],
+  stored?: HostGuest,
 ): GuestReport {
   const known = hosts.flatMap(({ node, guests }) =>
     guests.filter((guest) => guest.name === name).map((guest) => ({ node, ...guest })),
   );
-  const definition = definedBy(name, hosts);
+  const definition = definedBy(name, hosts) ?? stored;
   const reference = known.find((one) => one.uuid === definition?.uuid && one.state === definition.state);
   // If no node has the guest, only the nodes that did not respond can be reported.
   const reportable = fits.filter((fit) => definition !== undefined || problemOf(fit, hosts) !== '');
@@ -52,7 +54,8 @@ export function judge(
     const findings = nodeFindings(name, reference?.node, definition, fit, hosts, fits);
     const errors = findings.filter(({ severity }) => severity === 'error');
     const starts = errors.every(({ stops }) => stops !== 'start');
-    return { node: fit.node, starts, migrates: errors.length === 0, findings };
+    const trial = fit.guests?.find((one) => one.name === name)?.trial;
+    return { node: fit.node, starts, migrates: errors.length === 0, findings, ...(trial && { trial }) };
   });
   return {
     name,

@@ -33,11 +33,13 @@ function standby(xml = XML) {
     guest: 'g',
     service: 'service:g',
     ledger: () => new Map([[guestKey('g'), { value: { digest: 'd' } }]]),
-    store: { read: async () => xml },
-    async virsh([verb]: readonly string[]) {
-      if (verb === 'domcapabilities') state.fullChecks += 1;
-      return { kind: 'done', stdout: '' };
+    store: {
+      async read() {
+        state.fullChecks += 1;
+        return xml;
+      },
     },
+    virsh: async () => ({ kind: 'done', stdout: '' }),
     ports: {
       ...pretend(state),
       clock: { now: () => state.now },

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { createGuestNotes } from '#src/cluster/guests/hook-notes.ts';
 import { createFiles } from '#src/host/files.ts';
+import { STAND_IN, STAND_IN_UUID } from '#src/libvirt/stand-in-name.ts';
 import { HOOK_VERSION } from '#src/preflight/guests/host-check.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { type RunResult, run } from '#test/lab/run.ts';
@@ -202,11 +203,19 @@ test('if the command cannot run, only a guest that names a listed disk is refuse
   expect(await start('/dev/b1')).toEqual(PASSED);
 });
 
+test('the stand-in of a trial start passes without a question, but a guest with its name does not', async () => {
+  await put('state/guests/disks.json', '[{"source":"/dev/a"}]');
+  answer = [10, 'the disk is in use'];
+  expect(await hook(STAND_IN, 'prepare begin', domain(STAND_IN, STAND_IN_UUID))).toEqual(PASSED);
+  expect(await asked()).toBe('');
+  expect((await hook(STAND_IN, 'prepare begin')).code).toBe(1);
+});
+
 test('the packaged hook has the version that doctor expects, and a change in behavior requires a new one', async () => {
   const text = await readFile(PACKAGED, 'utf8');
   const code = text.replaceAll(/^\s*#.*\n/gm, '');
   const digest = createHash('sha256').update(code).digest('hex').slice(0, 8);
   // Doctor reports another version as unsafe. If only messages change, keep the version and update the digest.
-  expect([HOOK_VERSION, digest]).toEqual([6, 'e0580471']);
+  expect([HOOK_VERSION, digest]).toEqual([7, '98538da2']);
   expect(text).toContain(`\nversion=${HOOK_VERSION}\n`);
 });

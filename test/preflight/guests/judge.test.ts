@@ -37,6 +37,17 @@ function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {},
   return { report, starts: on?.starts, migrates: on?.migrates, output: on?.findings.map(({ text }) => text) };
 }
 
+test('a guest that no libvirt has is judged by its stored definition', () => {
+  const hosts = [{ node: 'n2', problem: '', guests: [] }];
+  const findings = [{ severity: 'error', stops: 'start', text: 'a trial start failed', fix: '' }] as const;
+  const fits = [{ node: 'n2', problem: '', guests: [{ ...FITS, findings }] }];
+  expect(judge('web', 'vm:web', hosts, fits, WEB)).toMatchObject({
+    on: [],
+    findings: [],
+    nodes: [{ node: 'n2', starts: false, findings }],
+  });
+});
+
 describe('on the other host', () => {
   test('reports no problem, whether or not the guest is defined there', () => {
     for (const there of [undefined, {}])

@@ -1,7 +1,9 @@
 /** Lists the guests of a node, with the files and devices that they use. */
+
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import type { Node } from '../node.ts';
 
 export interface Guest {
@@ -26,7 +28,7 @@ interface GuestDisk {
 
 export async function readGuests(node: Node, config: ClusterConfig): Promise<readonly Guest[]> {
   const list = async (...options: readonly string[]): Promise<readonly string[]> =>
-    (await node.runIfInstalled(['virsh', 'list', '--name', ...options]))?.match(/.+/g) ?? [];
+    guestNames((await node.runIfInstalled(['virsh', 'list', '--name', ...options])) ?? '');
   const names = await list('--all');
   const running = names.length === 0 ? [] : await list();
   const guests: Guest[] = [];

@@ -1,0 +1,80 @@
+/** Explains why libvirt refused a stand-in, and whether the guest itself would fail too. */
+import { REFUSAL, type Refusal } from '#src/libvirt/refusal.ts';
+import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
+import { error, type GuestFinding } from './guest-types.ts';
+
+export type TrialFailure =
+  | { readonly kind: 'failed'; readonly findings: readonly GuestFinding[] }
+  /** The guest cannot be tried on this host. Repeating the trial does not change that. */
+  | { readonly kind: 'unproven'; readonly why: string }
+  /** libvirt did not respond, or the trial was canceled. */
+  | { readonly kind: 'inconclusive'; readonly why: string };
+
+export const CPU_FIX =
+  'choose a CPU model that all nodes support; virsh hypervisor-cpu-baseline computes one';
+
+export const HOW_TO_EDIT = 'with picket guest edit, or with virsh edit before the guest is added';
+
+const LONGEST = 400;
+
+/** The first match wins. A localized message may match none. */
+const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
+  [
+    /machine type|[Mm]achine '/,
+    `install the same version of QEMU on all nodes, or change the guest's machine type ${HOW_TO_EDIT}`,
+  ],
+  [
+    /virt type 'kvm'|\/dev\/kvm|KVM kernel module|domaintype=kvm|[Aa]ccel 'kvm'/,
+    'enable virtualization in the firmware of this host, and load the kvm_intel or kvm_amd module',
+  ],
+  [/[Mm]aximum CPUs|SMP CPUs/, "reduce the guest's CPU count"],
+  [/cpuset|CPU affinity|NUMA node/, 'pin the guest only to CPUs and NUMA nodes that all hosts have'],
+  [/\bCPU\b/, CPU_FIX],
+  [/filter/, 'copy the filter to this host with virsh nwfilter-dumpxml and virsh nwfilter-define'],
+  [/interface MTU|bridge/, 'create the bridge on this host, as on the other nodes'],
+  [/[Nn]etwork/, 'define and start the network on this host with virsh net-define and virsh net-start'],
+  [/firmware|\.fd\b|romfile|PC BIOS/, 'install the same firmware packages on all nodes'],
+  [/virtlogd/, 'run on this host: systemctl start virtlogd.socket'],
+  [/No space left|Read-only file system/, 'repair the system disk of this host, or free space on it'],
+  [
+    /not support|unsupported|QEMU binary|emulator|not a valid device/,
+    'install the same virtualization packages on all nodes',
+  ],
+];
+const GENERAL_FIX = "compare this host's libvirt and QEMU setup with that of the other nodes";
+
+/** `template` is the file from which libvirt creates the stand-in's NVRAM, if the definition names one. */
+export function explainRefusal({ code, stderr }: Refusal, template: string | undefined): TrialFailure {
+  const cause = causeIn(stderr);
+  if (/already (?:exists with|active|being|running)|cannot acquire state change lock/.test(cause))
+    return { kind: 'inconclusive', why: `an earlier stand-in is still being removed: ${cause}` };
+  if (cause.includes('/libvirt/hooks/'))
+    return { kind: 'unproven', why: `a libvirt hook refused the stand-in: ${cause}` };
+  // The guest has its own disks and NVRAM, so it needs neither the scratch files nor the template.
+  if (cause.includes(SCRATCH) || cause.includes('master var store') || (template && cause.includes(template)))
+    return { kind: 'unproven', why: `libvirt cannot prepare the stand-in's files: ${cause}` };
+  const fix = code === REFUSAL.otherCpu ? CPU_FIX : remedyFor(cause);
+  return { kind: 'failed', findings: [error(`a trial start failed: ${cause}`, fix)] };
+}
+
+export function remedyFor(cause: string): string {
+  return REMEDIES.find(([pattern]) => pattern.test(cause))?.[1] ?? GENERAL_FIX;
+}
+
+/** QEMU's cause may span several lines. Timestamps are removed, so that the same fault always has the same text. */
+function causeIn(stderr: string): string {
+  const text = stderr
+    .replaceAll(/^error: (?:Failed to create domain from .*)?/gm, '')
+    .replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|\+\d{4}:) /g, '')
+    .replaceAll(/\S*qemu[\w-]*: warning: .*/g, '')
+    .replaceAll(/-(?:device|object|netdev|blockdev) \{.*\}: /g, '')
+    .replace(/^\s*(?:internal error|invalid argument|operation failed): /, '')
+    .replace(
+      /^(?:process exited while connecting to|qemu unexpectedly closed the) monitor[^:]*:\s*(?=\S)/i,
+      '',
+    )
+    .replaceAll(/domain-\d+-/g, 'domain-N-')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+  return text.length <= LONGEST ? text || 'libvirt gave no reason' : `${text.slice(0, LONGEST - 1)}…`;
+}

@@ -1,0 +1,195 @@
+/**
+ * Lets libvirt and QEMU judge whether a guest can start on this host, by creating a paused, transient stand-in and
+ * destroying it. libvirt destroys the stand-in when picketd's connection closes, so it outlives only a crash of libvirt.
+ */
+import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { type Commands, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { createQueue, type Queue } from '#src/host/queue.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
+import { runScript } from '#src/libvirt/shell.ts';
+import { SCRATCH, STAND_IN, STAND_IN_UUID } from '#src/libvirt/stand-in-name.ts';
+import { callVirsh, QUERY_MS, type VirshPorts } from '#src/libvirt/virsh.ts';
+import type { Provided } from '../provided.ts';
+import type { HostPorts } from './disk-check.ts';
+import { error, type GuestFinding } from './guest-types.ts';
+import { standInFor } from './stand-in.ts';
+import { hasPlainPorts } from './stand-in-devices.ts';
+import { explainRefusal, type TrialFailure } from './trial-errors.ts';
+
+export type TrialPorts = VirshPorts & Pick<HostPorts, 'files'>;
+
+/** `omitted` names the parts of the definition that neither the trial nor a direct check covers. */
+export type TrialVerdict = { readonly kind: 'proven'; readonly omitted: readonly string[] } | TrialFailure;
+
+/** The results of one batch of trials, by stand-in. Guests with the same virtual hardware then share one trial. */
+export type TrialCache = Map<string, TrialFailure | undefined>;
+
+/** A trial takes under a second, but libvirt may first have to probe a new QEMU, and the host may be busy. */
+const CREATE_MS: Millis = 60_000;
+/** libvirt gives QEMU up to 15 s to exit. */
+const DESTROY_MS: Millis = 30_000;
+/** Includes the wait for other trials. */
+const TRIAL_MS: Millis = 5 * 60_000;
+const SWEEP_RETRY_MS: Millis = 10_000;
+
+const CANCELED = { kind: 'inconclusive', why: 'the trial start was canceled or ran out of time' } as const;
+
+/** libvirt gives its own directory to the user that QEMU runs as, even without `dynamic_ownership`. */
+const PREPARE = `set -e
+umask 022
+mkdir -p "$1"
+umask 077
+truncate -s 1M "$1/disk" "$1/medium"
+chown --reference=/var/lib/libvirt/qemu "$1/disk" "$1/medium"`;
+/** libvirt chooses the path of the NVRAM if the definition has none. The directory marks a leftover, so it goes last. */
+const CLEAN = `rm -rf "/var/log/libvirt/qemu/$2.log" "/var/lib/libvirt/qemu/nvram/$2_VARS".* "$1"`;
+
+interface Trials {
+  readonly queue: Queue;
+  hasRetry: boolean;
+}
+
+const hosts = new WeakMap<Commands['dial'], Trials>();
+
+function trialsOf({ commands }: VirshPorts): Trials {
+  const trials = hosts.get(commands.dial) ?? {
+    queue: createQueue(),
+    hasRetry: false,
+  };
+  hosts.set(commands.dial, trials);
+  return trials;
+}
+
+/**
+ * Trials on one host run one at a time. A canceled trial returns immediately, and its stand-in is removed in the
+ * background. Never rejects.
+ */
+export async function trialStart(
+  ports: TrialPorts,
+  uri: string,
+  definition: string,
+  provided: Provided,
+  cancel?: AbortSignal,
+  cache: TrialCache = new Map(),
+): Promise<TrialVerdict> {
+  const domain = readTree(definition);
+  if (domain?.name !== 'domain') return { kind: 'unproven', why: "the guest's definition is not valid" };
+  const { type = '' } = domain.attributes;
+  if (['xen', 'kvm', 'qemu'].includes(type) && (type === 'xen') !== uri.startsWith('xen')) {
+    const text = `the guest is of type ${type}, but this host uses ${uri}`;
+    return {
+      kind: 'failed',
+      findings: [error(text, 'boot this host with the same hypervisor as the other nodes')],
+    };
+  }
+  if (!/^qemu(?:\+unix)?:\/\/\/system$/.test(uri))
+    return { kind: 'unproven', why: `trial starts require the libvirt connection ${QEMU_URI}` };
+  const work = trialsOf(ports).queue(async (): Promise<TrialVerdict> => {
+    if (cancel?.aborted === true) return CANCELED;
+    const networks = provided === 'anything' ? [] : await attachableNetworks(ports, domain, cancel);
+    if ('kind' in networks) return networks;
+    const standIn = standInFor(domain, (kind, name) =>
+      kind === 'bridge' ? provided !== 'anything' : networks.includes(name),
+    );
+    if ('why' in standIn) return { kind: 'unproven', why: standIn.why };
+    if (!cache.has(standIn.xml)) {
+      const template = find(domain, 'os', 'nvram')[0]?.attributes['template'];
+      cache.set(standIn.xml, await tryStandIn(ports, standIn.xml, template, cancel));
+    }
+    const failure = cache.get(standIn.xml);
+    if (failure?.kind === 'inconclusive') cache.delete(standIn.xml);
+    return failure ?? { kind: 'proven', omitted: standIn.omitted };
+  });
+  return (await waitAtMost(ports.clock, TRIAL_MS, work, cancel)) ?? CANCELED;
+}
+
+/** Removes what an interrupted trial has left behind, and retries until libvirt responds. Never rejects. */
+export async function sweepStandIn(ports: TrialPorts): Promise<void> {
+  if ((await ports.files.stat(SCRATCH).catch(() => undefined)) === undefined) return;
+  await trialsOf(ports).queue(() => cleanUp(ports));
+}
+
+/** Adds the findings of a trial to those of the direct checks, unless they are about the same file or network. */
+export function mergeFindings(
+  direct: readonly GuestFinding[],
+  verdict: TrialVerdict,
+): readonly GuestFinding[] {
+  if (verdict.kind !== 'failed') return direct;
+  const known = direct.filter(({ severity }) => severity === 'error').flatMap(({ text }) => text.split(' '));
+  const isKnown = ({ text }: GuestFinding): boolean =>
+    (text.match(/(?<=')[^' ]+(?=')|\/[^':\s]+/g) ?? []).some((name) => known.includes(name));
+  return [...direct, ...verdict.findings.filter((finding) => !isKnown(finding))];
+}
+
+/** The guest's libvirt networks, except those that hand out macvtap devices or virtual functions. */
+async function attachableNetworks(
+  ports: TrialPorts,
+  domain: XmlNode,
+  cancel: AbortSignal | undefined,
+): Promise<readonly string[] | TrialFailure> {
+  const sources = find(domain, 'devices', 'interface', 'source');
+  const found: string[] = [];
+  for (const name of new Set(sources.flatMap(({ attributes }) => attributes['network'] ?? []))) {
+    const answer = await callVirsh({ ports }, QEMU_URI, ['net-dumpxml', '--network', name], QUERY_MS, cancel);
+    if (answer.kind === 'silent') return { kind: 'inconclusive', why: answer.message };
+    const network = answer.kind === 'done' ? readTree(answer.stdout) : undefined;
+    // The direct checks report a network that does not exist.
+    if (network === undefined) continue;
+    if (find(network, 'bridge')[0]?.attributes['name'] !== undefined && hasPlainPorts(network))
+      found.push(name);
+  }
+  return found;
+}
+
+/** Returns undefined if the stand-in started. */
+async function tryStandIn(
+  ports: TrialPorts,
+  xml: string,
+  template: string | undefined,
+  cancel: AbortSignal | undefined,
+): Promise<TrialFailure | undefined> {
+  const obstacle = await destroyStandIn(ports);
+  if (obstacle !== undefined) return obstacle;
+  try {
+    const prepared = await runScript(ports.commands, { script: PREPARE, args: [SCRATCH], timeout: QUERY_MS });
+    if (prepared instanceof Error)
+      return { kind: 'inconclusive', why: `cannot create the files in ${SCRATCH}: ${prepared.message}` };
+    if (cancel?.aborted === true) return CANCELED;
+    const args = ['create', '--paused', '--autodestroy', '/dev/stdin'];
+    const answer = await callVirsh({ ports }, QEMU_URI, args, CREATE_MS, cancel, xml);
+    if (answer.kind === 'silent') return { kind: 'inconclusive', why: answer.message };
+    return answer.kind === 'done' ? undefined : explainRefusal(answer, template);
+  } finally {
+    await cleanUp(ports);
+  }
+}
+
+/** Returns undefined once the host has no stand-in. */
+async function destroyStandIn(ports: TrialPorts): Promise<TrialFailure | undefined> {
+  const call = (verb: string, timeout: Millis) =>
+    callVirsh({ ports }, QEMU_URI, [verb, '--domain', STAND_IN], timeout);
+  let answer = await call('dumpxml', QUERY_MS);
+  if (answer.kind === 'done' && !answer.stdout.includes(`<uuid>${STAND_IN_UUID}</uuid>`))
+    return {
+      kind: 'unproven',
+      why: `a guest has the reserved name ${STAND_IN}; rename it with virsh domrename`,
+    };
+  if (answer.kind === 'done') answer = await call('destroy', DESTROY_MS);
+  const isGone = answer.kind === 'refused' && (isAbsent(answer) || isOff(answer));
+  return answer.kind === 'done' || isGone ? undefined : { kind: 'inconclusive', why: answer.message };
+}
+
+async function cleanUp(ports: TrialPorts): Promise<void> {
+  if ((await destroyStandIn(ports))?.kind !== 'inconclusive') {
+    await runScript(ports.commands, { script: CLEAN, args: [SCRATCH, STAND_IN], timeout: QUERY_MS });
+    return;
+  }
+  const trials = trialsOf(ports);
+  if (trials.hasRetry) return;
+  trials.hasRetry = true;
+  ports.clock.after(SWEEP_RETRY_MS, () => {
+    trials.hasRetry = false;
+    void sweepStandIn(ports);
+  });
+}
