@@ -43,6 +43,8 @@ export interface ClusterConfig {
   readonly overcommit?: number;
   /** The response when a guest's network loses its uplink. If absent, Picket only warns. */
   readonly onNetworkLoss?: 'migrate' | 'ignore';
+  /** How often each guest's trial start is repeated. If absent, trials run only after a change. */
+  readonly trialInterval?: Millis;
 }
 
 /** A program or URL that is called for each matching event. */

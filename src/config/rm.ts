@@ -24,7 +24,14 @@ import { readServices } from './services.ts';
 
 export type RmConfig = Pick<
   ClusterConfig,
-  'domains' | 'services' | 'health' | 'statusPollInterval' | 'maxParallel' | 'overcommit' | 'onNetworkLoss'
+  | 'domains'
+  | 'services'
+  | 'health'
+  | 'statusPollInterval'
+  | 'maxParallel'
+  | 'overcommit'
+  | 'onNetworkLoss'
+  | 'trialInterval'
 >;
 
 const INTERVAL = 10_000;
@@ -57,6 +64,7 @@ export function readRm(
       '1.0 allows no overcommit, and 1.2 allows 20%',
     );
   const onNetworkLoss = attributes.choice('on_network_loss', NETWORK_LOSSES, 'warn');
+  const trialInterval = attributes.duration('trial_interval', 0);
   if (attributes.flag('disabled', false)) {
     const message = `disabled="${attributes.text('disabled')}" prevented rgmanager from starting, so another resource manager runs these services`;
     attributes.error('disabled', message, 'stop that resource manager on every node, then set disabled="0"');
@@ -85,7 +93,8 @@ export function readRm(
   const services = expandInstances(asRead(read, reading), nodes ?? [], domains);
   const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
   const network = onNetworkLoss === 'warn' ? {} : { onNetworkLoss };
-  return { domains, services, health, statusPollInterval, maxParallel, ...memory, ...network };
+  const trials = trialInterval === 0 ? {} : { trialInterval };
+  return { domains, services, health, statusPollInterval, maxParallel, ...memory, ...network, ...trials };
 }
 
 /** Reports and removes resources that are direct children of `<rm>`. */

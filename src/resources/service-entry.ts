@@ -43,7 +43,7 @@ export interface ServiceEntry {
   readonly restarts: readonly Millis[];
   /** The nodes on which the service failed during the current placement. */
   readonly failedOn: readonly Failure[];
-  /** The last failed start on each node that a command has cleared from `failedOn`. Only the failover readiness uses them. */
+  /** The failures that outlast `failedOn` and `notTo` for the failover readiness. Read them with `unrefutedFailures`. */
   readonly clearedFailures?: readonly Failure[] | undefined;
   /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;

@@ -28,7 +28,7 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
     await writeFile(
       clusterFile(lab),
       text
-        .replaceAll(/ (fast_failover|overcommit|on_network_loss)="[^"]*"/g, '')
+        .replaceAll(/ (fast_failover|overcommit|on_network_loss|trial_interval)="[^"]*"/g, '')
         .replace(/<bmc_timer[^>]*>/, '<watchdog timeout="60s"/>'),
     );
     await lab.install(node, bootScript(lab, node, home));

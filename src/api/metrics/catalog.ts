@@ -76,6 +76,10 @@ export const METRICS = {
     { ...NODE, state: ['ready', 'not-ready', 'checking', 'unknown'] },
   ),
   node_failover_services_down: gauge('Number of services that would stay down if the node failed now.', NODE),
+  guest_trial_timestamp_seconds: gauge(
+    'Time of a recent successful trial start of the guest on a standby node; 0 if the guest is not proven there.',
+    { guest: null, ...NODE },
+  ),
   node_fencing_proof_timestamp_seconds: gauge(
     'Time of the last successful fence or fence test of the node.',
     NODE,

@@ -114,7 +114,7 @@ function nodeMetrics(nodes: readonly NodeStatus[]): readonly Metric[] {
   ];
 }
 
-function readinessMetrics({ readiness }: StatusDocument): readonly Metric[] {
+function readinessMetrics({ readiness, services }: StatusDocument): readonly Metric[] {
   const nodes = readiness?.nodes ?? [];
   const known = METRICS.node_failover_readiness.labels.state;
   return [
@@ -125,6 +125,12 @@ function readinessMetrics({ readiness }: StatusDocument): readonly Metric[] {
     metric(
       'node_failover_services_down',
       nodes.map(({ node, down }) => ({ labels: { node }, value: down.length })),
+    ),
+    metric(
+      'guest_trial_timestamp_seconds',
+      services.flatMap(({ trials = [] }) =>
+        trials.map(({ guest, node, at = 0 }) => ({ labels: { guest, node }, value: at / 1000 })),
+      ),
     ),
   ];
 }

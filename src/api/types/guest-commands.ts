@@ -57,6 +57,7 @@ export const GuestReport = schemaOf<Report>()(
       flag('The guest is managed and uses a host network, and `on_network_loss` is `warn`'),
     ),
     waitsForLease: optional(flag('A disk is on NFSv4, so a failover waits for the lease of the failed host')),
+    noPeriodicTrial: optional(flag('The guest is managed, and cluster.xml has no `trial_interval`')),
   }),
 );
 

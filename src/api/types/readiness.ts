@@ -1,10 +1,10 @@
 /** The failover readiness in the status document: what would happen if a member failed now. */
-import { type Infer, list, object, oneOf, onlyTrue, optional, text } from './schema.ts';
+import { type Infer, list, object, oneOf, onlyTrue, optional, text, time } from './schema.ts';
 import { steps } from './step.ts';
 
 const state = oneOf(
   ['ready', 'not-ready', 'checking', 'unknown'],
-  '`checking`: some results are still expected. `unknown`: they are more than a minute late.',
+  '`checking`: some results are still expected. `unknown`: they are more than a minute late, a check gets no answer, or a migration has failed.',
 );
 
 export type ReadinessCause = Infer<typeof ReadinessCause>;
@@ -22,6 +22,7 @@ export const ReadinessCause = object({
         'network',
         'storage',
         'failed-start',
+        'failed-migration',
         'domain',
         'rule',
       ] as const),
@@ -37,6 +38,7 @@ export const ReadinessCause = object({
     onlyTrue('The services would start, but overcommit the memory of the node, or have no network'),
   ),
   pending: optional(onlyTrue('A result that is still expected, and not a known problem')),
+  unknown: optional(onlyTrue('With `pending`: the result is not expected without a repair or a test')),
 });
 
 export type NodeReadiness = Infer<typeof NodeReadiness>;
@@ -56,3 +58,14 @@ export const NodeReadiness = object({
 
 export type Readiness = Infer<typeof Readiness>;
 export const Readiness = object({ state, nodes: list(NodeReadiness, 'One entry for each member') });
+
+/** The result of the trial starts of a guest on a node that could take it over. */
+export const trialFields = {
+  guest: text(),
+  state: oneOf(
+    ['proven', 'failed', 'pending', 'unknown', 'unsupported'],
+    '`unknown`: the checks get no answer. `unsupported`: only the direct checks apply to this guest.',
+  ),
+  at: optional(time('With `proven`: a successful trial, at most 30 minutes older than the last one')),
+  why: optional(text('Why the guest is not proven')),
+};

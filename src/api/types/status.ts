@@ -11,7 +11,7 @@ import {
   WatchdogStatus,
 } from './fencing-status.ts';
 import { OperationStatus } from './in-progress.ts';
-import { Readiness } from './readiness.ts';
+import { Readiness, trialFields } from './readiness.ts';
 import {
   described,
   duration,
@@ -246,6 +246,9 @@ export const ServiceStatus = object({
   migration: optional(MigrationStatus),
   notTo: optional(
     list(object({ node: text(), at: time(), why: text() }), 'Recent failed migrations by target'),
+  ),
+  trials: optional(
+    list(object({ node: text(), ...trialFields }), 'The trial starts of its guests on the other nodes'),
   ),
   restarts: integer(),
   unsteady: optional(

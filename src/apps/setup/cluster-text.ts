@@ -79,7 +79,7 @@ export function clusterText(answers: ClusterAnswers): string {
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
     ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
-    one('rm', { overcommit: '1.0', on_network_loss: 'migrate' }),
+    one('rm', { overcommit: '1.0', on_network_loss: 'migrate', trial_interval: '6h' }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

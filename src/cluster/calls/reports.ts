@@ -15,6 +15,7 @@ import { guestKey, PARTS, TextReport, UsageRecord } from '#src/cluster/ledger/gu
 import { HealthRecord, healthKey } from '#src/cluster/ledger/health-records.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import { PrerequisiteRecord, prerequisitesKey } from '#src/cluster/ledger/prerequisite-records.ts';
+import { TrialsRecord, trialsKey } from '#src/cluster/ledger/trial-records.ts';
 import { WarningsRecord, warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
 import { WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
 import { LOCKSPACES_KEY } from '#src/cluster/lockspaces/manager.ts';
@@ -76,6 +77,7 @@ export function reportKinds(
     stored(drbdKey(node), CopyRecords),
     stored(warningsKey(node), WarningsRecord, ({ warnings }) => warningsRecord(warnings)),
     stored(fitnessKey(node), FitnessRecord, (one) => fitnessRecord(one.boot, Object.entries(one.services))),
+    stored(trialsKey(node), TrialsRecord),
     ...PARTS.map((part) => ofGuest(guestKey('', part), TextReport)),
     ofGuest(guestKey('', 'usage'), UsageRecord),
     kind(LOCKSPACES_KEY, PLAIN_TEXT, deps.onLockspacesReport),

@@ -1,4 +1,5 @@
 /** `picket config diff`: computes the effect of pushing a file. */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigDiff, ConfigServiceDiff } from '#src/api/types/commands.ts';
 import type { Configuration, ReadFile } from '#src/cluster/base/configuration.ts';
@@ -6,7 +7,7 @@ import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import type { ServiceDelta } from '#src/config/delta.ts';
-import { took } from '#src/config/elapsed-time.ts';
+import { duration, took } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -99,6 +100,10 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
   if (before.onNetworkLoss !== after.onNetworkLoss)
     lines.push(`on_network_loss becomes ${after.onNetworkLoss ?? 'warn'}`);
+  if (before.trialInterval !== after.trialInterval)
+    lines.push(
+      `trial_interval ${after.trialInterval === undefined ? 'is removed' : `becomes ${duration(after.trialInterval)}`}`,
+    );
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
     lines.push('<rm> settings');
   return lines;

@@ -35,11 +35,13 @@ import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
+import type { StandbyCheck } from './standby-check.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
     Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
+  readonly standby: Pick<StandbyCheck, 'adopt'>;
   readonly disks: Pick<DiskManager, 'checker'>;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
@@ -159,6 +161,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         return {
           ...report,
           ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
+          ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
           ...(onlyWarns &&
             domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
         };
@@ -224,7 +227,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       ),
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
-      'guests-fit-here': (question) => fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo),
+      'guests-fit-here': (question) =>
+        deps.standby.adopt((trial) =>
+          fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo, trial),
+        ),
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;
         return guest === undefined ? {} : devicesHere(deps.ports, guest);

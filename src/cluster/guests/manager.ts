@@ -23,7 +23,7 @@ import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
-import { sweepStandIn } from '#src/preflight/guests/trial-start.ts';
+import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
@@ -35,15 +35,17 @@ import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
 import { createPeers, digestsOf } from './peers.ts';
+import { createStandbyCheck, type StandbyCheckDeps } from './standby-check.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports'>,
+  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'standby'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
-    Pick<GuestWarningsDeps, 'warn' | 'checked'> {
+    Pick<GuestWarningsDeps, 'warn'>,
+    Pick<StandbyCheckDeps, 'checked' | 'leaving'> {
   readonly node: NodeDeps;
   readonly disks: Pick<DiskManager, 'checker' | 'claimForHook'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
@@ -84,8 +86,21 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const ledger = (): Ledger => committedLedger(agreement());
   const epoch = (): Epoch | undefined => agreement().activeView?.epoch;
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
+  const liveXml = new Map<string, string | undefined>();
+  let unmanagedXml: ReadonlyMap<string, string> = new Map();
+  const standby = createStandbyCheck({
+    ...deps,
+    self,
+    ledger,
+    view: () => agreement().activeView,
+    ports: node.ports,
+    trialStart,
+    running: () => [...liveXml, ...unmanagedXml],
+    sendReport: (report) => deps.rpc().sendReport(report),
+  });
   const commands = createGuestCommands({
     ...deps,
+    standby,
     self: self.id,
     agents: node.agents,
     ports: node.ports,
@@ -127,12 +142,18 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     clock,
     log,
   });
-  const liveXml = new Map<string, string | undefined>();
   const storedDefinition = async (guest: string): Promise<string | undefined> => {
     const record = guestRecord(ledger(), guest);
     return record && store.obtain(record.digest);
   };
-  const meter = createMemoryMeter({ ports, stored: storedDefinition, live: (guest) => liveXml.get(guest) });
+  const meter = createMemoryMeter({
+    ports,
+    stored: storedDefinition,
+    live: (guest) => liveXml.get(guest),
+    foundUnmanaged(found) {
+      unmanagedXml = found;
+    },
+  });
   const memory = createMemoryWatch({
     self: self.id,
     config,
@@ -145,7 +166,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : meter(guestsOf(active))),
   });
   const networks = createGuestNetworks({ ports, guests: kept, definitionOf });
-  const warn = createGuestWarnings(deps);
+  const warn = createGuestWarnings({ ...deps, standby });
   const synchronizer = createSynchronizer({
     self: self.id,
     nodeName,
@@ -273,11 +294,13 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       await notes.begin();
       await notes.managed(config());
       synchronizer.start();
+      standby.start();
     },
     onReport: (key, report) => void record(key, report),
     follow() {
       memory.follow();
       if (state === undefined) return;
+      standby.follow();
       lifecycle.follow();
       synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
@@ -285,6 +308,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     stop() {
       memory.stop();
       synchronizer.stop();
+      standby.stop();
     },
   };
 }

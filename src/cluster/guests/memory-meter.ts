@@ -18,6 +18,8 @@ export interface MemoryMeterDeps {
   readonly stored: (guest: string) => Promise<string | undefined>;
   /** The XML of a managed guest that is running here. */
   readonly live: (guest: string) => string | undefined;
+  /** Receives the XML of the unmanaged guests that are running here, by name. */
+  readonly foundUnmanaged?: (guests: ReadonlyMap<string, string>) => void;
 }
 
 /** Never rejects. */
@@ -32,7 +34,7 @@ function reserveMiB(totalMiB: number): number {
   return Math.min(totalMiB / 4, 512 + totalMiB / 32);
 }
 
-export function createMemoryMeter({ ports, stored, live }: MemoryMeterDeps): MeasureMemory {
+export function createMemoryMeter({ ports, stored, live, foundUnmanaged }: MemoryMeterDeps): MeasureMemory {
   /** The sizes from the previous measurement, by XML, so that an idle node parses nothing. */
   let parsed = new Map<string, Size | undefined>();
   let previous = parsed;
@@ -73,12 +75,15 @@ export function createMemoryMeter({ ports, stored, live }: MemoryMeterDeps): Mea
     const listed = await virsh(['list', '--name']);
     const names = listed.kind === 'done' ? guestNames(listed.stdout) : [...unmanaged.keys()];
     const found = new Map<string, Size>();
+    const definitions = new Map<string, string>();
     for (const name of names.filter((one) => one !== DOM0 && !guests.has(one))) {
       const answer = listed.kind === 'done' ? await virsh(['dumpxml', '--domain', name]) : listed;
       const size = answer.kind === 'done' ? sizeOf(answer.stdout) : unmanaged.get(name);
       if (size !== undefined) found.set(name, size);
+      if (answer.kind === 'done') definitions.set(name, answer.stdout);
     }
     unmanaged = found;
+    foundUnmanaged?.(definitions);
     return [...found.values()];
   }
 

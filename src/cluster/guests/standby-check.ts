@@ -1,104 +1,369 @@
 /**
- * Checks whether this host could take over a guest that is running elsewhere. The full check starts several programs, so
- * it is repeated only if the guest's definition has changed, one of its paths has appeared or disappeared, or one of its
- * block devices has become read-only.
+ * Determines whether this host could take over the guests that run elsewhere, by direct checks and then by a trial start.
+ * Both start several programs, so they are repeated only after a change of the guest or the host, after a failure, and at
+ * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Files, Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
-import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
-import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
+import type { GuestFinding, GuestFit } from '#src/preflight/guests/guest-types.ts';
+import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
+import type { TrialVerdict, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { providedFor } from '#src/preflight/provided.ts';
+import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
+import { createHostObserver } from './host-observer.ts';
+import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
 import type { SyncContext } from './sync-context.ts';
+import { runsElsewhere } from './sync-rules.ts';
+import { isBusy, isServiced } from './trial-priority.ts';
+import { createTrialPublisher, type TrialPublisherDeps } from './trial-publisher.ts';
+import { createTrialQueue } from './trial-queue.ts';
+
+export interface StandbyCheckDeps extends Omit<TrialPublisherDeps, 'clock'> {
+  readonly config: () => ClusterConfig;
+  readonly ports: SyncContext['ports'] & { readonly files: Pick<Files, 'list'> };
+  readonly trialStart: typeof trialStart;
+  readonly leaving: () => boolean;
+  /** The live XML of the guests on this host. */
+  readonly running: () => Iterable<readonly [guest: string, xml: string | undefined]>;
+  /** Receives everything that prevents the guest from starting on this node or migrating to it. */
+  readonly checked: (guest: string, findings: readonly FitnessFinding[]) => void;
+}
 
 export interface StandbyCheck {
-  /** Returns the previous findings if the check is inconclusive. Never rejects. */
-  findings(context: SyncContext): Promise<readonly GuestFinding[]>;
-  forget(guest: string): void;
+  /** Whether the guest runs on another node, and may run on this one. */
+  isStandby(guest: string): boolean;
+  /** Checks the guest if necessary. Returns the findings about state that it would lose here. Never rejects. */
+  check(context: SyncContext): Promise<readonly GuestFinding[]>;
+  /** Replaces a check for which libvirt did not respond. `fault` is the cause, if that is known. */
+  unanswered(guest: string, fault?: FitnessFinding): void;
+  /** Runs the checks of `picket doctor` with a trial that yields as all others do, and adopts their results. */
+  adopt<T extends { readonly guests: readonly GuestFit[] }>(
+    inspect: (trial: typeof trialStart) => Promise<T>,
+  ): Promise<T>;
+  start(): void;
+  /** Must be called when the ledger has changed. */
+  follow(): void;
+  stop(): void;
 }
 
 interface Checked extends StandbyFit {
+  readonly definition: string;
+  /** The digest of the definition, the host's software, and the last failure of the guest here. */
+  readonly inputs: string;
   readonly digest: string;
+  readonly failure: Millis | undefined;
   /** The state of the paths before the check. */
   readonly observed: string;
   readonly at: Millis;
 }
 
+/** The state of a guest while this node is its standby. */
+interface Watched {
+  context?: SyncContext;
+  direct?: Checked | undefined;
+  conflicts: readonly GuestFinding[];
+  /** When the last check was completed, or this node became the standby. */
+  answeredAt: Millis;
+  /** Why no check has been completed since. */
+  silence?: string | undefined;
+  libvirtFault?: FitnessFinding | undefined;
+}
+
+/** What outlasts the guest's moves. The failures are identified by their time in the service's entry. */
+interface History {
+  ranHereAt?: Millis;
+  wasUnfit?: boolean;
+  judged?: Millis | undefined;
+  reproduced?: Millis | undefined;
+}
+
+const TICK: Millis = 5_000;
 const RECHECK: Millis = 60 * 60_000;
 /** The interval while a finding's repair would not be visible in the guest's paths. */
 const RECHECK_FAILED: Millis = 20_000;
-/** The guests share one inspection of all their paths for this long. */
-const OBSERVATION_AGE: Millis = 15_000;
-/** A process that hangs on dead storage may be unkillable, so an inspection that timed out is not repeated soon. */
-const TIMED_OUT_AGE: Millis = 2 * 60_000;
+/** The synchronizer has requested two checks in this time. */
+const STALE: Millis = 65_000;
+/** The limit for a guest that is waiting behind other guests whose checks do complete. */
+const STALE_IN_QUEUE: Millis = 10 * 60_000;
+/** A guest that has just left this host needs no proof until its first trial has had time to run. */
+const JUST_LEFT: Millis = 60_000;
+const LIBVIRT_SILENT = 'libvirt does not respond';
 
-export function createStandbyCheck(config: () => ClusterConfig): StandbyCheck {
-  const checked = new Map<string, Checked>();
-  let shared = { until: 0, asked: new Set<string>(), seen: new Map() as ReadonlyMap<string, Observation> };
+export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
+  const { config, ledger, ports } = deps;
+  const { clock } = ports;
+  const self = deps.self.id;
+  const watched = new Map<string, Watched>();
+  const histories = new Map<string, History>();
+  const requested = new Set<AbortController>();
+  const host = createHostObserver(ports);
+  const publisher = createTrialPublisher({ ...deps, clock });
+  const busy = (): boolean => deps.leaving() || isBusy(config(), ledger(), deps.view(), self);
+  const trials = createTrialQueue({
+    clock,
+    interval: () => config().trialInterval,
+    mustYield: () => busy() || isServiced(ledger(), self),
+    finished: report,
+  });
+  const loop = createLoop(clock, () => {
+    publish();
+    trials.follow();
+    return TICK;
+  });
+  let lastAnswer = 0;
 
-  /** Returns the state of each path, or undefined if the storage of one of them did not respond. */
-  async function observe(
-    { ports }: SyncContext,
-    paths: readonly string[],
-  ): Promise<readonly string[] | undefined> {
-    if (ports.clock.now() >= shared.until || !paths.every((path) => shared.asked.has(path))) {
-      const asked = new Set([...paths, ...[...checked.values()].flatMap((one) => pathsOf(one))]);
-      const seen = await inspectPaths(ports, [...asked]);
-      shared = {
-        asked,
-        seen,
-        until: ports.clock.now() + (seen.size < asked.size ? TIMED_OUT_AGE : OBSERVATION_AGE),
-      };
-    }
-    const states = paths.flatMap((path) => shared.seen.get(path)?.is ?? []);
-    return states.length === paths.length ? states : undefined;
+  const keptAs = (guest: string): KeptGuest | undefined => guestsOf(config()).get(guest);
+  const entryOf = (guest: string): ReturnType<typeof serviceEntry> =>
+    serviceEntry(ledger(), keptAs(guest)?.service ?? '');
+  const digestOf = (guest: string): string => guestRecord(ledger(), guest)?.digest ?? '';
+
+  function isStandby(guest: string): boolean {
+    const name = config().services.find(({ id }) => id === keptAs(guest)?.service)?.domain;
+    const domain = config().domains.find((one) => one.name === name);
+    const isEligible = domain?.restricted !== true || domain.members.some(({ node }) => node === self);
+    return isEligible && runsElsewhere(entryOf(guest), self);
   }
 
-  async function fullCheck(context: SyncContext, digest: string): Promise<StandbyFit | undefined> {
-    const definition = await context.store.read(digest);
-    if (definition === undefined) return undefined;
-    let isInconclusive = false;
+  function failureOf(guest: string): Millis | undefined {
+    const entry = entryOf(guest);
+    const here = entry === undefined ? [] : unrefutedFailures(entry).filter(({ node }) => node === self);
+    return here.length === 0 ? undefined : Math.max(...here.map(({ at }) => at));
+  }
+
+  function historyOf(guest: string): History {
+    const history = histories.get(guest) ?? {
+      reproduced: lastTrials(ledger(), self)?.guests.find((one) => one.guest === guest)?.reproduced,
+    };
+    histories.set(guest, history);
+    return history;
+  }
+
+  /** Undefined unless this node is the standby of the guest. */
+  function watch(guest: string): Watched | undefined {
+    if (isStandby(guest)) {
+      const state = watched.get(guest) ?? { conflicts: [], answeredAt: clock.now() };
+      watched.set(guest, state);
+      return state;
+    }
+    const entry = entryOf(guest);
+    if (entry === undefined) histories.delete(guest);
+    else if (entry.owner === self && ['started', 'migrating'].includes(entry.state))
+      histories.set(guest, { ranHereAt: clock.now() });
+    if (watched.delete(guest)) {
+      trials.want(guest);
+      deps.checked(guest, []);
+    }
+    return undefined;
+  }
+
+  /** Returns the current result of the direct checks, or why there is none. */
+  async function checkDirectly(context: SyncContext, last: Checked | undefined): Promise<Checked | string> {
+    const { guest } = context;
+    const [digest, failure] = [digestOf(guest), failureOf(guest)];
+    const current = last?.digest === digest ? last : undefined;
+    const definition = current?.definition ?? (await context.store.read(digest));
+    if (definition === undefined) return 'the definition has not arrived from the other nodes';
+    const inputs = `${digest} ${failure} ${await host.software(definition)}`;
+    const before = current && (await observe(current));
+    if (typeof before === 'string') return before;
+    if (current?.inputs === inputs && before?.join(' ') === current.observed) {
+      const readOnly = await Promise.all(current.writable.map((one) => isReadOnly(ports, one)));
+      if (!readOnly.includes(true) && clock.now() - current.at < intervalOf(current, before)) return current;
+    }
+    let isSilent = false;
     const virsh: Virsh = async (...args) => {
       const answer = await context.virsh(...args);
-      isInconclusive ||= answer.kind === 'silent';
+      isSilent ||= answer.kind === 'silent';
       return answer;
     };
-    const fit = await standbyFit(context.ports, virsh, definition, providedFor(config(), context.guest));
-    return isInconclusive ? undefined : fit;
+    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest));
+    if (isSilent) return LIBVIRT_SILENT;
+    if (fit === undefined) return 'the stored definition is invalid';
+    const states = before ?? (await observe(fit));
+    if (typeof states === 'string') return states;
+    // The paths of a new definition are known only after its check, and may have changed in between. Unless the check
+    // and the paths agree that nothing is missing, the result matches no later observation, so the check is repeated.
+    const isDoubtful = before === undefined && (preventsStart(fit.findings) || lacksPath(fit, states));
+    const observed = isDoubtful ? '' : states.join(' ');
+    return { ...fit, definition, inputs, digest, failure, observed, at: clock.now() };
+  }
+
+  async function observe(fit: StandbyFit): Promise<readonly string[] | string> {
+    const others = (): readonly string[] =>
+      [...watched.values()].flatMap(({ direct }) => (direct === undefined ? [] : pathsOf(direct)));
+    const found = await host.paths(pathsOf(fit), others);
+    return 'silent' in found ? `the storage of ${found.silent} does not respond` : found;
+  }
+
+  async function check(context: SyncContext): Promise<readonly GuestFinding[]> {
+    const { guest } = context;
+    const state = watch(guest);
+    if (state === undefined) return [];
+    const direct = await checkDirectly(context, state.direct);
+    const shortage = await hugePageShortage(context, ports.files);
+    if (watched.get(guest) !== state) return [];
+    state.context = context;
+    state.libvirtFault = undefined;
+    state.silence = typeof direct === 'string' ? direct : undefined;
+    if (typeof direct !== 'string') {
+      lastAnswer = clock.now();
+      state.answeredAt = lastAnswer;
+      state.direct = direct;
+      state.conflicts = [...resourceConflicts(guest, direct.definition, deps.running()), ...shortage];
+    }
+    const usable = typeof direct === 'string' || preventsStart(direct.findings) ? undefined : direct;
+    // A trial would only repeat a fault that is already known, or hang on the same storage.
+    if (usable !== undefined || typeof direct !== 'string' || isStale(state))
+      trials.want(
+        guest,
+        usable && { inputs: `${usable.inputs} ${usable.observed}`, run: trialOf(guest, usable) },
+      );
+    report(guest);
+    return (state.direct?.findings ?? []).filter(losesState);
+  }
+
+  function trialOf(guest: string, { definition }: Checked): (cancel: AbortSignal) => Promise<TrialVerdict> {
+    return async (cancel) => {
+      const uri = await libvirtUri(ports, keptAs(guest)?.resource.attributes ?? {});
+      return deps.trialStart(ports, uri, definition, providedFor(config(), guest), cancel);
+    };
+  }
+
+  function isStale({ answeredAt, silence }: Watched): boolean {
+    const isWaiting = silence === undefined && clock.now() - lastAnswer < STALE;
+    return clock.now() - answeredAt >= (isWaiting ? STALE_IN_QUEUE : STALE);
+  }
+
+  /** A fault stays until a later result replaces it, whereas a success applies only while it is current. */
+  function assess(guest: string, state: Watched): { findings: readonly FitnessFinding[]; trial: GuestTrial } {
+    const { direct, conflicts, libvirtFault } = state;
+    const { verdict, at = 0, isOutdated = true } = trials.result(guest) ?? {};
+    const found = [
+      ...(direct?.findings ?? []),
+      ...conflicts,
+      ...(verdict?.kind === 'failed' ? verdict.findings : []),
+    ];
+    const findings =
+      libvirtFault === undefined ? found.filter((one) => !losesState(one)).map(asFitness) : [libvirtFault];
+    const fault = findings.find(({ prevents }) => prevents === 'start');
+    if (fault !== undefined) return { findings, trial: { guest, state: 'failed' } };
+    const doubt = isStale(state)
+      ? (state.silence ?? 'the checks of the guests have stalled')
+      : verdict?.kind === 'inconclusive'
+        ? `a trial start was inconclusive: ${verdict.why}`
+        : undefined;
+    if (doubt !== undefined) {
+      const fix = 'find the cause with picket doctor';
+      const finding = { prevents: 'start', cause: doubt, fix, steps: [], unknown: true } as const;
+      return { findings: [...findings, finding], trial: { guest, state: 'unknown' } };
+    }
+    const isCurrent =
+      !isOutdated && direct?.digest === digestOf(guest) && direct.failure === failureOf(guest);
+    if (!isCurrent) return { findings, trial: { guest, state: 'pending' } };
+    if (verdict?.kind === 'unproven')
+      return { findings, trial: { guest, state: 'unsupported', why: verdict.why } };
+    return { findings, trial: { guest, state: 'proven', at } };
   }
 
   /**
-   * The paths of a new definition are known only after its check, and may have changed in between. Unless the check and
-   * the paths agree that nothing is missing, the result matches no later observation, so the check is repeated.
+   * The checks can refute a failed start or migration only if they detect its cause. That is assumed if they had a
+   * finding at the time, or have one in their first result after it.
    */
-  async function firstBaseline(context: SyncContext, fit: StandbyFit): Promise<string> {
-    const states = await observe(context, pathsOf(fit));
-    return states === undefined || preventsStart(fit) || lacksPath(fit, states) ? '' : states.join(' ');
+  function judgeFailure(guest: string, { state }: GuestTrial): void {
+    const history = historyOf(guest);
+    const failure = failureOf(guest);
+    const isConclusive = state !== 'pending' && state !== 'unknown';
+    const isUnfit = state === 'failed' || history.wasUnfit === true;
+    if (failure !== history.judged && (isUnfit || isConclusive)) {
+      history.judged = failure;
+      if (isUnfit) history.reproduced = failure;
+    }
+    if (isConclusive) history.wasUnfit = state === 'failed';
+  }
+
+  function report(guest: string): GuestTrial | undefined {
+    const state = watch(guest);
+    if (state === undefined) return undefined;
+    const { findings, trial } = assess(guest, state);
+    judgeFailure(guest, trial);
+    deps.checked(guest, findings);
+    const { ranHereAt = -Infinity, reproduced } = historyOf(guest);
+    if (trial.state === 'pending' && clock.now() - ranHereAt < JUST_LEFT) return undefined;
+    return reproduced === undefined ? trial : { ...trial, reproduced };
+  }
+
+  function publish(isRequested = false): void {
+    // Without a view, no checks are requested.
+    if (deps.view() === undefined) for (const state of watched.values()) state.answeredAt = clock.now();
+    const guests = [...new Set([...guestsOf(config()).keys(), ...histories.keys()])];
+    const results = guests.flatMap((guest) => report(guest) ?? []);
+    if (guests.length > 0) publisher.offer(results, isRequested);
   }
 
   return {
-    async findings(context) {
-      const { guest, ports } = context;
-      const digest = guestRecord(context.ledger(), guest)?.digest ?? '';
-      const last = checked.get(guest);
-      const current = last?.digest === digest ? last : undefined;
-      const states = current === undefined ? [] : await observe(context, pathsOf(current));
-      if (states === undefined) return last?.findings ?? [];
-      const observed = states.join(' ');
-      const readOnly = await Promise.all((current?.writable ?? []).map((one) => isReadOnly(ports, one)));
-      const isUnchanged = current?.observed === observed && !readOnly.includes(true);
-      if (isUnchanged && ports.clock.now() - current.at < intervalOf(current, states))
-        return current.findings;
-      const fit = await fullCheck(context, digest);
-      if (fit === undefined) return last?.findings ?? [];
-      const baseline = current === undefined ? await firstBaseline(context, fit) : observed;
-      checked.set(guest, { ...fit, digest, observed: baseline, at: ports.clock.now() });
-      return fit.findings;
+    isStandby,
+    async check(context) {
+      const before = report(context.guest)?.state;
+      const findings = await check(context);
+      // A repaired guest must not appear ready before its trial.
+      if (before === 'failed' && report(context.guest)?.state === 'pending') publish();
+      return findings;
     },
-    forget: (guest) => void checked.delete(guest),
+    unanswered(guest, fault) {
+      const state = watch(guest);
+      if (state === undefined) return;
+      state.silence = LIBVIRT_SILENT;
+      state.libvirtFault = fault ?? state.libvirtFault;
+      trials.want(guest);
+      report(guest);
+    },
+    async adopt(inspect) {
+      const verdicts = new Map<string, TrialVerdict>();
+      const found = await inspect(async (given, uri, definition, provided, limit, cache) => {
+        const cancel = new AbortController();
+        if (busy()) cancel.abort();
+        requested.add(cancel);
+        const signal = AbortSignal.any([cancel.signal, ...(limit === undefined ? [] : [limit])]);
+        const verdict = await deps.trialStart(given, uri, definition, provided, signal, cache);
+        requested.delete(cancel);
+        if (!signal.aborted) verdicts.set(definition, verdict);
+        return verdict;
+      });
+      host.expire();
+      for (const { name, findings } of found.guests) {
+        const state = watch(name);
+        if (state?.context === undefined) continue;
+        const { direct } = state;
+        if (direct !== undefined && preventsStart(direct.findings) !== preventsStart(findings))
+          state.direct = { ...direct, at: -Infinity };
+        await check(state.context);
+        const verdict = verdicts.get(state.direct?.definition ?? '');
+        if (verdict !== undefined) trials.record(name, verdict);
+      }
+      if (watched.size > 0) publish(true);
+      return found;
+    },
+    start: loop.start,
+    follow() {
+      if (requested.size > 0 && busy()) for (const cancel of requested) cancel.abort();
+      trials.follow();
+      publisher.follow();
+    },
+    stop() {
+      for (const cancel of requested) cancel.abort();
+      loop.stop();
+      trials.stop();
+      publisher.stop();
+    },
   };
 }
 
@@ -106,8 +371,16 @@ function pathsOf({ required, indicators }: StandbyFit): readonly string[] {
   return [...required, ...indicators];
 }
 
-function preventsStart({ findings }: StandbyFit): boolean {
-  return findings.some(({ stops }) => stops === 'start');
+function losesState({ stops, severity }: GuestFinding): boolean {
+  return stops === 'start' && severity === 'warning';
+}
+
+function preventsStart(findings: readonly GuestFinding[]): boolean {
+  return findings.some(({ stops, severity }) => stops === 'start' && severity === 'error');
+}
+
+function asFitness({ stops, text, fix, steps = [] }: GuestFinding): FitnessFinding {
+  return { prevents: stops, cause: text, fix, steps };
 }
 
 function lacksPath({ required }: StandbyFit, states: readonly string[]): boolean {
@@ -115,5 +388,6 @@ function lacksPath({ required }: StandbyFit, states: readonly string[]): boolean
 }
 
 function intervalOf(fit: StandbyFit, states: readonly string[]): Millis {
-  return preventsStart(fit) && !lacksPath(fit, states) ? RECHECK_FAILED : RECHECK;
+  const hasFinding = fit.findings.some(({ stops }) => stops === 'start');
+  return hasFinding && !lacksPath(fit, states) ? RECHECK_FAILED : RECHECK;
 }

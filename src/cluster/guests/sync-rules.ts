@@ -5,8 +5,10 @@
  * reports no event for a snapshot, so its files are polled. Snapshot metadata, UEFI variables and the TPM belong to the
  * node that ran the guest last.
  */
+
 import type { GuestRecord, UsageRecord, UsedDisk } from '#src/cluster/ledger/guest-records.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { Baseline } from './baselines.ts';
 
 export interface DefinitionFacts {
@@ -107,4 +109,10 @@ export function supersededDisks(
   return differingDisks(file, cluster).filter(
     (target) => known.includes(target) || unchanged.some((one) => one.target === target),
   );
+}
+
+const RUNNING_STATES = ['started', 'migrating', 'checking', 'stopping'];
+
+export function runsElsewhere(entry: ServiceEntry | undefined, self: number): boolean {
+  return entry !== undefined && entry.owner !== self && RUNNING_STATES.includes(entry.state);
 }

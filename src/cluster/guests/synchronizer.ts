@@ -14,6 +14,7 @@ import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { createLibvirtFiles } from './libvirt-files.ts';
 import type { Purpose, SyncContext, SyncDeps } from './sync-context.ts';
 import { type SyncResult, syncGuest } from './sync-guest.ts';
+import { runsElsewhere } from './sync-rules.ts';
 
 export interface SynchronizerDeps extends SyncDeps {
   readonly guests: () => ReadonlyMap<string, KeptGuest>;
@@ -46,7 +47,6 @@ const POLL: Millis = 1_000;
 const REFRESH: Millis = 30_000;
 /** The shorter interval that applies to a running guest with firmware state, and after a round that failed. */
 const REFRESH_SOON: Millis = 5_000;
-const RUNNING_STATES = ['started', 'migrating', 'checking', 'stopping'];
 
 interface Tracked {
   readonly enqueue: Queue;
@@ -90,8 +90,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       } = kept;
       const virsh = await libvirtOf(deps.ports, attributes);
       const entry = serviceEntry(deps.ledger(), service);
-      const isElsewhere =
-        entry !== undefined && entry.owner !== deps.self && RUNNING_STATES.includes(entry.state);
+      const isElsewhere = runsElsewhere(entry, deps.self);
       const hasFile = (attributes['xmlfile'] ?? '') !== '' || (attributes['path'] ?? '') !== '';
       const ranElsewhere = isElsewhere || ![0, deps.self].includes(entry?.lastOwner ?? 0);
       const maySupply = purpose === 'start' || (purpose === 'flush' && !ranElsewhere);
@@ -103,7 +102,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
         virsh,
         hasFile,
         maySupply,
-        runsOn: isElsewhere ? entry.owner : undefined,
+        runsOn: isElsewhere ? entry?.owner : undefined,
       });
     });
   }

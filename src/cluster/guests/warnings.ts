@@ -7,16 +7,14 @@ import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { isSocketEnabled, libvirtDaemon } from '#src/libvirt/units.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
-import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { hasManagedSave } from '#src/preflight/guests/host-bound-state.ts';
 import { definitionFile, definitionWithPasswords } from '#src/preflight/guests/local-definition.ts';
-import { createStandbyCheck } from './standby-check.ts';
+import type { StandbyCheck } from './standby-check.ts';
 import { correctedFile } from './start-check.ts';
 import type { SyncContext } from './sync-context.ts';
 import type { SyncResult } from './sync-guest.ts';
@@ -26,8 +24,7 @@ import type { SynchronizerDeps } from './synchronizer.ts';
 export interface GuestWarningsDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
   /** Sets or clears a persistent warning for this node. */
   readonly warn: (about: string, warning: Condition | undefined) => void;
-  /** Receives everything that prevents the guest from starting on this node or migrating to it. */
-  readonly checked: (guest: string, findings: readonly FitnessFinding[]) => void;
+  readonly standby: Pick<StandbyCheck, 'isStandby' | 'check' | 'unanswered'>;
 }
 
 /** Installing an update restarts libvirt, which must not cause a warning. */
@@ -35,7 +32,7 @@ const LIBVIRT_GRACE: Millis = 10_000;
 
 export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['polled'] {
   const shown = new Map<string, number>();
-  const standby = createStandbyCheck(deps.config);
+  const { standby } = deps;
   /** When libvirt first failed to respond about each guest, monotonic ms. */
   const silentSince = new Map<string, Millis>();
   const waiting = new Map<string, Parameters<SynchronizerDeps['polled']>[1]>();
@@ -46,44 +43,25 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
     shown.set(guest, warnings.length);
   }
 
-  function isStandby(context: SyncContext): boolean {
-    return context.runsOn !== undefined && isEligible(deps.config(), context);
-  }
-
-  /** Reports a libvirt that is not running. One that is only slow leaves the previous findings in place. */
+  /** Reports a libvirt that is not running. One that is only slow makes the readiness unknown after a while. */
   async function checkLibvirt(context: SyncContext): Promise<void> {
     const { guest, ports } = context;
-    if (!isStandby(context)) return deps.checked(guest, []);
+    if (!standby.isStandby(guest)) return;
     const since = silentSince.get(guest) ?? ports.clock.now();
     silentSince.set(guest, since);
     if (ports.clock.now() - since < LIBVIRT_GRACE) return;
     const answer = await context.virsh(['domstate', '--domain', guest]);
-    if (answer.kind !== 'silent' || answer.late) return;
-    deps.checked(guest, [await libvirtDown(ports.files, answer.missing)]);
+    const isDown = answer.kind === 'silent' && !answer.late;
+    standby.unanswered(guest, isDown ? await libvirtDown(ports.files, answer.missing) : undefined);
   }
 
   /** Reports what the guest would lack if it moved to this node. Returns the warnings about state that it would lose. */
   async function asStandby(context: SyncContext): Promise<readonly Condition[]> {
     const { guest, nodeName } = context;
-    if (!isStandby(context)) {
-      standby.forget(guest);
-      deps.checked(guest, []);
-      return [];
-    }
-    const findings = await standby.findings(context);
-    const losesState = ({ stops, severity }: GuestFinding): boolean =>
-      stops === 'start' && severity === 'warning';
-    deps.checked(
-      guest,
-      findings
-        .filter((finding) => !losesState(finding))
-        .map(({ stops, text, fix, steps = [] }) => ({ prevents: stops, cause: text, fix, steps })),
+    if (!standby.isStandby(guest)) return [];
+    const warnings = (await standby.check(context)).map(({ text, fix }) =>
+      condition('guest.host-unfit', { guest, node: nodeName, cause: text, fix, canStart: true }),
     );
-    const warnings = findings
-      .filter(losesState)
-      .map(({ text, fix }) =>
-        condition('guest.host-unfit', { guest, node: nodeName, cause: text, fix, canStart: true }),
-      );
     const usage = usageRecord(context.ledger(), guest);
     if (usage === undefined || usage.consoles.length === 0 || context.hasFile) return warnings;
     const own = await definitionWithPasswords(context.virsh, guest);
@@ -141,11 +119,8 @@ export function createGuestWarnings(deps: GuestWarningsDeps): SynchronizerDeps['
   async function drain(): Promise<void> {
     for (const [guest, round] of waiting) {
       if (round?.result.silent === undefined) silentSince.delete(guest);
-      if (round === undefined) {
-        show(guest, []);
-        standby.forget(guest);
-        deps.checked(guest, []);
-      } else if (round.result.silent === undefined) show(guest, await find(round.context, round.result));
+      if (round === undefined) show(guest, []);
+      else if (round.result.silent === undefined) show(guest, await find(round.context, round.result));
       else await checkLibvirt(round.context);
       const next = waiting.get(guest);
       waiting.delete(guest);
@@ -190,10 +165,4 @@ async function libvirtDown(
   const { text: fix, steps } =
     advise`run on this host: ${{ command: ['systemctl', 'start', ...sockets, daemon] }}`;
   return { prevents: 'start', cause: 'libvirt is not running', fix, steps };
-}
-
-function isEligible({ services, domains }: ClusterConfig, { service, self }: SyncContext): boolean {
-  const name = services.find(({ id }) => id === service)?.domain;
-  const domain = domains.find((one) => one.name === name);
-  return domain?.restricted !== true || domain.members.some(({ node }) => node === self);
 }

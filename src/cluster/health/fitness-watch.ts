@@ -55,6 +55,15 @@ const CONFIRM_MS: Millis = 3_000;
 const LONGEST_INTERVAL_MS: Millis = 10 * 60_000;
 const STORED_WITHIN_MS: Millis = 2_000;
 const NAMES_SHOWN = 3;
+/** A single timeout may only mean that the host was busy. */
+const TOLERATED_TIMEOUTS = 1;
+const TIMED_OUT: FitnessFinding = {
+  prevents: 'start',
+  cause: 'the checks of this host keep timing out',
+  fix: 'find the cause with picket doctor',
+  steps: [],
+  unknown: true,
+};
 
 export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   const { self, boot, clock, nodeName: node } = deps;
@@ -63,6 +72,8 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   let confirmed: readonly Unmet[] | undefined;
   let record: FitnessRecord | undefined;
   let interval = INTERVAL_MS;
+  /** The number of consecutive checks that have timed out. */
+  let timeouts = 0;
   let timer: Cancel = () => {};
   let run = 0;
   let isRunning = false;
@@ -97,7 +108,9 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       const service = kept.get(guest)?.service;
       return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
     });
-    const byService = Map.groupBy([...ofServices(unmet), ...ofGuests], ([service]) => service);
+    const doubts =
+      timeouts > TOLERATED_TIMEOUTS ? config.services.map(({ id }) => [id, named(TIMED_OUT)] as const) : [];
+    const byService = Map.groupBy([...ofServices(unmet), ...ofGuests, ...doubts], ([service]) => service);
     return fitnessRecord(
       boot,
       [...byService].map(([service, all]) => [service, all.map(([, finding]) => finding)]),
@@ -123,6 +136,9 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
       confirmed = found;
       publish();
     }
+    const wasUnknown = timeouts > TOLERATED_TIMEOUTS;
+    timeouts = timedOut ? timeouts + 1 : 0;
+    if (wasUnknown !== timeouts > TOLERATED_TIMEOUTS) publish();
     seen = found;
     const pause = sameJson(found, confirmed) ? interval : CONFIRM_MS;
     interval = timedOut ? Math.min(2 * interval, LONGEST_INTERVAL_MS) : INTERVAL_MS;

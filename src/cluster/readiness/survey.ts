@@ -18,16 +18,18 @@ import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
+import { clusterTrials, type GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { restoreStorage } from '#src/conditions/remedies.ts';
 import { run } from '#src/conditions/step.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
-import { failureStanding, failureSummary, lastFailedStarts } from '#src/resources/rules/failed-starts.ts';
+import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -47,6 +49,8 @@ export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
   entry(service: ServiceConfig): ServiceEntry;
   /** Why the service would not start on the member, regardless of the other services. */
   obstacle(node: NodeId, service: ServiceConfig): Cause | undefined;
+  /** Why it is not known whether the service would start on the member. The cause is `pending`. */
+  doubt(node: NodeId, service: ServiceConfig): Cause | undefined;
   unhealthy(node: NodeId, check: string): HealthFinding | undefined;
   networks(node: NodeId, service: ServiceConfig): readonly NetworkState[];
   memory(node: NodeId): NodeMemory | undefined;
@@ -57,6 +61,8 @@ export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
   /** Whether DRBD or the lock manager suspends the service's I/O from the loss of `node` until it has been fenced. */
   awaitsFenceOf(node: NodeId, service: ServiceConfig): boolean;
 }
+
+const UNKNOWN = { pending: true, unknown: true } as const;
 
 export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
   return { ...(text !== '' && { fix: text }), ...(steps.length > 0 && { steps }) };
@@ -69,20 +75,41 @@ export function createSurvey(input: SurveyInput): Survey {
   const entry = (service: ServiceConfig): ServiceEntry =>
     serviceEntry(ledger, service.id) ?? newEntry(service, now);
 
-  /** Placement retries such a node, but the start is likely to fail again. */
-  function failedStart(node: NodeId, service: ServiceConfig): Cause | undefined {
-    const current = entry(service);
-    const failure = failureStanding({ ...current, failedOn: lastFailedStarts(current) }, node, now);
-    if (failure?.recent !== true) return undefined;
+  const trials = clusterTrials(ledger, view);
+  const guests = guestsOf(config);
+  const trialsOn = (node: NodeId, { id }: ServiceConfig): readonly GuestTrial[] =>
+    (trials.get(node) ?? []).filter(({ guest }) => guests.get(guest)?.service === id);
+
+  /**
+   * Placement retries such a node, but the failure is likely to recur. If the node's checks have reproduced it, their
+   * current result applies instead.
+   */
+  function failure(node: NodeId, service: ServiceConfig, isStart: boolean): Cause | undefined {
+    const { id } = service;
+    const found = unrefutedFailures(entry(service)).find(
+      (one) => one.node === node && (one.atStart === true) === isStart,
+    );
+    if (found === undefined || trialsOn(node, service).some(({ reproduced = 0 }) => reproduced >= found.at))
+      return undefined;
     const name = nameOfNode(config.nodes, node);
-    return {
-      kind: 'failed-start',
-      node: name,
-      text: `${service.id} recently failed to start on ${name} (${failureSummary(failure)})`,
-      ...fixedBy(
-        advise`correct the cause on ${name}, then test with: ${picket('relocate', service.id, name)}`,
-      ),
-    };
+    const hasGuest = [...guests.values()].some((guest) => guest.service === id);
+    const test = picket(hasGuest || !isStart ? 'move' : 'relocate', id, name);
+    const about = { node: name, ...fixedBy(advise`correct the cause, then test with: ${test}`) };
+    // A migration can also fail for reasons that do not affect a start.
+    return isStart
+      ? { kind: 'failed-start', text: `the last start of ${id} on ${name} failed (${found.why})`, ...about }
+      : {
+          kind: 'failed-migration',
+          text: `the last migration of ${id} to ${name} failed (${found.why})`,
+          ...about,
+          ...UNKNOWN,
+        };
+  }
+
+  function untried(id: NodeId, service: ServiceConfig): Cause | undefined {
+    if (!trialsOn(id, service).some(({ state }) => state === 'pending')) return undefined;
+    const node = nameOfNode(config.nodes, id);
+    return { kind: 'host', node, text: `${node} has not finished its trial starts`, pending: true };
   }
 
   function copyOn(node: NodeId, service: ServiceConfig): Unready | undefined {
@@ -98,7 +125,9 @@ export function createSurvey(input: SurveyInput): Survey {
     ports,
     members: [...members.keys()],
     entry,
-    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
+    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failure(node, service, true),
+    doubt: (node, service) =>
+      members.get(node)?.doubt(service) ?? failure(node, service, false) ?? untried(node, service),
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
     networks: (node, { id }) => members.get(node)?.networks(id) ?? [],
     memory: (node) => members.get(node)?.memory,
@@ -120,6 +149,7 @@ export function createSurvey(input: SurveyInput): Survey {
 interface MemberSurvey {
   readonly memory: NodeMemory | undefined;
   obstacle(service: ServiceConfig): Cause | undefined;
+  doubt(service: ServiceConfig): Cause | undefined;
   unhealthy(check: string): HealthFinding | undefined;
   networks(service: string): readonly NetworkState[];
   disks(service: string): Unready | undefined;
@@ -169,17 +199,18 @@ function surveyMember({ id, incarnation }: Member, { config, ledger, agents }: S
     );
   }
 
-  function host({ id: service }: ServiceConfig): Cause | undefined {
+  function host({ id: service }: ServiceConfig, isUnknown = false): Cause | undefined {
     const [finding] = findings[service] ?? [];
-    if (finding?.prevents !== 'start') return undefined;
+    if (finding?.prevents !== 'start' || (finding.unknown === true) !== isUnknown) return undefined;
     const { cause, fix, steps } = finding;
     const text = mentions(cause, node) ? cause : `on ${node}, ${cause}`;
-    return { kind: 'host', node, text, ...fixedBy({ text: fix, steps }) };
+    return { kind: 'host', node, text, ...fixedBy({ text: fix, steps }), ...(isUnknown && UNKNOWN) };
   }
 
   return {
     memory: memoryOf(ledger, id),
     obstacle: (service) => unavailable ?? data(service) ?? storage(service) ?? host(service),
+    doubt: (service) => host(service, true),
     unhealthy: (check) => healthFinding(health, boot, check),
     networks: (service) => networksOf(health, boot, service),
     disks: (service) => disks?.[service],

@@ -108,7 +108,16 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
     .flatMap((service) =>
       networkCauses(survey, service, ownerOf(index, service)).map((cause) => ({ cause, id: service.id })),
     );
-  const causes = [...memoryCauses(survey, index, short), ...merged([...refusals, ...cutOff])];
+  // A doubt does not affect placement, and must not hide a known problem of the same service.
+  const doubts = affected
+    .filter(
+      (service) => !unplaced.includes(service) && ![...short, ...cutOff].some(({ id }) => id === service.id),
+    )
+    .flatMap((service) => {
+      const cause = survey.doubt(ownerOf(index, service), service);
+      return cause === undefined ? [] : { cause, id: service.id };
+    });
+  const causes = [...memoryCauses(survey, index, short), ...merged([...refusals, ...cutOff, ...doubts])];
   return { affected: ids, bound: bound.map(({ id }) => id), causes, moves };
 }
 

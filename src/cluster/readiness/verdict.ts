@@ -34,7 +34,7 @@ export interface Observations {
 
 export interface VerdictInput extends SurveyInput, Observations, Pick<FencingInput, 'self' | 'devices'> {}
 
-/** The state is never `unknown`, which depends on how long the result has been `checking`. */
+/** The caller changes `checking` to `unknown` if it lasts too long. */
 export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
   const { config } = input;
   const survey = createSurvey(input);
@@ -58,6 +58,9 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
       ({ pending, services }) => !pending && (services.length === 0 || services.some((id) => !open.has(id))),
     );
     if (known.length === 0) {
+      const unknown = all.filter((cause) => cause.unknown);
+      if (unknown.length > 0)
+        return { node: node.name, state: 'unknown', down: [], bound, causes: unknown, moves };
       const causes = all.filter(({ pending }) => pending);
       const state = causes.length > 0 || input.isEarly ? 'checking' : 'ready';
       return { node: node.name, state, down: [], bound, causes, moves };

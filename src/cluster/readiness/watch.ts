@@ -35,7 +35,7 @@ const EXPECTED_WITHIN_MS: Millis = 60_000;
 /** A change that is undone sooner, as during a migration or a restart, causes no event. */
 const LASTING_MS: Millis = 20_000;
 const CHECK_INTERVAL_MS: Millis = 5_000;
-/** The result also depends on the time, because failed starts are forgotten. */
+/** The result also depends on the time, because the retry delays of placement expire. */
 const REUSE_MS: Millis = 60_000;
 
 export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
@@ -44,6 +44,8 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
   let renewedAt: Millis = 0;
   let cached: { readonly key: readonly unknown[]; readonly nodes: readonly NodeReadiness[] } | undefined;
   let pendingSince: Millis | undefined;
+  /** The smallest number of guests that have been waiting for a trial start since `pendingSince`. */
+  let fewestUntried = Infinity;
   /** The problems as a string that is empty if there are none. A cluster that starts out ready causes no event. */
   let latest = { problems: '', since: 0 };
   let announced = { problems: '', asCoordinator: false };
@@ -135,7 +137,12 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
 
   function check(): Millis {
     const readiness = current();
-    pendingSince = readiness?.nodes.some(isPending) ? (pendingSince ?? clock.now()) : undefined;
+    const isWaiting = readiness?.nodes.some(isPending) === true;
+    const untried = untriedServices(readiness);
+    // The trial starts of many guests take more than a minute, so they are late only if they make no progress.
+    const hasAdvanced = untried > 0 && untried < fewestUntried;
+    pendingSince = isWaiting ? ((hasAdvanced ? undefined : pendingSince) ?? clock.now()) : undefined;
+    fewestUntried = untried > 0 ? Math.min(untried, fewestUntried) : Infinity;
     if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };
     else announce(readiness);
     return CHECK_INTERVAL_MS;
@@ -161,7 +168,12 @@ function overall(nodes: readonly NodeReadiness[]): Readiness {
 }
 
 function isPending({ causes }: NodeReadiness): boolean {
-  return causes.some(({ pending }) => pending);
+  return causes.some(({ pending, unknown }) => pending && !unknown);
+}
+
+function untriedServices(readiness: Readiness | undefined): number {
+  const causes = (readiness?.nodes ?? []).flatMap((one) => one.causes);
+  return causes.flatMap(({ kind, pending, services }) => (kind === 'host' && pending ? services : [])).length;
 }
 
 /** Omits services and figures, so that a problem is not reported again whenever a service moves or a resync advances. */

@@ -59,6 +59,7 @@ import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
 import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
+import { trialsField } from './trials.ts';
 import { unstoredWarnings } from './unstored.ts';
 import { publishedByPeers } from './warnings.ts';
 
@@ -337,7 +338,10 @@ function offlineReason(
 
 function showServices(input: StatusInput): readonly ServiceStatus[] {
   const { config, view, ledger, quorum } = input;
-  const services = config.services.map(({ id }) => showService(id, input));
+  const trials = trialsField(config, ledger, view);
+  const services = config.services
+    .map(({ id }) => showService(id, input))
+    .map((one) => ({ ...one, ...trials(one) }));
   const at = view === undefined || !quorum.quorate ? lastChange(ledger) : undefined;
   if (at === undefined) return services;
   // A service that needs a cleanup keeps its state and its remedy, because the cleanup does not require quorum.

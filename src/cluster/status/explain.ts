@@ -76,7 +76,8 @@ export function explainService(deps: ExplainDeps, service: string): ExplainResul
 function findingsOn(ledger: Ledger, node: NodeId, service: string): readonly string[] {
   const findings = fitnessOf(ledger, node, nodeRecord(ledger, node).incarnation?.boot)[service] ?? [];
   return findings.map(
-    ({ prevents, cause }) => `a ${prevents === 'start' ? 'start' : 'live migration'} would fail (${cause})`,
+    ({ prevents, cause, unknown }) =>
+      `a ${prevents === 'start' ? 'start' : 'live migration'} ${unknown ? 'may' : 'would'} fail (${cause})`,
   );
 }
 

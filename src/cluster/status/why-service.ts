@@ -14,6 +14,7 @@ import { mentions } from '#src/conditions/format.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { correctFile, restoreStorage } from '#src/conditions/remedies.ts';
+import { trialText } from '#src/conditions/trials.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -40,7 +41,17 @@ export function whyService(service: ServiceConfig, input: WhyInput, explained: E
     because: [`its storage has failed: ${fault.why}`, ...found.because],
     next: [restoreStorage(nameOf(entry.owner, input)), ...found.next],
   };
-  return { about: 'service', name: service.id, ...found, ...stall, known: serviceFacts(entry, input) };
+  const trials = (status.services.find(({ id }) => id === service.id)?.trials ?? []).map((one) => ({
+    at: one.at ?? status.at,
+    text: trialText(one),
+  }));
+  return {
+    about: 'service',
+    name: service.id,
+    ...found,
+    ...stall,
+    known: [...serviceFacts(entry, input), ...trials].toSorted((a, b) => a.at - b.at),
+  };
 }
 
 interface Case {
@@ -296,6 +307,12 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
     });
   for (const { node, at, why } of notTo)
     facts.push({ at, text: `migration to ${nameOf(node, input)} failed: ${why}` });
+  for (const { node, at, why, atStart } of entry.clearedFailures ?? [])
+    if (![...failedOn, ...notTo].some((one) => one.at === at))
+      facts.push({
+        at,
+        text: `${atStart ? 'start on' : 'migration to'} ${nameOf(node, input)} failed: ${why}`,
+      });
   // Include the fence that the service is waiting for, or the one that moved it to its node.
   const gone = mayRunOn(entry).find((node) => nodeRecord(input.ledger, node).standing === 'lost');
   const left = gone ?? (lastOwner === owner ? 0 : lastOwner);

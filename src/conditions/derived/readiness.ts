@@ -8,7 +8,11 @@ import { type State, state } from './state.ts';
 export function readinessStates(status: StatusDocument): readonly State[] {
   const { readiness, view } = status;
   if (readiness === undefined || view?.quorate !== true) return [];
-  if (readiness.state === 'unknown') return [state('failover.unknown', readinessSummary(readiness), {})];
+  if (readiness.state === 'unknown') {
+    const causes = readiness.nodes.flatMap((one) => (one.state === 'unknown' ? one.causes : []));
+    const facts = causes.some(({ unknown }) => unknown) ? { causes } : {};
+    return [state('failover.unknown', readinessSummary(readiness), facts, causes[0]?.steps)];
+  }
   return readiness.nodes.flatMap((outcome) => {
     if (outcome.state !== 'not-ready') return [];
     const { node } = outcome;

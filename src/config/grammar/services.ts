@@ -276,6 +276,11 @@ export const RM = element(
       "The response when a guest's network loses its uplink. `warn` reports it, and keeps other guests from moving there. `migrate` also migrates the guest live to a node that has an uplink. `ignore` disables the monitoring. See [Networks](guests.md#networks).",
       'warn',
     ),
+    trial_interval: may(
+      time(60 * SECOND, DAY),
+      "How often each guest's trial start is repeated on its standby nodes. See [Trial starts](guests.md#trial-starts).",
+      'only after a change',
+    ),
     read_as: may(
       choice(...READ_AS),
       "Selects Picket's or rgmanager's semantics for `priority`, `exclusive`, `depend` and a missing `nofailback`. See [Picket or rgmanager](#picket-or-rgmanager).",

@@ -38,6 +38,7 @@ export async function fitsHere(
   { guests }: FitQuestion,
   node: string,
   providedTo: (guest: string) => Provided | undefined = () => undefined,
+  trial: typeof trialStart = trialStart,
 ): Promise<HostFits> {
   const local = await hostUri(ports.files);
   const virsh = virshAt(ports, local);
@@ -62,7 +63,7 @@ export async function fitsHere(
     const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
     const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
     const verdict = isOff
-      ? await trialStart(ports, local, guest.definition, provided, late.signal, trials)
+      ? await trial(ports, local, guest.definition, provided, late.signal, trials)
       : undefined;
     fits.push({
       name,

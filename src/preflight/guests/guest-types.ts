@@ -127,6 +127,8 @@ export interface GuestReport {
   readonly staysWithoutUplink?: boolean;
   /** A disk is on NFSv4, so a failover waits for the lease of the failed host. */
   readonly waitsForLease?: boolean;
+  /** The guest is managed, and its trial start is repeated only after a change. */
+  readonly noPeriodicTrial?: boolean;
 }
 
 export interface GuestNode {

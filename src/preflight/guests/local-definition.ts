@@ -23,7 +23,14 @@ export async function libvirtOf(
   ports: GuestPorts,
   attributes: Readonly<Record<string, string>>,
 ): Promise<Virsh> {
-  return virshAt(ports, hypervisorUri(attributes) ?? (await hostUri(ports.files)), TIMEOUT);
+  return virshAt(ports, await libvirtUri(ports, attributes), TIMEOUT);
+}
+
+export async function libvirtUri(
+  ports: GuestPorts,
+  attributes: Readonly<Record<string, string>>,
+): Promise<string> {
+  return hypervisorUri(attributes) ?? hostUri(ports.files);
 }
 
 /** A guest's definitions in the local libvirt, without console passwords. */

@@ -29,13 +29,17 @@ export function failureSummary({ why, atStart }: Failure): string {
   return atStart === true ? why : legacy.withoutStart(why);
 }
 
-/** The last failed start on each node since the service last ran there, even if a command has cleared it. */
-export function lastFailedStarts({
+/**
+ * The last failed start (`atStart`) and the last failed migration for each node since the service last ran there, even
+ * if placement has forgotten them.
+ */
+export function unrefutedFailures({
   failedOn,
+  notTo = [],
   clearedFailures = [],
-}: Pick<ServiceEntry, 'failedOn' | 'clearedFailures'>): readonly Failure[] {
-  const starts = [...clearedFailures, ...failedOn].filter(({ atStart }) => atStart === true);
-  return [...new Map(starts.map((failure) => [failure.node, failure])).values()];
+}: Pick<ServiceEntry, 'failedOn' | 'notTo' | 'clearedFailures'>): readonly Failure[] {
+  const all = [...clearedFailures, ...failedOn.filter(({ atStart }) => atStart === true), ...notTo];
+  return [...new Map(all.map((failure) => [`${failure.node} ${failure.atStart}`, failure])).values()];
 }
 
 /**

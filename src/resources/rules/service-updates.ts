@@ -7,7 +7,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
-import { diskConflict, failureReason, lastFailedStarts } from './failed-starts.ts';
+import { diskConflict, failureReason, unrefutedFailures } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
 import { byOperator, causeOf, pausedOn } from './service-record.ts';
 
@@ -146,6 +146,7 @@ export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
   return {
     migration: undefined,
     notTo,
+    clearedFailures: unrefutedFailures({ ...entry, failedOn: [], notTo }),
     why: `${text}: ${event.reason}`,
   };
 }
@@ -360,7 +361,7 @@ export function enabled(entry: Context, event: EventOf<'enable' | 'restart' | 'r
     restarts: [],
     // An operator who names a node overrides a disk conflict.
     failedOn: event.type === 'enable' && target !== 0 ? [] : lastingFailures(entry),
-    clearedFailures: lastFailedStarts(entry),
+    clearedFailures: unrefutedFailures(entry),
     unsteady: undefined,
     stoppedFor: undefined,
     ...(byPicket ? { why: event.why } : byOperator(event.type)),
@@ -402,7 +403,8 @@ function lastingFailures(entry: Context): readonly Failure[] {
 export function triedAgain(entry: Context, event: EventOf<'changed'>): Patch {
   const { held, why, unsteady: flapping } = entry;
   const series = flapping === undefined ? {} : { unsteady: { ...flapping, next: event.by.now } };
-  return { held: false, failedOn: lastingFailures(entry), ...series, why: held ? event.why : why };
+  const failures = { failedOn: lastingFailures(entry), clearedFailures: unrefutedFailures(entry) };
+  return { held: false, ...failures, ...series, why: held ? event.why : why };
 }
 
 export function frozen(): Patch {
@@ -420,7 +422,9 @@ function worksOn(entry: Context, node: number): Patch {
     after: undefined,
     target: 0,
     failedOn: entry.failedOn.filter((failure) => failure.node !== node && failure.diskInUse !== true),
-    clearedFailures: entry.clearedFailures?.filter((failure) => failure.node !== node),
+    clearedFailures: entry.clearedFailures?.filter(
+      (failure) => failure.node !== node && failure.diskInUse !== true,
+    ),
     // The drain ends the evacuation. A service that runs on another node no longer needs to move back.
     evacuation: evacuation === undefined || evacuation.from === node ? evacuation : { from: evacuation.from },
   };

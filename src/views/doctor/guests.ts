@@ -81,6 +81,19 @@ export function leaseNotes({ guests }: GuestsResult): readonly Note[] {
   return [{ area: 'guests', nodes: [], text, remedies }];
 }
 
+export function trialNotes({ guests, nodes }: GuestsResult): readonly Note[] {
+  if (nodes.length < 2 || !guests.some(({ noPeriodicTrial }) => noPeriodicTrial)) return [];
+  return [
+    {
+      area: 'guests',
+      nodes: [],
+      text: 'Picket repeats the trial starts of the guests only after a change that it detects',
+      remedies: ['set trial_interval="6h" in <rm>, once all nodes run this version'],
+      procedure: ['To make this change, run: picket config edit'],
+    },
+  ];
+}
+
 export function healthyGuests({ guests }: GuestsResult): readonly HealthyArea[] {
   if (guests.length === 0) return [];
   const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;

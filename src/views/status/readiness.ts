@@ -6,6 +6,8 @@ import type { Advice } from '#src/conditions/advise.ts';
 import { addsDetail, downFor, isReported, readinessStates } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
+import { since } from '#src/conditions/times.ts';
+import { trialsSummary, trialText } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 
 /** The readiness as one line, if it is not a problem. */
@@ -29,6 +31,16 @@ export function powerLosses({ nodes, view }: StatusDocument): readonly PowerLoss
       ? { node: name, ...fencing.powerLoss }
       : [],
   );
+}
+
+/** The results of the trial starts as one line, followed by one line for each guest and standby if `all` is set. */
+export function trialLines({ services, at: now }: StatusDocument, all = false): readonly string[] {
+  const trials = services.flatMap((service) => service.trials ?? []);
+  const summary = trialsSummary(trials, now);
+  const details = trials.map(
+    (one) => `${trialText(one)}${one.at === undefined ? '' : ` at ${since(one.at, now)}`}`,
+  );
+  return summary === undefined ? [] : [summary, ...(all ? details : [])];
 }
 
 export function readinessProblems(status: StatusDocument): readonly State[] {

@@ -19,6 +19,7 @@ import {
   readinessImpact,
   readinessNote,
   readinessProblems,
+  trialLines,
 } from './readiness.ts';
 import { serviceCounts, serviceRows, serviceSummary } from './services.ts';
 
@@ -134,7 +135,8 @@ function header(status: StatusDocument, style: OutputStyle): readonly string[] {
   }
   if (missing !== undefined)
     lines.push(...wrap(oneLine(missing.text), width, missing.steps).map(palette.bad));
-  return [...lines, ...readinessLines(status, style)];
+  const trials = trialLines(status, style.all).flatMap((line) => wrap(oneLine(line), width).map(palette.dim));
+  return [...lines, ...readinessLines(status, style), ...trials];
 }
 
 function readinessLines(status: StatusDocument, { palette, width, all }: OutputStyle): readonly string[] {

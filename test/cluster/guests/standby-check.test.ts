@@ -1,106 +1,351 @@
-/** The standby notices when a guest's file or bridge disappears, without repeating the full check in between. */
-import { expect, test } from 'vitest';
+/** What the standby checks and when, and what it publishes. libvirt, the host and the trial starts are fakes. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { createStandbyCheck } from '#src/cluster/guests/standby-check.ts';
+import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { lastTrials, trialsKey } from '#src/cluster/ledger/trial-records.ts';
+import { error } from '#src/preflight/guests/guest-types.ts';
+import type { TrialVerdict } from '#src/preflight/guests/trial-start.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { view } from '#test/membership/support/samples.ts';
 import { pretend } from '#test/preflight/pretended-host.ts';
+import { entry } from '#test/resources/service-samples.ts';
 
-const XML = `<domain type='kvm'><name>g</name><devices>
+const MINUTE = 60_000;
+const EMULATOR = '/usr/bin/qemu-system-x86_64';
+const XML = `<domain type='kvm'><name>g</name><devices><emulator>${EMULATOR}</emulator>
   <disk type='file' device='cdrom'><source file='/iso/tools.iso'/><target dev='hdc'/></disk>
   <disk type='file' device='disk'><source file='/mnt/g/root.img'/><target dev='vda'/></disk>
   <interface type='bridge'><source bridge='br0'/></interface>
-  <hostdev type='usb'/>
 </devices></domain>`;
-const GUEST = { type: 'vm', name: 'g', attributes: {}, children: [] };
-const MOUNT = {
-  type: 'fs',
-  name: 'g',
-  attributes: { device: '/dev/sdb', mountpoint: '/mnt/g' },
-  children: [GUEST],
-};
-const CONFIG = { services: [{ id: 'service:g', depend: [], resources: [MOUNT] }] };
-const TIED = 'migration: a host usb device is passed through to the guest';
+const withDevice = (device: string): string => XML.replace('</devices>', `${device}$&`);
+const PROVEN: TrialVerdict = { kind: 'proven', omitted: [] };
+const FAILED: TrialVerdict = { kind: 'failed', findings: [error('no such machine type', '')] };
+const VIEW = view(1, 1, 1, 2);
 
-function standby(xml = XML) {
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => void vi.useRealTimers());
+
+/** Node 2 is the standby of all guests. Their trials take one second. */
+function standby({ xml = XML, count = 1, trialInterval = undefined as number | undefined } = {}) {
+  const guests = Array.from({ length: count }, (_, index) => (index === 0 ? 'g' : `g${index}`));
   const paths: Record<string, 'file' | 'directory' | 'other'> = {
     '/dev/lun': 'other',
     '/iso/tools.iso': 'file',
     '/sys/class/net/br0': 'directory',
+    '/run/libvirtd.pid': 'file',
+    '/etc/libvirt/nwfilter': 'directory',
+    [EMULATOR]: 'file',
   };
-  const prints = { lsblk: '8:16 1024 0x5' };
-  const state = { now: 0, fullChecks: 0, paths, prints, readOnly: '0', hangs: [] as string[] };
-  const check = createStandbyCheck(() => CONFIG as never);
-  const context = {
-    guest: 'g',
-    service: 'service:g',
-    ledger: () => new Map([[guestKey('g'), { value: { digest: 'd' } }]]),
-    store: {
-      async read() {
-        state.fullChecks += 1;
-        return xml;
+  const host = {
+    paths,
+    changed: {} as Record<string, number>,
+    prints: { lsblk: '8:16 1024 0x5' },
+    hangs: [] as string[],
+    readOnly: '0',
+    verdict: PROVEN as TrialVerdict,
+    running: new Map<string, string>(),
+    isPolled: true,
+  };
+  const seen = { trials: 0, active: 0, mostActive: 0, canceled: 0, reports: 0 };
+  const ledger = new Map<string, { value: unknown }>();
+  const findings = new Map<string, readonly FitnessFinding[]>();
+  const services = guests.map((name) => {
+    const children = [{ type: 'vm', name, attributes: {}, children: [] }];
+    const mount = { type: 'fs', name, attributes: { device: '/dev/sdb', mountpoint: '/mnt/g' }, children };
+    return { id: `service:${name}`, depend: [], resources: [mount] };
+  });
+  const config = {
+    services: [...services, { id: 'service:other', depend: [], resources: [] }],
+    domains: [],
+    nodes: [{ id: 1 }, { id: 2 }],
+    trialInterval,
+  };
+  const ports = {
+    ...pretend(host),
+    clock: {
+      now: Date.now,
+      wall: Date.now,
+      after(delay: number, run: () => void) {
+        const timer = setTimeout(run, delay);
+        return () => clearTimeout(timer);
       },
     },
-    virsh: async () => ({ kind: 'done', stdout: '' }),
-    ports: {
-      ...pretend(state),
-      clock: { now: () => state.now },
-      files: {
-        stat: async (path: string) => paths[path] && { kind: paths[path], size: 1 },
-        read: async (path: string) => (path.endsWith('/ro') ? Buffer.from(`${state.readOnly}\n`) : undefined),
-      },
+    files: {
+      stat: async (path: string) =>
+        paths[path] && { kind: paths[path], size: 1, changed: host.changed[path] },
+      read: async (path: string) => (path.endsWith('/ro') ? Buffer.from(`${host.readOnly}\n`) : undefined),
+      list: async () => [],
     },
   };
-  async function round(): Promise<readonly string[]> {
-    state.now += 30_000;
-    return (await check.findings(context as never)).map(({ stops, text }) => `${stops}: ${text}`);
+  const check = createStandbyCheck({
+    self: VIEW.members[1] as never,
+    view: () => VIEW,
+    config: () => config as never,
+    ledger: () => ledger as never,
+    ports: ports as never,
+    leaving: () => false,
+    running: () => host.running,
+    checked: (guest, found) => void findings.set(guest, found),
+    async sendReport({ service, reason }) {
+      seen.reports += 1;
+      ledger.set(service, { value: JSON.parse(reason) });
+      return true;
+    },
+    async trialStart(_ports, _uri, _definition, _provided, cancel) {
+      seen.trials += 1;
+      seen.active += 1;
+      seen.mostActive = Math.max(seen.mostActive, seen.active);
+      await new Promise((resolve) => {
+        setTimeout(resolve, 1_000);
+        cancel?.addEventListener('abort', resolve);
+      });
+      seen.active -= 1;
+      if (cancel?.aborted !== true) return host.verdict;
+      seen.canceled += 1;
+      return { kind: 'inconclusive', why: 'canceled' };
+    },
+  });
+  function put(key: string, value: unknown): void {
+    ledger.set(key, { value });
+    check.follow();
   }
-  return { state, round };
+  const service = (name: string, fields: Partial<ServiceEntry>): void =>
+    put(`service:${name}`, { ...entry('stopped'), state: 'started', owner: 1, ...fields });
+  for (const guest of guests) {
+    put(guestKey(guest), { digest: 'd' });
+    service(guest, {});
+  }
+  put(trialsKey(1), { incarnation: VIEW.members[0]?.incarnation, guests: [] });
+  check.start();
+
+  async function poll(): Promise<void> {
+    for (const guest of host.isPolled ? guests : [])
+      await check.check({
+        guest,
+        service: `service:${guest}`,
+        self: 2,
+        runsOn: 1,
+        ledger: () => ledger,
+        store: { read: async () => xml },
+        async virsh() {
+          return { kind: 'done', stdout: '' };
+        },
+      } as never);
+  }
+  const published = () => lastTrials(ledger as never, 2)?.guests ?? [];
+  /** Polls as the synchronizer does, and returns the published state of the first guest with its findings. */
+  async function after(time = 30_000): Promise<string> {
+    for (let passed = 0; passed < time; passed += 30_000) {
+      await poll();
+      await vi.advanceTimersByTimeAsync(30_000);
+    }
+    return [published()[0]?.state, ...(findings.get('g') ?? []).map(({ cause }) => cause)].join(': ');
+  }
+  return { check, host, seen, put, service, poll, after, published, findings };
 }
 
-test('a fault and its repair are each found in the next round, with one full check', async () => {
-  const { state, round } = standby();
-  for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([TIED]);
-  expect(state.fullChecks).toBe(1);
+test('an unchanged guest is tried once, and a missing path needs no trial', async () => {
+  const { host, seen, after } = standby();
+  expect(await after(30 * MINUTE)).toBe('proven');
+  expect(seen.trials).toBe(1);
   for (const [path, text] of [
-    ['/iso/tools.iso', 'start: disk hdc: /iso/tools.iso does not exist'],
-    ['/sys/class/net/br0', 'start: bridge br0 does not exist'],
+    ['/iso/tools.iso', 'disk hdc: /iso/tools.iso does not exist'],
+    ['/sys/class/net/br0', 'bridge br0 does not exist'],
   ] as const) {
-    const before = state.fullChecks;
-    Reflect.deleteProperty(state.paths, path);
-    for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([text, TIED]);
-    state.paths[path] = 'file';
-    expect(await round()).toEqual([TIED]);
-    expect(state.fullChecks).toBe(before + 2);
+    const before = seen.trials;
+    const kind = host.paths[path] ?? 'file';
+    Reflect.deleteProperty(host.paths, path);
+    expect(await after()).toBe(`failed: ${text}`);
+    expect(seen.trials).toBe(before);
+    host.paths[path] = kind;
+    expect(await after()).toBe('proven');
   }
 });
 
-test('storage that does not respond is not reported as missing', async () => {
-  const { state, round } = standby();
-  await round();
-  state.hangs.push('sh');
-  Reflect.deleteProperty(state.paths, '/iso/tools.iso');
-  expect(await round()).toEqual([TIED]);
+test.each([EMULATOR, '/run/libvirtd.pid', '/etc/libvirt/nwfilter'])(
+  'a change of %s causes a trial',
+  async (path) => {
+    const { host, after } = standby();
+    await after();
+    host.verdict = FAILED;
+    expect(await after()).toBe('proven');
+    host.changed[path] = 1;
+    expect(await after()).toBe('failed: no such machine type');
+  },
+);
+
+test('a new definition is pending until its own trial has passed', async () => {
+  const { host, put, after } = standby();
+  await after();
+  host.isPolled = false;
+  put(guestKey('g'), { digest: 'new' });
+  expect(await after()).toBe('pending');
+  host.isPolled = true;
+  expect(await after()).toBe('proven');
 });
 
-const WITH_LUN = XML.replace(
-  '<hostdev',
-  "<disk type='block' device='disk'><source dev='/dev/lun'/><target dev='vdb'/></disk>$&",
+test('thirty failing guests cause few trials, and their common repair is found for all of them', async () => {
+  const { host, seen, after, published } = standby({ count: 30 });
+  host.verdict = FAILED;
+  await after(MINUTE);
+  const before = seen.trials;
+  await after(10 * MINUTE);
+  expect(seen.trials - before).toBeLessThanOrEqual(20);
+  host.verdict = PROVEN;
+  await after(1.5 * MINUTE);
+  expect(published().filter(({ state }) => state === 'proven')).toHaveLength(30);
+  expect(seen.mostActive).toBe(1);
+});
+
+test('periodic trials are spread out, and need far fewer reports', async () => {
+  const { host, seen, after } = standby({ count: 30, trialInterval: 30 * MINUTE });
+  await after(32 * MINUTE);
+  expect(seen.trials).toBeLessThan(36);
+  const { reports } = seen;
+  await after(20 * MINUTE);
+  expect(seen.trials).toBe(60);
+  expect(seen.reports - reports).toBeLessThanOrEqual(1);
+  host.verdict = FAILED;
+  expect(await after(10 * MINUTE)).toContain('failed');
+});
+
+test.each([
+  ['a start here', 'service:other', { ...entry('stopped'), state: 'starting', owner: 2 }],
+  [
+    'a migration to this host',
+    'service:other',
+    {
+      ...entry('stopped'),
+      state: 'migrating',
+      owner: 1,
+      migration: { to: 2, by: 'picket', since: 0, why: '' },
+    },
+  ],
+  ['a lost node', 'node:1', { standing: 'lost' }],
+  ['maintenance', 'maintenance', { on: true, who: 'root', since: 0 }],
+])('%s cancels a trial immediately, and postpones the next one', async (_, key, value) => {
+  const { seen, put, poll, after } = standby();
+  await poll();
+  await vi.advanceTimersByTimeAsync(100);
+  put(key, value);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(seen).toMatchObject({ canceled: 1, active: 0 });
+  expect(await after(5 * MINUTE)).toBe('pending');
+  expect(seen.trials).toBe(1);
+  put(key, undefined);
+  expect(await after()).toBe('proven');
+});
+
+type Standby = ReturnType<typeof standby>;
+
+test.each<readonly [string, (given: Standby) => unknown, string]>([
+  ['hung storage', ({ host }) => host.hangs.push('sh'), 'the storage of /iso/tools.iso does not respond'],
+  [
+    'a check that no longer runs',
+    ({ host }) => Object.assign(host, { isPolled: false }),
+    'the checks of the guests have stalled',
+  ],
+  [
+    'a silent libvirt',
+    ({ host, check }) => {
+      host.isPolled = false;
+      check.unanswered('g');
+    },
+    'libvirt does not respond',
+  ],
+  [
+    'a trial without an answer',
+    ({ host }) =>
+      Object.assign(host, {
+        verdict: { kind: 'inconclusive', why: 'timed out' },
+        changed: { [EMULATOR]: 1 },
+      }),
+    'a trial start was inconclusive: timed out',
+  ],
+])('%s makes a proven guest unknown', async (_, inject, cause) => {
+  const given = standby();
+  await given.after();
+  inject(given);
+  expect(await given.after(MINUTE)).toBe(`unknown: ${cause}`);
+  expect(given.findings.get('g')?.[0]?.unknown).toBe(true);
+  Object.assign(given.host, { hangs: [], isPolled: true, verdict: PROVEN });
+  expect(await given.after(3 * MINUTE)).toBe('proven');
+});
+
+test.each([
+  ['refutes a failed migration that it has reproduced', FAILED, 7],
+  ['does not refute a failed migration whose cause it cannot detect', PROVEN, undefined],
+])('a trial %s', async (_, verdict, reproduced) => {
+  const { host, seen, service, after, published } = standby();
+  await after();
+  host.verdict = verdict;
+  service('g', { notTo: [{ node: 2, at: 7, why: 'refused' }] });
+  await after();
+  expect(seen.trials).toBeGreaterThan(1);
+  // A later fault is unrelated to the migration.
+  Object.assign(host, { verdict: FAILED, changed: { [EMULATOR]: 1 } });
+  await after();
+  host.verdict = PROVEN;
+  expect(await after(MINUTE)).toBe('proven');
+  expect(published()[0]?.reproduced).toBe(reproduced);
+});
+
+test('the trial of doctor corrects the result in both directions', async () => {
+  const { check, host, after, findings } = standby();
+  await after();
+  for (const verdict of [FAILED, PROVEN]) {
+    host.verdict = verdict;
+    const done = check.adopt(async (trial) => {
+      await trial(undefined as never, '', XML, 'anything');
+      return { guests: [{ name: 'g', findings: [], disks: [], cpu: '', peers: [] }] };
+    });
+    await vi.advanceTimersByTimeAsync(1_000);
+    await done;
+    expect(findings.get('g')).toHaveLength(verdict === FAILED ? 1 : 0);
+  }
+});
+
+const WITH_LUN = withDevice(
+  "<disk type='block' device='disk'><source dev='/dev/lun'/><target dev='vdb'/></disk>",
 );
 
 test('a block device that becomes read-only is found in the next round, and so is its repair', async () => {
-  const { state, round } = standby(WITH_LUN);
-  for (let index = 0; index < 5; index += 1) expect(await round()).toEqual([TIED]);
-  expect(state.fullChecks).toBe(1);
-  state.readOnly = '1';
-  expect(await round()).toEqual(['start: disk vdb: /dev/lun is read-only', TIED]);
-  state.readOnly = '0';
-  expect(await round()).toEqual([TIED]);
+  const { host, after } = standby({ xml: WITH_LUN });
+  await after();
+  host.readOnly = '1';
+  expect(await after()).toBe('failed: disk vdb: /dev/lun is read-only');
+  host.readOnly = '0';
+  expect(await after()).toBe('proven');
 });
 
-test('a DRBD device that becomes Secondary causes neither a finding nor a full check', async () => {
-  const { state, round } = standby(WITH_LUN);
-  state.prints.lsblk = '147:0 1024';
-  await round();
-  state.readOnly = '1';
-  expect(await round()).toEqual([TIED]);
-  expect(state.fullChecks).toBe(1);
+test('a DRBD device that becomes Secondary causes neither a finding nor a trial', async () => {
+  const { host, seen, after } = standby({ xml: WITH_LUN });
+  host.prints.lsblk = '147:0 1024';
+  await after();
+  host.readOnly = '1';
+  expect(await after()).toBe('proven');
+  expect(seen.trials).toBe(1);
+});
+
+test('a port that a guest on the standby uses is a fault until that guest stops', async () => {
+  const { host, after } = standby({ xml: withDevice("<graphics type='vnc' port='5900' autoport='no'/>") });
+  host.running.set(
+    'h',
+    "<domain id='1'><devices><graphics type='vnc' port='5900' autoport='yes'/></devices></domain>",
+  );
+  expect(await after()).toBe('failed: TCP port 5900 is in use by guest h');
+  host.running.clear();
+  expect(await after()).toBe('proven');
+});
+
+test('the huge pages must suffice for the guests of both hosts', async () => {
+  const { host, put, service, after } = standby();
+  const needs = { 'service:g': 2048, 'service:other': 2048 };
+  put('memory:2', { capacityMiB: 65536, hugePagesMiB: 3072, needs, hugePageNeeds: needs });
+  expect(await after()).toBe('proven');
+  service('other', { owner: 2 });
+  expect(await after()).toBe('failed: the guests need 4 GiB of huge pages together, but the pool has 3 GiB');
+  host.paths['/etc/libvirt/hooks/qemu'] = 'file';
+  expect(await after()).toBe('proven');
 });

@@ -21,7 +21,7 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
   const polled = createGuestWarnings({
     config: () => CONFIG as never,
     nodeName: String,
-    checked: () => {},
+    standby: { isStandby: () => false } as never,
     warn: (_about, warning) => void codes.push(warning?.code ?? ''),
   });
   const context = {
@@ -67,7 +67,11 @@ test.each([
   const polled = createGuestWarnings({
     config: () => ({ ...CONFIG, domains: [] }) as never,
     nodeName: String,
-    checked: (_guest, findings) => void fixes.push(...findings.map(({ fix }) => fix)),
+    standby: {
+      isStandby: () => true,
+      check: async () => [],
+      unanswered: (_guest, fault) => void fixes.push(fault?.fix ?? ''),
+    },
     warn: () => {},
   });
   let now = 0;

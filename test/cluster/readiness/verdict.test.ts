@@ -59,9 +59,9 @@ const DB = { name: 'db', resources: [{ ...RESOURCE_DEFAULTS, type: 'drbd', name:
 const disks = (node: number, unready: object) => ({
   [`ready:${node}`]: { boot: bootOf(node), services: { 'service:db': unready } },
 });
-const lacks = (prevents: 'start' | 'migration', boot = bootOf(2)) => ({
+const lacks = (prevents: 'start' | 'migration', boot = bootOf(2), unknown?: true) => ({
   [fitnessKey(2)]: fitnessRecord(boot, [
-    ['service:web', [{ prevents, cause: 'no unit', fix: '', steps: [] }]],
+    ['service:web', [{ prevents, cause: 'no unit', fix: '', steps: [], ...(unknown && { unknown }) }]],
   ]),
 });
 const hangs = (node: number, writers: readonly string[] = ['service:web'], boot = bootOf(node)) => ({
@@ -80,6 +80,14 @@ const hangs = (node: number, writers: readonly string[] = ['service:web'], boot 
     ],
   },
 });
+const GUEST = { name: 'web', resources: [{ ...RESOURCE_DEFAULTS, type: 'vm', name: 'g', id: 'vm:g' }] };
+const tried = (result: object) =>
+  Object.fromEntries(
+    view(3, 1, 1, 2).members.map(({ id, incarnation }) => [
+      `trials:${id}`,
+      { incarnation, guests: id === 2 ? [{ guest: 'g', state: 'proven', ...result }] : [] },
+    ]),
+  );
 const only = (...nodes: readonly number[]) => [
   {
     name: 'only',
@@ -237,7 +245,45 @@ test.each<readonly [string, Situation, string]>([
     { services: [{ name: 'web', is: failedOn(5_000, true) }] },
     'not-ready: web: failed-start',
   ],
-  ['an old failed start', { services: [{ name: 'web', is: failedOn(700_000, true) }] }, 'ready'],
+  [
+    'an old failed start',
+    { services: [{ name: 'web', is: failedOn(700_000, true) }] },
+    'not-ready: web: failed-start',
+  ],
+  [
+    'a failed migration',
+    { services: [{ name: 'web', is: { notTo: failedOn(700_000).failedOn } }] },
+    'unknown: failed-migration',
+  ],
+  ['a check without an answer', { records: lacks('start', bootOf(2), true) }, 'unknown: host'],
+  ['a passed trial start', { services: [GUEST], records: tried({}) }, 'ready'],
+  ['a pending trial start', { services: [GUEST], records: tried({ state: 'pending' }) }, 'checking: host'],
+  [
+    'a pending trial start while a member runs an earlier release',
+    { services: [GUEST], records: { ...tried({ state: 'pending' }), 'trials:1': null } },
+    'ready',
+  ],
+  [
+    'a pending trial start and too little memory',
+    {
+      services: [GUEST],
+      records: {
+        ...tried({ state: 'pending' }),
+        'memory:2': { capacityMiB: 1, needs: { 'service:web': 2 } },
+      },
+    },
+    'not-ready: web: memory',
+  ],
+  [
+    'a failed start whose cause the trial starts cannot detect',
+    { services: [{ ...GUEST, is: failedOn(5_000, true) }], records: tried({ reproduced: NOW - 9_000 }) },
+    'not-ready: web: failed-start',
+  ],
+  [
+    'a failed start that a trial start has reproduced and then refuted',
+    { services: [{ ...GUEST, is: failedOn(5_000, true) }], records: tried({ reproduced: NOW - 5_000 }) },
+    'ready',
+  ],
   ['a recent crash', { services: [{ name: 'web', is: failedOn(5_000) }] }, 'ready'],
   ['too little memory', { services: GUESTS, records: MEMORY }, 'not-ready: big: memory'],
   [

@@ -49,6 +49,22 @@ test('a failed start on the standby outlasts a restart of the service, until a s
   }
 });
 
+test('neither time nor a new view refutes a failed start, and why keeps its cause', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  const service = 'service:web';
+  const standby = 3 - (world.where(service)[0] ?? 0);
+  world.apply({ kind: 'behave', service, node: standby, operation: 'start', manner: 'fail' });
+  world.apply({ kind: 'operator', node: 1, verb: 'relocate', service, target: standby });
+  await world.run(10_000);
+  world.apply({ kind: 'restart-daemon', node: standby });
+  await world.run(20_000);
+  world.apply({ kind: 'operator', node: 1, verb: 'restart', service });
+  await world.run(10 * 60_000);
+  expect(states(world)).toEqual(['not-ready', 'not-ready']);
+  const why = await asked(world, world.host(1).daemon?.why(service));
+  expect(JSON.stringify(why)).toContain(`start on node${standby} failed: `);
+});
+
 test.each(['full', 'read-only'] as const)('a standby whose system disk is %s is not ready', async (mode) => {
   const world = await runningCluster({ nodes: 2, services: WEB });
   await world.run(65_000);

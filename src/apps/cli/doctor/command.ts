@@ -14,7 +14,13 @@ import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
 import { asStep, type Finding, type HealthyArea, type Report } from '#src/views/doctor/finding.ts';
-import { guestFindings, healthyGuests, leaseNotes, uplinkNotes } from '#src/views/doctor/guests.ts';
+import {
+  guestFindings,
+  healthyGuests,
+  leaseNotes,
+  trialNotes,
+  uplinkNotes,
+} from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
@@ -55,12 +61,14 @@ export async function examine(
   before: StatusDocument,
   now: Millis,
 ): Promise<Examination> {
+  // The guests are checked first, because their results change the status of the members.
+  const early = before.services.some(({ hasGuest }) => hasGuest) ? await managedGuests(client) : undefined;
   const collected = await client.doctor.look().catch(asControlError);
   const members = collected instanceof ControlError ? [] : collected.nodes;
   // The daemon has checked the fence devices since `before` was read.
   const status = members.length === 0 ? before : await client.status().catch(() => before);
   const isFencingUnknown = members.some(({ look }) => look?.host.silentAreas?.includes('fencing'));
-  const guests = await checkGuests(client, status, collected);
+  const guests = await checkGuests(client, status, collected, early);
   const hosts =
     collected instanceof ControlError ? await unseen(collected, status, now) : nodeFindings(collected, now);
   const documents = members.flatMap(({ look: diagnostics }) => diagnostics?.status ?? []);
@@ -83,7 +91,9 @@ export async function examine(
     ...failoverTimeNotes(status),
     ...drillNotes(status),
     ...(collected instanceof ControlError ? [] : alertNotes(collected)),
-    ...(guests instanceof ControlError ? [] : [...uplinkNotes(guests), ...leaseNotes(guests)]),
+    ...(guests instanceof ControlError
+      ? []
+      : [...uplinkNotes(guests), ...leaseNotes(guests), ...trialNotes(guests)]),
   ];
   // An area is not healthy if its errors are reported as the effects of a cable.
   const report = {
@@ -116,6 +126,7 @@ async function checkGuests(
   client: ControlClient,
   { services }: StatusDocument,
   collected: DoctorResult | ControlError,
+  early: GuestsResult | ControlError | undefined,
 ): Promise<GuestsResult | ControlError> {
   const isAny =
     collected instanceof ControlError
@@ -126,6 +137,10 @@ async function checkGuests(
     const nodes = collected instanceof ControlError ? [] : collected.nodes;
     return { nodes: nodes.map(({ node }) => ({ node, problem: '', findings: [] })), guests: [] };
   }
+  return early ?? managedGuests(client);
+}
+
+async function managedGuests(client: ControlClient): Promise<GuestsResult | ControlError> {
   const found = await client.withTimeout(GUESTS_TIMEOUT_MS).guests.look([]).catch(asControlError);
   if (found instanceof ControlError) return found;
   return { ...found, guests: found.guests.filter(({ service }) => service !== null) };

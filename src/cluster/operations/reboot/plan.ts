@@ -108,7 +108,7 @@ function migrationProblems(
 function targetFaults({ readiness, nodeName }: RebootContext, node: NodeId): readonly string[] {
   const { causes = [] } = readiness()?.nodes.find((one) => one.node === nodeName(node)) ?? {};
   return causes
-    .filter(({ kind }) => kind === 'memory' || kind === 'host')
+    .filter(({ kind, pending, unknown }) => kind === 'memory' || (kind === 'host' && (!pending || unknown)))
     .map(
       ({ services, text, fix }) =>
         `${services.join(', ')} cannot move: ${text}${fix === undefined ? '' : ` (${fix})`}`,

@@ -1,0 +1,79 @@
+/** Detects the changes of this host after which a guest must be checked again. All guests share the observations. */
+
+import type { Millis } from '#src/host/ports.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
+import type { SyncContext } from './sync-context.ts';
+
+export interface HostObserver {
+  /** The kind of each path, or the first path whose storage did not respond. `others` are inspected along with them. */
+  paths(
+    paths: readonly string[],
+    others: () => readonly string[],
+  ): Promise<readonly string[] | { readonly silent: string }>;
+  /** A text that changes when libvirt restarts, or when a program or a setting that the guest needs changes. */
+  software(definition: string): Promise<string>;
+  /** Discards the shared observations. */
+  expire(): void;
+}
+
+const OBSERVATION_AGE: Millis = 15_000;
+/** A process that hangs on dead storage may be unkillable, so an inspection that keeps timing out is not repeated soon. */
+const TIMED_OUT_AGE: Millis = 2 * 60_000;
+
+/** A directory changes when a file in it is added, removed or replaced. A trial start must change none of these. */
+const SOFTWARE = [
+  ...['libvirtd', 'virtqemud'].map((daemon) => `/run/${daemon}.pid`),
+  ...['qemu.conf', 'nwfilter', 'secrets', 'hooks', 'hooks/qemu.d'].map((name) => `/etc/libvirt/${name}`),
+  ...['qemu', 'qemu/firmware', 'qemu-kvm', 'seabios', 'OVMF'].map((name) => `/usr/share/${name}`),
+  ...['/usr/lib/x86_64-linux-gnu/qemu', '/usr/lib/ipxe/qemu', '/usr/lib64/qemu-kvm', '/usr/bin/swtpm'],
+];
+/** Only the presence of these devices matters, because udev and logind keep changing their attributes. */
+const DEVICES = ['/dev/kvm', '/dev/net/tun'];
+
+export function createHostObserver(ports: SyncContext['ports']): HostObserver {
+  const { clock, files } = ports;
+  let shared = { until: 0, asked: new Set<string>(), seen: new Map() as ReadonlyMap<string, Observation> };
+  let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };
+
+  function stamp(path: string): Promise<string> {
+    if (clock.now() >= stamps.until) stamps = { until: clock.now() + OBSERVATION_AGE, byPath: new Map() };
+    const found =
+      stamps.byPath.get(path) ??
+      files.stat(path).then(
+        (stat) => (stat === undefined ? '-' : DEVICES.includes(path) ? '+' : `${stat.size}@${stat.changed}`),
+        () => '?',
+      );
+    stamps.byPath.set(path, found);
+    return found;
+  }
+
+  return {
+    async paths(paths, others) {
+      if (clock.now() >= shared.until || !paths.every((path) => shared.asked.has(path))) {
+        const asked = new Set([...paths, ...others()]);
+        const seen = await inspectPaths(ports, [...asked]);
+        const keepsTimingOut = seen.size < asked.size && shared.seen.size < shared.asked.size;
+        shared = { asked, seen, until: clock.now() + (keepsTimingOut ? TIMED_OUT_AGE : OBSERVATION_AGE) };
+      }
+      const silent = paths.find((path) => !shared.seen.has(path));
+      return silent === undefined ? paths.flatMap((path) => shared.seen.get(path)?.is ?? []) : { silent };
+    },
+    async software(definition) {
+      const { emulator, files: named = [] } = parseDomain(definition) ?? {};
+      // Outside the system's directories a path costs a process, which is acceptable only for the few emulators.
+      const own = named.filter(({ what, path }) => what !== 'nvram' && /^\/(?:usr|etc)\//.test(path));
+      const paths = [
+        ...SOFTWARE,
+        ...DEVICES,
+        ...own.map(({ path }) => path),
+        ...(emulator ? [emulator] : []),
+      ];
+      return (await Promise.all(paths.map(stamp))).join(' ');
+    },
+    expire() {
+      shared.until = 0;
+      stamps.until = 0;
+    },
+  };
+}

@@ -1,0 +1,56 @@
+/** Finds what would prevent a guest from starting only because it shares this host with the other guests. */
+import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
+import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { memoryText } from '#src/resources/rules/memory.ts';
+import type { SyncContext } from './sync-context.ts';
+
+/** `running` has the live XML of the guests on this host, including those that Picket does not manage. */
+export function resourceConflicts(
+  guest: string,
+  definition: string,
+  running: Iterable<readonly [guest: string, xml: string | undefined]>,
+): readonly GuestFinding[] {
+  const wanted = exclusiveResources(definition);
+  if (wanted.length === 0) return [];
+  const texts = [...running].flatMap(([other, xml]) => {
+    const taken = other === guest || xml === undefined ? [] : exclusiveResources(xml);
+    return wanted
+      .filter((one) => taken.some((theirs) => overlap(one, theirs)))
+      .map(({ name }) => `${name} is in use by guest ${other}`);
+  });
+  return [...new Set(texts)].map((text) =>
+    error(text, `assign a different one to either guest, for example with picket guest edit ${guest}`),
+  );
+}
+
+const HOOKS = '/etc/libvirt/hooks';
+
+/** Compares the pool of huge pages with the needs of the guests on this host and on the host of the given guest. */
+export async function hugePageShortage(
+  { self, service, runsOn, ledger }: Pick<SyncContext, 'self' | 'service' | 'runsOn' | 'ledger'>,
+  files: Pick<Files, 'read' | 'stat' | 'list'>,
+): Promise<readonly GuestFinding[]> {
+  const { hugePageNeeds = {}, hugePagesMiB: pool } = memoryOf(ledger(), self) ?? {};
+  if (pool === undefined || !((hugePageNeeds[service] ?? 0) > 0)) return [];
+  const needed = Object.entries(hugePageNeeds)
+    .filter(([id]) => [self, runsOn].includes(serviceEntry(ledger(), id)?.owner))
+    .reduce((sum, [, size]) => sum + size, 0);
+  if (needed <= pool || (await mayGrowPool(files))) return [];
+  return [
+    error(
+      `the guests need ${memoryText(needed)} of huge pages together, but the pool has ${memoryText(pool)}`,
+      'raise vm.nr_hugepages on this host, or use huge pages for fewer guests',
+    ),
+  ];
+}
+
+/** The kernel or another libvirt hook may allocate huge pages when a guest starts. */
+async function mayGrowPool(files: Pick<Files, 'read' | 'stat' | 'list'>): Promise<boolean> {
+  if (Number(await readTextOrEmpty(files, '/proc/sys/vm/nr_overcommit_hugepages')) > 0) return true;
+  const hooks = await files.list(`${HOOKS}/qemu.d`).catch(() => []);
+  const main = await files.stat(`${HOOKS}/qemu`).catch(() => undefined);
+  return main !== undefined || hooks.some((name) => name !== 'picket');
+}

@@ -1,0 +1,162 @@
+/** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
+import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import type { TrialVerdict } from '#src/preflight/guests/trial-start.ts';
+
+export interface TrialRequest {
+  /** Describes everything that the verdict is known to depend on. The trial is repeated when this changes. */
+  readonly inputs: string;
+  /** Never rejects. */
+  run(cancel: AbortSignal): Promise<TrialVerdict>;
+}
+
+export interface TrialResult {
+  readonly verdict: TrialVerdict;
+  /** Wall-clock ms. */
+  readonly at: Millis;
+  /** The inputs have changed since, or a periodic trial is long overdue. */
+  readonly isOutdated: boolean;
+}
+
+export interface TrialQueueDeps {
+  readonly clock: Clock;
+  /** Undefined if trials are not repeated periodically. */
+  readonly interval: () => Millis | undefined;
+  readonly mustYield: () => boolean;
+  readonly finished: (guest: string) => void;
+}
+
+export interface TrialQueue {
+  /** Without a request, the guest needs no trials for now, and only a success is remembered. */
+  want(guest: string, request?: TrialRequest): void;
+  /** Records the verdict of a trial that ran outside the queue, with the inputs of the current request. */
+  record(guest: string, verdict: TrialVerdict): void;
+  result(guest: string): TrialResult | undefined;
+  /** Cancels or starts a trial. Must be called periodically, and whenever `mustYield` may have become true. */
+  follow(): void;
+  stop(): void;
+}
+
+interface Entry {
+  request: TrialRequest | undefined;
+  last?: {
+    readonly verdict: TrialVerdict;
+    readonly inputs: string;
+    readonly at: Millis;
+    readonly wall: Millis;
+  };
+  /** The inputs of the last attempt that was not canceled. */
+  tried?: string;
+  /** The number of consecutive attempts that failed or were inconclusive. */
+  attempts: number;
+  /** The last attempt was inconclusive. */
+  wasSilent: boolean;
+  retryAt: Millis;
+}
+
+const BETWEEN_TRIALS: Millis = 500;
+/** The starts and migrations of a failover or a drain follow each other closely. */
+const AFTER_YIELDING: Millis = 3_000;
+const FIRST_RETRY: Millis = 15_000;
+const LONGEST_RETRY: Millis = 45_000;
+/** The pause after a trial before any retry, as a multiple of its duration. It limits the load of many failing guests. */
+const REST_FACTOR = 30;
+const OVERDUE_MARGIN: Millis = 10 * 60_000;
+
+export function createTrialQueue({ clock, interval, mustYield, finished }: TrialQueueDeps): TrialQueue {
+  const entries = new Map<string, Entry>();
+  let running: AbortController | undefined;
+  let timer: Cancel = () => {};
+  let isStopped = false;
+  let notBefore = 0;
+  let retriesFrom = 0;
+  let periodicFrom = 0;
+
+  function next(): readonly [string, Entry] | undefined {
+    const now = clock.now();
+    const wanted = [...entries].filter(([, { request }]) => request !== undefined);
+    const changed = wanted.find(([, { request, tried }]) => request?.inputs !== tried);
+    const [retry] = wanted
+      .filter(([, { attempts, retryAt }]) => attempts > 0 && now >= Math.max(retryAt, retriesFrom))
+      .toSorted(([, a], [, b]) => a.retryAt - b.retryAt);
+    const dueFrom = now < periodicFrom ? -Infinity : now - (interval() ?? Infinity);
+    const [periodic] = wanted
+      .filter(([, { attempts, last }]) => attempts === 0 && last !== undefined && last.at <= dueFrom)
+      .toSorted(([, a], [, b]) => (a.last?.at ?? 0) - (b.last?.at ?? 0));
+    // A lasting failure must not starve the periodic trials, which are much rarer than its retries.
+    return changed ?? periodic ?? retry;
+  }
+
+  function settle(guest: string, entry: Entry, inputs: string, verdict: TrialVerdict): void {
+    const now = clock.now();
+    const isSilent = verdict.kind === 'inconclusive';
+    const isBad = isSilent || verdict.kind === 'failed';
+    // The other guests may have failed for the same reason.
+    if (!isBad && entry.attempts > 0)
+      for (const other of entries.values()) if (other.attempts > 0) delete other.tried;
+    // libvirt restarts during an update, so one trial without an answer is no result yet.
+    if (!isSilent || entry.wasSilent) entry.last = { verdict, inputs, at: now, wall: clock.wall() };
+    entry.wasSilent = isSilent;
+    entry.tried = inputs;
+    entry.attempts = isBad ? entry.attempts + 1 : 0;
+    entry.retryAt = now + Math.min(FIRST_RETRY * entry.attempts, LONGEST_RETRY);
+    finished(guest);
+  }
+
+  async function run(guest: string, entry: Entry, request: TrialRequest): Promise<void> {
+    const cancel = new AbortController();
+    const began = clock.now();
+    running = cancel;
+    if (entry.attempts === 0) periodicFrom = began + (interval() ?? 0) / (2 * entries.size);
+    const verdict = await request.run(cancel.signal);
+    running = undefined;
+    if (isStopped) return;
+    const now = clock.now();
+    retriesFrom = now + Math.min(REST_FACTOR * (now - began), LONGEST_RETRY);
+    notBefore = Math.max(notBefore, now + BETWEEN_TRIALS);
+    if (!cancel.signal.aborted && entry.request !== undefined) settle(guest, entry, request.inputs, verdict);
+    follow();
+  }
+
+  function follow(): void {
+    const [guest, entry] = (running === undefined && !isStopped && next()) || [];
+    if (running === undefined && entry === undefined) return;
+    timer();
+    if (mustYield()) {
+      notBefore = clock.now() + AFTER_YIELDING;
+      running?.abort();
+    } else if (guest !== undefined && entry?.request !== undefined) {
+      if (clock.now() >= notBefore) void run(guest, entry, entry.request);
+      else timer = clock.after(notBefore - clock.now(), follow);
+    }
+  }
+
+  return {
+    want(guest, request) {
+      const entry = entries.get(guest) ?? { request, attempts: 0, wasSilent: false, retryAt: 0 };
+      entry.request = request;
+      if (request === undefined && (entry.last === undefined || entry.attempts > 0)) entries.delete(guest);
+      else entries.set(guest, entry);
+      if (request !== undefined) follow();
+    },
+    record(guest, verdict) {
+      const entry = entries.get(guest);
+      if (entry?.request !== undefined) settle(guest, entry, entry.request.inputs, verdict);
+    },
+    result(guest) {
+      const { last, request } = entries.get(guest) ?? {};
+      if (last === undefined || request === undefined) return undefined;
+      const isOverdue = clock.now() - last.at > 2 * (interval() ?? Infinity) + OVERDUE_MARGIN;
+      return {
+        verdict: last.verdict,
+        at: last.wall,
+        isOutdated: isOverdue || last.inputs !== request.inputs,
+      };
+    },
+    follow,
+    stop() {
+      isStopped = true;
+      timer();
+      running?.abort();
+    },
+  };
+}

@@ -1,0 +1,57 @@
+/**
+ * How far each node has verified the guests for which it is the standby (`trials:ID`). The faults themselves are in
+ * fitness-records.ts. This record distinguishes a guest without faults from one that has not been checked.
+ */
+
+import { trialFields } from '#src/api/types/readiness.ts';
+import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
+import { sameIncarnation } from '#src/membership/epoch.ts';
+import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
+
+export type GuestTrial = Infer<typeof GuestTrial>;
+const GuestTrial = object({
+  ...trialFields,
+  /** The time of a failed start or migration whose cause the node's checks have detected too. */
+  reproduced: optional(number()),
+});
+
+export type TrialsRecord = Infer<typeof TrialsRecord>;
+export const TrialsRecord = object({
+  /** The record does not apply to a later daemon, which may be of an earlier release. */
+  incarnation: object({ boot: text(), count: number() }),
+  guests: list(GuestTrial),
+});
+
+export function trialsKey(node: NodeId): string {
+  return `trials:${node}`;
+}
+
+/** The node's last record, whichever daemon published it. */
+export function lastTrials(ledger: Ledger, node: NodeId): TrialsRecord | undefined {
+  const value = ledger.get(trialsKey(node))?.value;
+  return conforms(TrialsRecord, value) ? value : undefined;
+}
+
+/** Undefined for a member that has just started, or that runs an earlier release. */
+export function trialsOf(ledger: Ledger, { id, incarnation }: Member): readonly GuestTrial[] | undefined {
+  const record = lastTrials(ledger, id);
+  return record !== undefined && sameIncarnation(record.incarnation, incarnation) ? record.guests : undefined;
+}
+
+/**
+ * The results of all members. They are empty unless every member publishes them, because an earlier release may neither
+ * supply the definitions of its guests nor store the updates of the other members.
+ */
+export function clusterTrials(
+  ledger: Ledger,
+  view: Pick<View, 'members'> | undefined,
+): ReadonlyMap<NodeId, readonly GuestTrial[]> {
+  const found = new Map<NodeId, readonly GuestTrial[]>();
+  for (const member of view?.members ?? []) {
+    const trials = trialsOf(ledger, member);
+    if (trials === undefined) return new Map();
+    found.set(member.id, trials);
+  }
+  return found;
+}

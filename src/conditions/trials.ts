@@ -1,0 +1,35 @@
+/** The wording of the results of trial starts, which status, why and the web page share. */
+import { duration } from '#src/config/elapsed-time.ts';
+
+interface Trial {
+  readonly guest: string;
+  readonly node: string;
+  readonly state: string;
+  readonly at?: number;
+  readonly why?: string;
+}
+
+export function trialText({ guest, node, state, why }: Trial): string {
+  const cause = why === undefined ? '' : `: ${why}`;
+  if (state === 'proven') return `${guest} passed a trial start on ${node}`;
+  if (state === 'pending') return `${guest} is waiting for a trial start on ${node}`;
+  return state === 'failed'
+    ? `${guest} cannot start on ${node}${cause}`
+    : `${guest} cannot be tested on ${node}${cause}`;
+}
+
+/** One line for any number of guests. Undefined if there are no results. */
+export function trialsSummary(trials: readonly Trial[], now: number): string | undefined {
+  if (trials.length === 0) return undefined;
+  const times = trials.flatMap(({ state, at }) => (state === 'proven' ? (at ?? []) : []));
+  const count = (...states: readonly string[]): number =>
+    trials.filter(({ state }) => states.includes(state)).length;
+  const age = `${times.length > 1 ? 'the oldest ' : ''}${duration(Math.max(0, now - Math.min(now, ...times)))} ago`;
+  const counts = [
+    [times.length, `passed (${age})`],
+    [count('failed'), 'failed'],
+    [count('pending'), 'pending'],
+    [count('unknown', 'unsupported'), 'not possible'],
+  ] as const;
+  return `Trial starts: ${counts.flatMap(([number, text]) => (number > 0 ? `${number} ${text}` : [])).join(', ')}`;
+}
