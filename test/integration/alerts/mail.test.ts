@@ -46,5 +46,10 @@ test.skipIf(missing)('mail reports a missing sendmail, a test, and a dead node',
   expect(received).toMatch(/^Auto-Submitted: auto-generated$/m);
   expect(received).toContain('\n\nThis is a test');
 
-  // KILL
+  await lab.setBootDelay('n1', 'never');
+  await lab.powerOff('n1');
+  const alert = await mail('n2', /^Subject: \[shop\] (?:CRITICAL|WARNING): /m);
+  expect(alert).toMatch(/^Subject: .*n1/m);
+  expect(alert).toMatch(/^References: <\w+@picket\.invalid>$/m);
+  console.log(added, received, alert);
 });
