@@ -13,7 +13,7 @@ const PROGRAMS = [
   'test/fencing/**/{access,all-agents,check-agents,existing-files,fence-ipmi,ipmi,ipmi-login}.test.ts',
   'test/fencing/**/{management,metadata,own-client,pdu,ping,small-bmc,virsh}.test.ts',
   'test/fencing/agents/redfish/*.test.ts',
-  'test/host/{files,hung-storage,kernel,lost-routes,notify}.test.ts',
+  'test/host/{files,hung-storage,kernel,lost-routes,notify,webhooks}.test.ts',
   'test/monitoring/*.test.ts',
   'test/{packages,run}.test.ts',
   'test/preflight/guests/newer-images.test.ts',
