@@ -87,6 +87,7 @@ export const LONG_TESTS: readonly string[] = [
   'guests-migration',
   'guests-drbd-migration',
   'episodes/episodes',
+  'alerts/mail',
   ...Object.keys(DATA_LOSS_TESTS),
   ...LAB_ONLY_TESTS,
 ];
