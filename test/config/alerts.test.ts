@@ -4,7 +4,7 @@ import { addAlert, removeAlert } from '#src/apps/setup/edit-alerts.ts';
 import { targetName, targetsOf } from '#src/config/alerts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createRedactor, secretsOf } from '#src/config/secrets/redactor.ts';
-import { isSecretName } from '#src/config/secrets/secret-parts.ts';
+import { isSecretName, partsOfValue, replaceParts } from '#src/config/secrets/secret-parts.ts';
 import { broken, load, SAMPLE } from './sample.ts';
 
 const CMAN = '<cman two_node="1" expected_votes="1"/>';
@@ -79,3 +79,8 @@ test('a target is added after the others, and removed by its default name', () =
   expect(namesIn(removeAlert(TEXT, configOf(TEXT), 'mail2'))).toEqual([...all.slice(1), ping]);
   expect(namesIn(removeAlert(TEXT, configOf(TEXT), 'ping'))).toEqual(all);
 });
+
+test.each(['https://h.test/T0KEN', 'https:/h.test/T0KEN', 'https:h.test/T0KEN', 'https:\\\\h.test\\T0KEN'])(
+  'the path of %s is a secret',
+  (url) => expect(replaceParts(url, partsOfValue('url', url), '***')).toBe(url.replace('T0KEN', '***')),
+);

@@ -41,8 +41,8 @@ const BY_LETTER: readonly (readonly [RegExp, RegExp])[] = [
 ];
 /** A password in a URL: `://user:password@`. */
 const IN_ADDRESS = /:\/\/[^\s/:@]*:([^\s/]+)@/g;
-/** The path or query of a webhook URL acts as its password. */
-const BEFORE_PATH = /^\s*\w+:\/\/[^\s/?]+[/?](?=\S)/;
+/** The path or query of a webhook URL acts as its password. The URL parser accepts any number of slashes after `https:`. */
+const BEFORE_PATH = /^\s*(?:https?:[/\\]*|\w+:\/\/)[^\s/\\?]+[/\\?](?=\S)/i;
 
 /** A quick filter for text that may contain a secret. Most text does not match and needs no further search. */
 const MAYBE = new RegExp(`${SECRET.source.replaceAll('_', '[_-]')}|pw|://|mysql|mariadb|ipmitool|curl`, 'i');
