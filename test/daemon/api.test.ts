@@ -94,6 +94,7 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/drbd/r0/use-data', { node: 'n1', dryRun: true });
   await check(200, '/v1/drbd/use-data', { node: 'n2', dryRun: true });
   await check(200, '/v1/doctor', {});
+  await check(200, '/v1/notify/test', {});
   await check(404, '/v1/nodes/n9/fence', {});
   await check(200, '/v1/nodes/n2/fence', { action: 'off' }, 'n1');
   await n1.event('node.fenced', { node: 'n2' });
