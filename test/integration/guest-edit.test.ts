@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createControlClient } from '#src/api/client.ts';
 import { guestEditCommand } from '#src/apps/cli/guest-edit.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { dialog } from '#test/cli/dialog.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
@@ -75,7 +76,7 @@ labTest('an edit on a node without the guest reaches its owner, and applies at t
   expect(await hosts.virsh('n1', 'dumpxml', '--inactive', '--security-info', 'web0')).toMatch(
     /32768.*hunter2/s,
   );
-  expect(await hosts.virsh('n2', 'list', '--all', '--name')).toBe('');
+  expect(guestNames(await hosts.virsh('n2', 'list', '--all', '--name'))).toEqual([]);
   await picketOk(hosts, 'n2', 'restart', 'vm:web0');
   expect(await hosts.virsh('n1', 'dominfo', 'web0')).toMatch(/Max memory: +32768 /);
   expect(await stored('n2')).not.toContain('hunter2');
@@ -108,7 +109,7 @@ labTest('a wrong edit is refused with its location, and changes nothing', async 
   expect((await client.guests.definition('filed')).message).toContain('Edit that file on all nodes');
   expect((await client.guests.definition('vm:web0')).message).toContain('did you mean web0?');
   expect(await stored('n1')).toBe(before);
-  expect(await hosts.virsh('n1', 'list', '--all', '--name')).toBe('web0');
+  expect(guestNames(await hosts.virsh('n1', 'list', '--all', '--name'))).toEqual(['web0']);
 });
 
 thoroughTest(

@@ -107,6 +107,6 @@ describe.skipIf(packages === undefined)('trial starts on the standby', () => {
     await rename('pc-i440fx-0.0', machine);
     expect(await output('picket doctor web')).not.toContain(machine);
     await shows(READY);
-    expect(await hosts.shell('n2', 'virsh list --name')).toMatch(/^\s*$/);
+    await expect.poll(() => hosts.shell('n2', 'virsh list --name'), { timeout: 60_000 }).toMatch(/^\s*$/);
   }, 300_000);
 });

@@ -189,6 +189,7 @@ test('every metric in the catalog is reported if it has a value', async () => {
   });
   const document = healthy({
     nodes: [full, node(2)],
+    services: [service('vm:a', { trials: [{ guest: 'a', node: 'node2', state: 'proven', at: NOW }] })],
     fences: [FENCE],
     lastFailover: LAST_FAILOVER,
     witness: {

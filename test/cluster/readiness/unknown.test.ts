@@ -1,0 +1,96 @@
+/** How the results of trial starts, and the lack of a result, reach the operator. */
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { palette } from '#src/apps/cli/terminal.ts';
+import { createFitnessWatch } from '#src/cluster/health/fitness-watch.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { trialNotes } from '#src/views/doctor/guests.ts';
+import { check } from '#src/views/status/check.ts';
+import { statusText } from '#src/views/status/text.ts';
+import { readinessOf } from '#src/views/web/readiness.ts';
+import { healthy, NOW, service } from '#test/api/sample-status.ts';
+import { ledgerOf, record, view } from '#test/membership/support/samples.ts';
+
+const STYLE = { width: 200, palette: palette() };
+
+test('thirty guests take one line, and --all explains each of them', () => {
+  const services = Array.from({ length: 30 }, (_, index) => {
+    const result =
+      index === 0
+        ? ({ state: 'unsupported', why: 'it is a Xen guest' } as const)
+        : ({ state: 'proven', at: NOW - index * 60_000 } as const);
+    return service(`vm:g${index}`, { trials: [{ guest: `g${index}`, node: 'node2', ...result }] });
+  });
+  const status = healthy({ services, readiness: { state: 'ready', nodes: [] } });
+  const [line, ...more] = statusText(status, STYLE)
+    .split('\n')
+    .filter((one) => /trial/i.test(one));
+  expect(line).toMatch(/Trial starts: 29 passed \(the oldest 29 min.* ago\), 1 not possible/);
+  expect(more).toEqual([]);
+  expect(readinessOf(status)?.text).toContain('Trial starts: 29 passed');
+  const all = statusText(status, { ...STYLE, all: true });
+  expect(all).toContain('g0 cannot be tested on node2: it is a Xen guest');
+  expect(all).toContain('g29 passed a trial start on node2 at ');
+});
+
+test('an unknown readiness is a warning with its cause and remedy', () => {
+  const cause = {
+    kind: 'host',
+    text: 'libvirt is silent',
+    fix: 'restart it',
+    services: ['vm:a'],
+    pending: true,
+    unknown: true,
+  } as const;
+  const nodes = [{ node: 'node1', state: 'unknown', down: [], bound: [], causes: [cause] }] as const;
+  const status = healthy({ readiness: { state: 'unknown', nodes } });
+  expect(statusText(status, STYLE)).toMatch(/readiness is unknown: libvirt is silent.*Fix:.*restart it/s);
+  expect(check(status).state).toBe('WARNING');
+});
+
+test('doctor suggests periodic trials only if they are off and a standby exists', () => {
+  const notes = (nodes: number, noPeriodicTrial: boolean): number =>
+    trialNotes({ nodes: Array(nodes).fill({}), guests: [{ noPeriodicTrial } as never] }).length;
+  expect([notes(2, true), notes(2, false), notes(1, true)]).toEqual([1, 0, 0]);
+});
+
+test('host checks that keep timing out are published as unknown, until one completes', async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  let ledger = ledgerOf();
+  let timedOut = false;
+  const watch = createFitnessWatch({
+    self: 2,
+    nodeName: 'node2',
+    boot: 'b',
+    config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),
+    ledger: () => ledger,
+    epoch: () => view(1, 1, 1, 2).epoch,
+    check: async () => ({ unmet: [], timedOut }),
+    redact: (text) => text,
+    nextChange: async () => {},
+    async sendReport({ service: key, reason }) {
+      ledger = ledgerOf(record(key, JSON.parse(reason)));
+      return true;
+    },
+    clock: {
+      now: Date.now,
+      wall: Date.now,
+      after(delay, run) {
+        const timer = setTimeout(run, delay);
+        return () => clearTimeout(timer);
+      },
+    },
+  });
+  async function after(time: number): Promise<unknown> {
+    await vi.advanceTimersByTimeAsync(time);
+    return fitnessOf(ledger, 2, 'b')['service:web']?.[0]?.unknown;
+  }
+  watch.start();
+  expect(await after(10_000)).toBeUndefined();
+  timedOut = true;
+  expect(await after(20_000)).toBeUndefined();
+  expect(await after(30_000)).toBe(true);
+  timedOut = false;
+  expect(await after(60_000)).toBeUndefined();
+});
