@@ -102,8 +102,11 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
 }
 
 function isReplication(one: Condition): boolean {
-  if (hasCode(one, 'resource.degraded')) return /(?:^|\/)drbd:[^/]*$/.test(one.resource ?? '');
-  return hasCode(one, 'drbd.copy-unusable');
+  return hasCode(one, 'drbd.copy-unusable') || (hasCode(one, 'resource.degraded') && isDrbd(one));
+}
+
+function isDrbd({ resource = '' }: Condition): boolean {
+  return /(?:^|\/)drbd:[^/]*$/.test(resource);
 }
 
 /** A resync is the only state of an unusable copy that has no remedy. */
@@ -121,6 +124,11 @@ function isTransition(one: Condition, { status, conditions }: Situation): boolea
     const hasFailed = conditions.some((wait) => hasCode(wait, 'fence.failed') && wait.node === one.node);
     return reboot?.drill === true && reboot.failed === null && !hasFailed;
   }
+  // `drbdadm adjust` fails if it coincides with a migration, and is retried later. The copy remains usable.
+  if (hasCode(one, 'resource.not-ready') && isDrbd(one))
+    return (
+      status.readiness?.nodes.every(({ causes }) => causes.every(({ kind }) => kind !== 'data')) === true
+    );
   // An operator may be editing cluster.xml.
   return hasCode(
     one,
