@@ -72,7 +72,7 @@ test.skipIf(missing)(
     expect(doctor.text).toContain('/srv/nas does not respond');
     expect(doctor.text).not.toMatch(/raw does not exist|Failover ready/);
     await signalNas('n2', 'CONT');
-    await hosts.statusShows('n1', /^(?!.*stalled)Cluster/s, WITHIN);
+    await hosts.statusShows('n1', /Failover ready/, WITHIN);
     await hosts.guest('db0').ticks();
     expect([await hosts.boots('web0'), await hosts.boots('db0')]).toEqual([1, 1]);
   },

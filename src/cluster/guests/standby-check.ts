@@ -6,6 +6,7 @@
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
@@ -120,6 +121,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     return TICK;
   });
   let lastAnswer = 0;
+  let storageFaults = 0;
 
   const keptAs = (guest: string): KeptGuest | undefined => guestsOf(config()).get(guest);
   const entryOf = (guest: string): ReturnType<typeof serviceEntry> =>
@@ -354,6 +356,10 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     },
     start: loop.start,
     follow() {
+      // Paths that have timed out are inspected rarely, so the return of their storage would be detected late.
+      const faults = healthRecord(ledger(), self)?.storage?.length ?? 0;
+      if (faults < storageFaults) host.expire();
+      storageFaults = faults;
       if (requested.size > 0 && busy()) for (const cancel of requested) cancel.abort();
       trials.follow();
       publisher.follow();

@@ -349,3 +349,14 @@ test('the huge pages must suffice for the guests of both hosts', async () => {
   host.paths['/etc/libvirt/hooks/qemu'] = 'file';
   expect(await after()).toBe('proven');
 });
+
+test('the paths are inspected again as soon as the storage is reported to work', async () => {
+  const { host, put, after } = standby();
+  await after();
+  host.hangs = ['sh'];
+  put('health:2', { storage: [{ name: '/iso' }] });
+  expect(await after(MINUTE)).toMatch(/^unknown/);
+  host.hangs = [];
+  put('health:2', {});
+  expect(await after()).toBe('proven');
+});
