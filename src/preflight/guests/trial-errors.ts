@@ -1,13 +1,13 @@
 /** Explains why libvirt refused a stand-in, and whether the guest itself would fail too. */
 import { REFUSAL, type Refusal } from '#src/libvirt/refusal.ts';
-import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
+import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { error, type GuestFinding } from './guest-types.ts';
 
 export type TrialFailure =
   | { readonly kind: 'failed'; readonly findings: readonly GuestFinding[] }
   /** The guest cannot be tried on this host. Repeating the trial does not change that. */
   | { readonly kind: 'unproven'; readonly why: string }
-  /** libvirt did not respond, or the trial was canceled. */
+  /** libvirt did not respond, a hook failed, or the trial was canceled. */
   | { readonly kind: 'inconclusive'; readonly why: string };
 
 export const CPU_FIX =
@@ -48,8 +48,12 @@ export function explainRefusal({ code, stderr }: Refusal, template: string | und
   const cause = causeIn(stderr);
   if (/already (?:exists with|active|being|running)|cannot acquire state change lock/.test(cause))
     return { kind: 'inconclusive', why: `an earlier stand-in is still being removed: ${cause}` };
+  // The hook may be broken for every domain, or may only be unprepared for the stand-in.
   if (cause.includes('/libvirt/hooks/'))
-    return { kind: 'unproven', why: `a libvirt hook refused the stand-in: ${cause}` };
+    return {
+      kind: 'inconclusive',
+      why: `a libvirt hook must allow the domain ${STAND_IN}, but failed: ${cause}`,
+    };
   // The guest has its own disks and NVRAM, so it needs neither the scratch files nor the template.
   if (cause.includes(SCRATCH) || cause.includes('master var store') || (template && cause.includes(template)))
     return { kind: 'unproven', why: `libvirt cannot prepare the stand-in's files: ${cause}` };

@@ -181,8 +181,11 @@ async function destroyStandIn(ports: TrialPorts): Promise<TrialFailure | undefin
 }
 
 async function cleanUp(ports: TrialPorts): Promise<void> {
-  if ((await destroyStandIn(ports))?.kind !== 'inconclusive') {
-    await runScript(ports.commands, { script: CLEAN, args: [SCRATCH, STAND_IN], timeout: QUERY_MS });
+  const obstacle = await destroyStandIn(ports);
+  if (obstacle?.kind !== 'inconclusive') {
+    // If a guest has the reserved name, the log and the NVRAM are its own.
+    const script = obstacle === undefined ? CLEAN : 'rm -rf "$1"';
+    await runScript(ports.commands, { script, args: [SCRATCH, STAND_IN], timeout: QUERY_MS });
     return;
   }
   const trials = trialsOf(ports);

@@ -1,10 +1,11 @@
 /** What a stand-in keeps of its guest, and what the direct checks cover instead. */
 import { expect, test } from 'vitest';
 import { readTree } from '#src/config/xml/tree.ts';
+import type { Command } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { standInFor } from '#src/preflight/guests/stand-in.ts';
 import { explainRefusal } from '#src/preflight/guests/trial-errors.ts';
-import { trialStart } from '#src/preflight/guests/trial-start.ts';
+import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { busyGuest, plainGuest } from './trial-guests.ts';
 
 function derive(xml: string) {
@@ -120,7 +121,33 @@ test.each([
   ["error: Failed to open file '/usr/share/VARS.fd': No such file or directory", 'unproven'],
   ["error: Could not open '/run/libvirt/picket-stand-in/disk': Permission denied", 'unproven'],
   ["error: operation failed: domain 'picket-stand-in' is already being removed", 'inconclusive'],
+  ['error: Hook script execution failed: (/etc/libvirt/hooks/qemu picket-stand-in prepare)', 'inconclusive'],
   ['error: Nicht unterstützte Konfiguration', 'failed'],
 ])('%s is %s', (stderr, kind) => {
   expect(explainRefusal({ stderr }, '/usr/share/VARS.fd').kind).toBe(kind);
+});
+
+test('a guest with the reserved name is not destroyed, and keeps its log and NVRAM', async () => {
+  const ran: string[] = [];
+  const commands = {
+    dial(_path: string, _receive: unknown, ended: (how: string) => void) {
+      queueMicrotask(() => ended('no socket'));
+      return { send() {}, end() {} };
+    },
+    async run({ args }: Command) {
+      ran.push(args.join(' '));
+      return { kind: 'exited', code: 0, stdout: busyGuest('/data'), stderr: '' };
+    },
+  };
+  const ports = {
+    commands,
+    clock: { now: () => 0, after: () => () => {} },
+    files: { stat: async () => ({}) },
+  } as never;
+  expect(await trialStart(ports, 'qemu:///system', plainGuest(), 'anything')).toMatchObject({
+    kind: 'unproven',
+  });
+  await sweepStandIn(ports);
+  expect(ran.at(-1)).toContain('rm -rf');
+  expect(ran.join()).not.toMatch(/destroy|create|nvram|log/);
 });
