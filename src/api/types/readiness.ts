@@ -4,7 +4,7 @@ import { steps } from './step.ts';
 
 const state = oneOf(
   ['ready', 'not-ready', 'checking', 'unknown'],
-  '`checking`: some results are still expected. `unknown`: they are more than a minute late, a check gets no answer, or a migration has failed.',
+  '`checking`: some results are still expected. `unknown`: they are more than a minute late, or a check gets no answer.',
 );
 
 export type ReadinessCause = Infer<typeof ReadinessCause>;
@@ -22,7 +22,6 @@ export const ReadinessCause = object({
         'network',
         'storage',
         'failed-start',
-        'failed-migration',
         'domain',
         'rule',
       ] as const),

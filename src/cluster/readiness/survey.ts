@@ -84,28 +84,23 @@ export function createSurvey(input: SurveyInput): Survey {
    * Placement retries such a node, but the failure is likely to recur. If the node's checks have reproduced it, their
    * current result applies instead.
    */
-  function failure(node: NodeId, service: ServiceConfig, isStart: boolean): Cause | undefined {
+  function failedStart(node: NodeId, service: ServiceConfig): Cause | undefined {
     const { id } = service;
-    const found = unrefutedFailures(entry(service)).find(
-      (one) => one.node === node && (one.atStart === true) === isStart,
-    );
+    const found = unrefutedFailures(entry(service)).find((one) => one.node === node && one.atStart);
     if (found === undefined || trialsOn(node, service).some(({ reproduced = 0 }) => reproduced >= found.at))
       return undefined;
     const name = nameOfNode(config.nodes, node);
     const hasGuest = [...guests.values()].some((guest) => guest.service === id);
-    const test = picket(hasGuest || !isStart ? 'move' : 'relocate', id, name);
-    const about = { node: name, ...fixedBy(advise`correct the cause, then test with: ${test}`) };
-    // A migration can also fail for reasons that do not affect a start.
-    return isStart
-      ? { kind: 'failed-start', text: `the last start of ${id} on ${name} failed (${found.why})`, ...about }
-      : {
-          kind: 'failed-migration',
-          text: `the last migration of ${id} to ${name} failed (${found.why})`,
-          ...about,
-          ...UNKNOWN,
-        };
+    const test = picket(hasGuest ? 'move' : 'relocate', id, name);
+    return {
+      kind: 'failed-start',
+      node: name,
+      text: `the last start of ${id} on ${name} failed (${found.why})`,
+      ...fixedBy(advise`correct the cause on ${name}, then test with: ${test}`),
+    };
   }
 
+  /** This includes a guest whose migration to the node has failed, until a trial shows whether it could start there. */
   function untried(id: NodeId, service: ServiceConfig): Cause | undefined {
     if (!trialsOn(id, service).some(({ state }) => state === 'pending')) return undefined;
     const node = nameOfNode(config.nodes, id);
@@ -125,9 +120,8 @@ export function createSurvey(input: SurveyInput): Survey {
     ports,
     members: [...members.keys()],
     entry,
-    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failure(node, service, true),
-    doubt: (node, service) =>
-      members.get(node)?.doubt(service) ?? failure(node, service, false) ?? untried(node, service),
+    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
+    doubt: (node, service) => members.get(node)?.doubt(service) ?? untried(node, service),
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
     networks: (node, { id }) => members.get(node)?.networks(id) ?? [],
     memory: (node) => members.get(node)?.memory,

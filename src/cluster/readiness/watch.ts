@@ -5,6 +5,7 @@ import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
@@ -135,12 +136,19 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     announced = { problems, asCoordinator: isCoordinator };
   }
 
+  function isMoving(): boolean {
+    const { ledger } = membership().agreement;
+    return config().services.some(({ id }) =>
+      ['starting', 'migrating'].includes(serviceEntry(ledger, id)?.state ?? ''),
+    );
+  }
+
   function check(): Millis {
     const readiness = current();
     const isWaiting = readiness?.nodes.some(isPending) === true;
     const untried = untriedServices(readiness);
-    // The trial starts of many guests take more than a minute, so they are late only if they make no progress.
-    const hasAdvanced = untried > 0 && untried < fewestUntried;
+    // The trials of many guests take more than a minute, and yield to starts and migrations, which have their own limits.
+    const hasAdvanced = untried > 0 && (untried < fewestUntried || isMoving());
     pendingSince = isWaiting ? ((hasAdvanced ? undefined : pendingSince) ?? clock.now()) : undefined;
     fewestUntried = untried > 0 ? Math.min(untried, fewestUntried) : Infinity;
     if (readiness === undefined || readiness.state === 'checking') latest = { ...latest, since: clock.now() };

@@ -274,21 +274,32 @@ test.each<readonly [string, (given: Standby) => unknown, string]>([
 });
 
 test.each([
-  ['refutes a failed migration that it has reproduced', FAILED, 7],
-  ['does not refute a failed migration whose cause it cannot detect', PROVEN, undefined],
+  ['refutes a failed start that it has reproduced', FAILED, 7],
+  ['does not refute a failed start whose cause it cannot detect', PROVEN, undefined],
 ])('a trial %s', async (_, verdict, reproduced) => {
   const { host, seen, service, after, published } = standby();
   await after();
   host.verdict = verdict;
-  service('g', { notTo: [{ node: 2, at: 7, why: 'refused' }] });
+  service('g', { failedOn: [{ node: 2, at: 7, why: 'refused', atStart: true }] });
   await after();
   expect(seen.trials).toBeGreaterThan(1);
-  // A later fault is unrelated to the migration.
+  // A later fault is unrelated to that start.
   Object.assign(host, { verdict: FAILED, changed: { [EMULATOR]: 1 } });
   await after();
   host.verdict = PROVEN;
   expect(await after(MINUTE)).toBe('proven');
   expect(published()[0]?.reproduced).toBe(reproduced);
+});
+
+test('a failed migration makes the guest pending until a new trial has passed', async () => {
+  const { host, seen, service, after } = standby();
+  await after();
+  host.isPolled = false;
+  service('g', { notTo: [{ node: 2, at: 7, why: 'refused' }] });
+  expect(await after()).toBe('pending');
+  host.isPolled = true;
+  expect(await after()).toBe('proven');
+  expect(seen.trials).toBe(2);
 });
 
 test('the trial of doctor corrects the result in both directions', async () => {

@@ -251,9 +251,9 @@ test.each<readonly [string, Situation, string]>([
     'not-ready: web: failed-start',
   ],
   [
-    'a failed migration',
-    { services: [{ name: 'web', is: { notTo: failedOn(700_000).failedOn } }] },
-    'unknown: failed-migration',
+    'a failed migration and a later trial start that has passed',
+    { services: [{ ...GUEST, is: { notTo: failedOn(700_000).failedOn } }], records: tried({}) },
+    'ready',
   ],
   ['a check without an answer', { records: lacks('start', bootOf(2), true) }, 'unknown: host'],
   ['a passed trial start', { services: [GUEST], records: tried({}) }, 'ready'],
