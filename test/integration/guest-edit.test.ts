@@ -148,6 +148,10 @@ labTest(
     await expect
       .poll(state, { timeout: 60_000 })
       .toMatch(/^(?=.*"owner":null).*does not support machine type/);
+    expect((await shell('n2', 'picket status')).stdout.replace(/\s+/g, ' ')).toContain(
+      'picket guest edit web0',
+    );
+    expect((await shell('n2', 'picket doctor web0')).stdout).toMatch(new RegExp(`error: .*${OLD_MACHINE}`));
 
     const { code, stdout, stderr } = await shell(
       'n2',

@@ -107,9 +107,9 @@ async function apply(
   const error = await defineHere(virsh, guest, text);
   if (error !== undefined) {
     const message = `Cannot update the definition of ${guest} on ${nodeName}: ${error}`;
-    if (context.purpose === 'start')
-      context.emit({ name: 'guest.define-failed', service, node: nodeName, message });
-    return { local, notApplied: error };
+    if (context.purpose !== 'start') return { local, notApplied: error };
+    context.emit({ name: 'guest.define-failed', service, node: nodeName, message });
+    return { local, notApplied: `${error}. To change it, run: picket guest edit ${guest}` };
   }
   const after = await readGuest(virsh, guest);
   if (after.kind !== 'known') return { local, notApplied: 'libvirt did not confirm the new definition' };
