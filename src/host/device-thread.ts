@@ -13,6 +13,13 @@ export interface DeviceThread {
   /** Resolves with false, without writing, if the write cannot begin within that time. */
   write(fd: number, text: string, within: Millis): Promise<boolean>;
   close(fd: number): Promise<void>;
+  readonly release: CallThread['release'];
+}
+
+interface CallThread {
+  readonly call: <T>(...request: readonly unknown[]) => Promise<T>;
+  /** Frees the memory of an idle thread. The next call starts another thread, which can use the same descriptors. */
+  readonly release: () => void;
 }
 
 interface Reply {
@@ -46,13 +53,10 @@ const DEVICE_CALLS = `Object.assign(calls, {
 });`;
 
 /**
- * Returns a function that executes a call by its name. `definitions` is JavaScript that adds functions to `calls`. The
+ * `call` executes a call by its name. `definitions` is JavaScript that adds functions to `calls`. The
  * thread starts at the first call, and `started` then receives its kernel thread ID.
  */
-export function createCallThread(
-  definitions: string,
-  started: (thread: number) => void,
-): <T>(...request: readonly unknown[]) => Promise<T> {
+export function createCallThread(definitions: string, started: (thread: number) => void): CallThread {
   const pending: ((reply: Reply) => void)[] = [];
   let worker: Worker | undefined;
 
@@ -81,15 +85,23 @@ export function createCallThread(
     });
   }
 
-  return async (...request) => {
-    worker ??= start();
-    return send(worker, request);
+  return {
+    async call(...request) {
+      worker ??= start();
+      return send(worker, request);
+    },
+    release() {
+      if (pending.length > 0) return;
+      void worker?.terminate();
+      worker = undefined;
+    },
   };
 }
 
 export function createDeviceThread(started: (thread: number) => void): DeviceThread {
-  const call = createCallThread(DEVICE_CALLS, started);
+  const { call, release } = createCallThread(DEVICE_CALLS, started);
   return {
+    release,
     resolve: (path) => call('resolve', path),
     open: (path, flags) => call('open', path, flags),
     write: (fd, text, within) => call('write', fd, text, Number(process.hrtime.bigint()) / 1e6 + within),

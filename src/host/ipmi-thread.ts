@@ -113,6 +113,6 @@ calls.exchange = (addon, device, request, within) => {
 
 /** One thread serves one device. It starts at the first request, and `started` then receives its kernel thread ID. */
 export function createIpmiThread(started: (thread: number) => void): IpmiThread {
-  const call = createCallThread(CALLS, started);
+  const { call } = createCallThread(CALLS, started);
   return { exchange: (device, request, within) => call('exchange', koffiFile(), device, request, within) };
 }

@@ -64,7 +64,10 @@ export function createWatchdogs(
       const openDirectly = (isRunning: boolean): Promise<Watchdog> => open(device, timeout, isRunning);
       if (leaseEnd === undefined) return openDirectly(running);
       if (feeder === undefined) throw new HostError('EINVAL', 'a lease requires a run directory');
-      return openFeeder(feeder, { device, running, leaseEnd, openDirectly });
+      const fed = await openFeeder(feeder, { device, running, leaseEnd, openDirectly });
+      // The feeder holds the device now, so the thread is not needed until the watchdog is disarmed.
+      thread.release();
+      return fed;
     },
   };
 }
