@@ -1,54 +1,50 @@
 /** bench:takeover measures the idle cost of a daemon with thirty guests, and how soon all of them run on the peer. */
-import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { until } from '#test/lab/until.ts';
 import { options } from './lib/args.ts';
-import { AS_INSTALLED } from './lib/as-installed.ts';
+import { asInstalled } from './lib/as-installed.ts';
 import { keepBusy } from './lib/busy.ts';
+import { measureIdle } from './lib/idle-node.ts';
 import { installed } from './lib/installed.ts';
 import { progress, report } from './lib/stats.ts';
-import { cpuSeconds, memoryMiB, sumOverTree } from './lib/usage.ts';
 
 const HELP = `Usage: npm run bench:takeover -- [--guests K] [--seconds S] [--idle] [--busy]
 
-Run two hosts (namespaces) with real daemons, a real libvirt each, and BMCs with a watchdog and 30 sensors. The daemons
-have the settings of picket init and the environment of their unit. One host runs K guests (30) of 4 MiB under QEMU
-without KVM. Requires root and the test packages.
+Run two hosts (namespaces) with real daemons, a real libvirt each, and BMCs with a timer and 30 sensors. The daemons
+have the settings of picket init with a witness, and the environment of their unit. One host runs K guests (30) of 4 MiB
+under QEMU without KVM. Requires root and the test packages.
 
-  --seconds S  length of the CPU and memory measurement of that host's daemon and its child processes (90)
+  --seconds S  length of the CPU and memory measurement of each host's daemon and its child processes (90)
   --idle       skip the takeover
   --busy       keep all CPUs but one busy during the takeover
 
-rssMiB is the median of one sample per second, and anonymousMiB and fileMiB are its parts.
+memoryMiB is the sum of anonymousMiB (the median of one sample per second), fileMiB (each page once, even if the daemon
+and the watchdog's feeder share it) and ipmiThreadMiB. The lab has no /dev/ipmi0, so that thread is measured in a
+separate process. feeder is the share of that process in the totals, and its own resident size.
 
-The host is then killed. firstCalledMs is the time from the confirmed fence until the first guest's start is called,
+The host with the guests is then killed. firstCalledMs is the time from the confirmed fence until the first guest's start is called,
 and allStartedMs until the last start finishes. The benchmark fails if a guest ever runs on both hosts.`;
-
-const SETTLE_MS = 20_000;
 
 const { numbers, flags } = options(HELP, { guests: 30, seconds: 90 }, ['idle', 'busy']);
 const missing = await libvirtMissing();
 if (missing !== undefined) throw new Error(`bench:takeover ${missing}`);
 
-async function idle({ lab }: GuestHosts): Promise<object> {
-  const pid = Number(await readFile(await lab.inside('n1', '/run/picketd.pid'), 'utf8'));
-  const proc = await lab.inside('n1', '/proc');
-  const cpu = (): number => sumOverTree(pid, proc, (each) => cpuSeconds(each, proc));
-  const memory = (field: string): number =>
-    Math.round(sumOverTree(pid, proc, (each) => memoryMiB(each, proc, field)));
-  await sleep(SETTLE_MS);
-  const before = { cpu: cpu(), at: performance.now() };
-  const samples = [];
-  while (performance.now() - before.at < numbers.seconds * 1_000) {
-    await sleep(1_000);
-    samples.push({ rssMiB: memory('VmRSS'), anonymousMiB: memory('RssAnon'), fileMiB: memory('RssFile') });
-  }
-  const percent = (100_000 * (cpu() - before.cpu)) / (performance.now() - before.at);
-  samples.sort((a, b) => a.rssMiB - b.rssMiB);
-  return { cpuPercent: Math.round(100 * percent) / 100, ...samples[samples.length >> 1] };
+/** Measures both hosts concurrently, once the checks that follow the starts have finished. */
+async function idle(hosts: GuestHosts): Promise<object> {
+  const verdict = async (): Promise<string | undefined> => {
+    const { state = 'unknown' } = (await hosts.status('n1')).readiness ?? {};
+    return state === 'ready' || state === 'not-ready' ? state : undefined;
+  };
+  const readiness = await until('the failover readiness', verdict, 180_000, undefined, 2_000);
+  progress(`${readiness} after ${Math.round(process.uptime())} s`);
+  const [owner, standby] = await Promise.all(
+    hosts.lab.nodes.map((node) => measureIdle(hosts.lab, node, numbers.seconds)),
+  );
+  progress((await hosts.picket('n1', 'status')).stdout);
+  return { owner, standby };
 }
 
 async function takeover(hosts: GuestHosts): Promise<object> {
@@ -70,10 +66,7 @@ const plans = Array.from(
   { length: numbers.guests },
   (_, index) => [`g${index + 1}`, { home: 'n1' }] as const,
 );
-const hosts = await createGuestHosts(Object.fromEntries(plans), {
-  ...AS_INSTALLED,
-  picket: await installed(),
-});
+const hosts = await createGuestHosts(Object.fromEntries(plans), asInstalled(await installed()));
 try {
   const quiet = await idle(hosts);
   if (flags.busy) keepBusy();

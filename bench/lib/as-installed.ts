@@ -1,30 +1,41 @@
-/** Options of `createGuestHosts` for the cluster.xml of `picket init` and the environment of packaging/picket.service. */
-import { INIT_HEARTBEAT } from '#src/apps/setup/cluster-text.ts';
-import type { Lab } from '#test/lab/lab.ts';
-import { picketd } from '#test/lab/picket.ts';
+/**
+ * Options of `createGuestHosts` for the cluster.xml that `picket init` writes with a witness, with an alert target and a
+ * dead man's switch, and for the environment of packaging/picket.service.
+ */
+import type { GuestHostsOptions } from '#test/lab/guest-hosts.ts';
+import { bmcsFor, bootScript, bootWitness, initialize } from '#test/lab/initialized.ts';
 
-const WATCHDOG_MS = 60_000;
+const SETUP = { witness: true, bmcWatchdog: true };
 const NOTIFY_SOCKET = '/run/notify';
-/** Discards the notifications for systemd, each of which costs the daemon a child process. It is not itself a child. */
+const PING_PORT = 8099;
+const ALERTS = `<alert url="http://127.0.0.1:${PING_PORT}/alert" format="json"/><alert ping="http://127.0.0.1:${PING_PORT}/"/>`;
+/**
+ * Answers the alerts and the pings, and discards the notifications for systemd, each of which costs the daemon a child process. It is not
+ * itself a child.
+ */
 const RECEIVER = `
-import socket
+import http.server, socket, socketserver, threading
+class Ping(http.server.BaseHTTPRequestHandler):
+  def do_GET(self): self.send_response(204); self.end_headers()
+  do_POST = do_GET
+server = socketserver.TCPServer(("127.0.0.1", ${PING_PORT}), Ping)
+threading.Thread(target=server.serve_forever).start()
 box = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 box.bind("${NOTIFY_SOCKET}")
 while True: box.recv(4096)`;
 
-export const AS_INSTALLED = {
-  rm: 'overcommit="1.0"',
-  smallBmc: { watchdogMs: WATCHDOG_MS, fans: 30 },
-  cluster: {
-    timing: INIT_HEARTBEAT,
-    fenceDaemon: '<fence_daemon fence_check_interval="45s"/>',
-    fence: { agent: 'fence_ipmi', cipher: '17' },
-    watchdogMs: WATCHDOG_MS,
-  },
-  daemon: (lab: Lab, node: string, home?: string): string => `(python3 -c '${RECEIVER}' &)
+/** `home` is the directory of the installation. */
+export function asInstalled(home: string): GuestHostsOptions {
+  return {
+    picket: home,
+    hardware: { ...bmcsFor(SETUP), smallBmc: { fans: 30 } },
+    async configure(lab, services) {
+      await initialize(lab, { ...SETUP, services, alerts: ALERTS });
+      await bootWitness(lab, home);
+    },
+    daemon: (lab, node) => `(python3 -c '${RECEIVER}' &)
 until [ -S ${NOTIFY_SOCKET} ]; do sleep 0.05; done
 export NOTIFY_SOCKET=${NOTIFY_SOCKET} WATCHDOG_USEC=30000000 PICKET_REALTIME_PRIORITY=10
-echo $$ >/run/picketd.pid
-exec ${picketd(lab, node, home)} --watchdog ${lab.watchdogFile(node)}
-`,
-};
+${bootScript(lab, node, home)}`,
+  };
+}

@@ -1,5 +1,6 @@
 /** Reads a process's resource use from /proc, on this machine or on a lab host. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { closeSync, openSync, readdirSync, readFileSync, readSync } from 'node:fs';
 
 const TICKS_PER_SECOND = 100; // USER_HZ: the same on every Linux that Node runs on
 
@@ -32,16 +33,42 @@ export function memoryMiB(pid: number, proc = '/proc', field = 'VmRSS'): number 
   return Math.round((Number(kib) / 1024) * 10) / 10;
 }
 
-/** Returns the sum of `measure` over a process and its living descendants. */
-export function sumOverTree(pid: number, proc: string, measure: (pid: number) => number): number {
-  const children = readdirSync(`${proc}/${pid}/task`).flatMap(
-    (thread) => readFileSync(`${proc}/${pid}/task/${thread}/children`, 'latin1').match(/\d+/g) ?? [],
-  );
-  return children.reduce((sum, child) => {
+/** Returns a process and its living descendants. */
+export function processTree(pid: number, proc: string): readonly number[] {
+  const childrenOf = (thread: string): readonly number[] => {
     try {
-      return sum + sumOverTree(Number(child), proc, measure);
+      const children = readFileSync(`${proc}/${pid}/task/${thread}/children`, 'latin1').match(/\d+/g) ?? [];
+      return children.flatMap((child) => processTree(Number(child), proc));
     } catch {
-      return sum; // The child has just exited.
+      return []; // The thread or a child has just exited.
     }
-  }, measure(pid));
+  };
+  return [pid, ...readdirSync(`${proc}/${pid}/task`).flatMap(childrenOf)];
+}
+
+const PAGE_BYTES = Number(execFileSync('getconf', ['PAGESIZE'], { encoding: 'utf8' }));
+/** The bits 63 (present) and 61 (file page) in the last byte of an entry of /proc/PID/pagemap. */
+const PRESENT_FILE_PAGE = 0xa0;
+
+/** The resident pages of files in MiB. Unlike in a sum of RssFile, a page that several of the processes map counts once. */
+export function fileMiB(pids: readonly number[], proc: string): number {
+  const pages = new Set<string>();
+  for (const pid of pids) {
+    const pagemap = openSync(`${proc}/${pid}/pagemap`, 'r');
+    const maps = readFileSync(`${proc}/${pid}/maps`, 'latin1').matchAll(
+      /^(\w+)-(\w+) \S+ (\w+) (\S+ \d+) +\//gm,
+    );
+    for (const [, from, to, offset, file] of maps) {
+      const [first = 0, end = 0, firstInFile = 0] = [from, to, offset].map(
+        (hex) => Number(`0x${hex}`) / PAGE_BYTES,
+      );
+      const entries = Buffer.alloc(8 * (end - first));
+      readSync(pagemap, entries, 0, entries.length, 8 * first);
+      for (let page = 0; page < end - first; page += 1)
+        if ((entries.readUInt8(8 * page + 7) & PRESENT_FILE_PAGE) === PRESENT_FILE_PAGE)
+          pages.add(`${file} ${firstInFile + page}`);
+    }
+    closeSync(pagemap);
+  }
+  return (pages.size * PAGE_BYTES) / 1024 ** 2;
 }

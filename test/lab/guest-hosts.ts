@@ -84,21 +84,21 @@ function vmElement(
   return `<service name="${name}" domain="${domain}"><drbd name="${name}" resource="${name}"/>${vm}</service>`;
 }
 
-function rmXml(vms: readonly string[], attributes: string): string {
+function rmContent(vms: readonly string[]): string {
   const domains = NODES.map((home) =>
     failoverDomain(`at-${home}`, [home, ...NODES.filter((node) => node !== home)]),
   );
-  return `  <rm ${attributes}>
+  return `
     <failoverdomains>${domains.join('\n      ')}</failoverdomains>
     ${vms.join('\n    ')}
-  </rm>`;
+  `;
 }
 
 /** Runs the daemon of that node in place of the shell. */
 const daemonScript = (lab: Lab, node: string, home?: string): string =>
   `echo $$ >/run/picketd.pid\nexec ${picketd(lab, node, home)}\n`;
 
-interface GuestHostsOptions {
+export interface GuestHostsOptions {
   /** Attributes of <rm>. */
   readonly rm?: string;
   /** Returns further elements for <rm>. */
@@ -107,9 +107,11 @@ interface GuestHostsOptions {
   readonly picket?: string;
   /** The default suits benchmarks on an idle machine. Tests need more, such as `DEADTIME`. */
   readonly deadtime?: string;
-  readonly smallBmc?: LabOptions['smallBmc'];
+  readonly hardware?: LabOptions;
   /** Replaces these parts of cluster.xml. */
   readonly cluster?: Partial<LabCluster>;
+  /** Writes cluster.xml and the key instead of the fixture. `services` is the content of <rm>. */
+  readonly configure?: (lab: Lab, services: string) => Promise<void>;
   /** Replaces the script that starts the daemon at boot. */
   readonly daemon?: typeof daemonScript;
 }
@@ -122,12 +124,13 @@ export async function createGuestHosts(
     services,
     picket,
     deadtime = '2s',
-    smallBmc,
+    hardware,
     cluster,
+    configure,
     daemon = daemonScript,
   }: GuestHostsOptions = {},
 ): Promise<GuestHosts> {
-  const lab = await createLab({ nodes: NODES, password: PASSWORD, ...(smallBmc && { smallBmc }) });
+  const lab = await createLab({ nodes: NODES, password: PASSWORD, ...hardware });
   let drbd: LabDrbd | undefined;
   try {
     const libvirt = await installLibvirt(lab);
@@ -136,22 +139,22 @@ export async function createGuestHosts(
     const replicated = [...guests.keys()].filter((name) => plans[name]?.drbd === true);
     if (replicated.length > 0) drbd = await installDrbd(lab, picketHandlers(picket));
     for (const name of replicated) await drbd?.addResource(name);
-    await writeKey(lab);
-    await writeCluster(lab, {
-      name: 'guests',
-      timing: { keepalive: '200ms', warntime: '1s', deadtime, initdead: '20s' },
-      // These tests never fence a node that could fence back.
-      fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
-      fence: { agent: 'fence_ipmi' },
-      rm: rmXml(
-        [
-          ...[...guests].map(([name, { xmlFile }]) => vmElement(name, xmlFile, plans[name] as GuestPlan)),
-          services?.(lab) ?? '',
-        ],
-        rm,
-      ),
-      ...cluster,
-    });
+    const content = rmContent([
+      ...[...guests].map(([name, { xmlFile }]) => vmElement(name, xmlFile, plans[name] as GuestPlan)),
+      services?.(lab) ?? '',
+    ]);
+    if (configure === undefined) {
+      await writeKey(lab);
+      await writeCluster(lab, {
+        name: 'guests',
+        timing: { keepalive: '200ms', warntime: '1s', deadtime, initdead: '20s' },
+        // These tests never fence a node that could fence back.
+        fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
+        fence: { agent: 'fence_ipmi' },
+        rm: `  <rm ${rm}>${content}</rm>`,
+        ...cluster,
+      });
+    } else await configure(lab, content);
     for (const node of lab.nodes)
       await lab.install(node, `${drbd?.boot(node) ?? ''}\n${daemon(lab, node, picket)}`);
     const hosts = assemble(lab, libvirt, guests, drbd);

@@ -24,6 +24,8 @@ export interface Initialized {
   readonly heartbeat?: string;
   /** Additional attributes of <fence_daemon>. */
   readonly fenceDaemon?: string;
+  /** <alert> elements. */
+  readonly alerts?: string;
 }
 
 /** The hosts share /dev, but each has its own /run. */
@@ -41,7 +43,7 @@ export function bmcsFor({ redfish, witness }: Partial<Initialized>): LabOptions 
 /** Writes cluster.xml, the key and the password files. They are in the lab's shared directory instead of /etc/picket. */
 export async function initialize(lab: Lab, options: Initialized): Promise<void> {
   const { services, bmcWatchdog = false, redfish = false, heartbeat = '', fenceDaemon = '' } = options;
-  const { witness = false } = options;
+  const { witness = false, alerts = '' } = options;
   const nodes = lab.nodes.map((name): NodeAnswers => {
     const method = redfish
       ? { agent: REDFISH.agent, attributes: { ssl_fingerprint: lab.fingerprint(name) } }
@@ -67,7 +69,7 @@ export async function initialize(lab: Lab, options: Initialized): Promise<void> 
     .replace('<heartbeat', `<heartbeat auth="${CONFIG_DIRECTORY}/authkey" ${heartbeat}`)
     .replace('<bmc_timer', `<bmc_timer device="${IPMI_DEVICE}"`)
     .replace('<fence_daemon', `<fence_daemon ${fenceDaemon}`)
-    .replace(/<rm (.*)\/>/, `<rm $1>${services}</rm>`);
+    .replace(/<rm (.*)\/>/, `${alerts}<rm $1>${services}</rm>`);
   const inLab = (path: string): string => path.replaceAll(CONFIG_DIRECTORY, lab.shared);
   await writeKey(lab);
   await writeFile(clusterFile(lab), inLab(text));
