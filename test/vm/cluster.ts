@@ -42,6 +42,8 @@ export interface VmCluster extends Hardware {
   readonly agent?: 'fence_ipmilan' | 'fence_ipmi';
   /** Picket starts only after `startPicket`, so that a test can prepare the storage first. */
   readonly later?: boolean;
+  /** Adds a third host, which stays off and is not in cluster.xml. */
+  readonly witness?: boolean;
 }
 
 /** Creates two powered-off hosts that start Picket with this configuration at every boot. */

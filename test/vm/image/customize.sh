@@ -9,6 +9,9 @@ systemctl set-default multi-user.target
 systemctl enable lab-network.service ssh.service libvirtd-tcp.socket
 # The kernel command line starts it on Xen hosts.
 rm -f "$root"/etc/rc?.d/*xen "$root"/etc/rc?.d/*xendomains "$root"/etc/systemd/system/*.wants/xen*.service
+# Only the NFS test needs these, and it starts them itself.
+rm -f "$root"/etc/systemd/system/*.wants/{nfs,rpcbind}* "$root"/etc/rc?.d/*{nfs,rpcbind}* "$root"/usr/lib/udev/rules.d/*-nfs.rules \
+  "$root"/usr/lib/systemd/system-generators/{nfs,rpc}*
 # A host that runs for only minutes needs none of these, and each one slows its boot.
 for unit in apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer e2scrub_reap.service \
   fstrim.timer man-db.timer logrotate.timer systemd-tmpfiles-clean.timer systemd-timesyncd.service \

@@ -21,6 +21,8 @@ export const NODE_PACKAGES: readonly string[] = [
   ...[SUITE === 'bookworm' ? 'virtinst' : 'virt-install', 'qemu-utils', 'xorriso'],
   // Not dlm-controld, which brings corosync.
   ...['gfs2-utils', 'lvm2', 'lvm2-lockd'],
+  // These are inactive until a test starts the server or mounts an export.
+  ...['nfs-kernel-server', 'nfs-common'],
   // These are inactive unless a host boots with Xen.
   ...['xen-system-amd64', 'qemu-system-xen', 'libvirt-daemon-driver-xen'],
 ];
@@ -30,6 +32,7 @@ export const KERNEL_MODULES: readonly string[] = [
   ...['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_rng', 'squashfs', 'overlay', '9pnet_virtio', '9p'],
   ...['ext4', 'crypto-crc32c', 'drbd', 'i6300esb', 'softdog', 'button', 'autofs4'],
   ...['configfs', 'dlm', 'gfs2', 'dm_mod', 'dm_snapshot'],
+  ...['nfsd', 'nfsv3', 'nfsv4'],
   ...['raid1', 'loop', 'bonding', 'veth', 'bridge', 'tun'],
   ...['ipmi_si', 'ipmi_devintf', 'ipmi_watchdog'],
   ...['xenfs', 'xen-privcmd', 'xen-evtchn', 'xen-gntdev', 'xen-gntalloc', 'xen-blkback'],
