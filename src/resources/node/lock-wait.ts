@@ -77,12 +77,13 @@ export function createLockWait(deps: LockWaitDeps): LockWait {
     attempt: Promise<OperationResult>,
   ): Promise<OperationResult> {
     let isOver = false;
-    const cancel = clock.after(SLOW_MS, async () => {
+    const check = async (): Promise<void> => {
       const disk = await deps.runner.leasedDisk(service, resource);
       if (disk === undefined || isOver) return;
       const error = `the start is probably blocked by a lock on disk ${disk}`;
       announce(service, resource, holder, { error, hasLease: true });
-    });
+    };
+    const cancel = clock.after(SLOW_MS, () => void check());
     const result = await attempt;
     isOver = true;
     cancel();
