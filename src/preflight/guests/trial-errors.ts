@@ -19,6 +19,8 @@ const LONGEST = 400;
 
 /** The first match wins. A localized message may match none. */
 const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
+  [/[Mm]aximum CPUs|SMP CPUs/, "reduce the guest's CPU count"],
+  [/vhost-vsock/, 'load the kernel module vhost_vsock on this host'],
   [
     /machine type|[Mm]achine '/,
     `install the same version of QEMU on all nodes, or change the guest's machine type ${HOW_TO_EDIT}`,
@@ -27,7 +29,6 @@ const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
     /virt type 'kvm'|\/dev\/kvm|KVM kernel module|domaintype=kvm|[Aa]ccel 'kvm'/,
     'enable virtualization in the firmware of this host, and load the kvm_intel or kvm_amd module',
   ],
-  [/[Mm]aximum CPUs|SMP CPUs/, "reduce the guest's CPU count"],
   [/cpuset|CPU affinity|NUMA node/, 'pin the guest only to CPUs and NUMA nodes that all hosts have'],
   [/\bCPU\b/, CPU_FIX],
   [/filter/, 'copy the filter to this host with virsh nwfilter-dumpxml and virsh nwfilter-define'],
@@ -65,7 +66,7 @@ export function remedyFor(cause: string): string {
   return REMEDIES.find(([pattern]) => pattern.test(cause))?.[1] ?? GENERAL_FIX;
 }
 
-/** QEMU's cause may span several lines. Timestamps are removed, so that the same fault always has the same text. */
+/** QEMU's cause may span several lines. Timestamps and IDs are removed, so that the same fault always has the same text. */
 function causeIn(stderr: string): string {
   const text = stderr
     .replaceAll(/^error: (?:Failed to create domain from .*)?/gm, '')
@@ -77,6 +78,7 @@ function causeIn(stderr: string): string {
       /^(?:process exited while connecting to|qemu unexpectedly closed the) monitor[^:]*:\s*(?=\S)/i,
       '',
     )
+    .replaceAll(/ on process \d+/g, '')
     .replaceAll(/domain-\d+-/g, 'domain-N-')
     .replaceAll(/\s+/g, ' ')
     .trim();
