@@ -14,7 +14,7 @@ export interface StorageWatchDeps {
   readonly commands: Pick<Commands, 'run' | 'alive'>;
   /** The storage that may be read now. Never rejects. */
   readonly targets: () => Promise<readonly Storage[]>;
-  /** Whether block devices may be suspended until a node has been fenced. Never rejects. */
+  /** Whether storage may be suspended until a node has been fenced. Never rejects. */
   readonly isFencing: () => Promise<boolean>;
   readonly changed: () => void;
   /** Called when the reads of a guest's storage begin or cease to give no result. */
@@ -134,11 +134,11 @@ export function createStorageWatch(deps: StorageWatchDeps): StorageWatch {
     results: readonly ReadResult[],
     began: Millis,
   ): Promise<void> {
-    const mayBeSuspended = storage.some(({ isBlock }, index) => isBlock && results[index]?.pending);
+    const mayBeSuspended = results.some(({ pending }) => pending !== undefined);
     const isFencing = mayBeSuspended && (await deps.isFencing());
     for (const [index, one] of storage.entries()) {
       const result = results[index];
-      if (result !== undefined) record(one, result, began, isFencing && one.isBlock);
+      if (result !== undefined) record(one, result, began, isFencing);
     }
     publish();
   }

@@ -211,7 +211,11 @@ export function createPlacement(deps: PlacingDeps): Placement {
   /** The owner is exempt, because any attempt to move a stalled guest would hang too. */
   function storageObjections(service: ServiceConfig, node: NodeId): readonly Objection[] {
     const message = deps.storageFault?.(node, service);
-    if (message === undefined || index().entry(service.id)?.owner === node) return [];
+    const owner = index().entry(service.id)?.owner ?? 0;
+    if (message === undefined || owner === node) return [];
+    // A guest that is down is tried anyway if every member has a fault, because it may not need the affected disk.
+    if (owner === 0 && [...deps.members].every((id) => deps.storageFault?.(id, service) !== undefined))
+      return [];
     return [{ kind: 'storage', message, passing: false }];
   }
 

@@ -27,7 +27,7 @@ export interface Storage {
   readonly key: string;
   /** The mount point or the device. */
   readonly name: string;
-  /** The storage is a block device or is on one, so it may be suspended during a fence. */
+  /** The storage is a block device or is on one, unlike a network file system. */
   readonly isBlock: boolean;
   readonly disks: readonly (GuestDisk & { readonly path: string })[];
 }

@@ -126,7 +126,7 @@ test('a round reads one file of a mount and at most 15 devices, and finds 1 of 3
   expect(faults()).toEqual(['/dev/g0 does not respond (g0)']);
 });
 
-test('a fence excuses a block device, but neither a network mount nor an earlier fault', async () => {
+test('a fence excuses a new hang, but not an earlier fault', async () => {
   const all = [storage('/a', ['g1']), storage('/dev/drbd0', ['g2']), storage('/dev/sdb', ['g3'])];
   const { host, faults, run } = watching(...all);
   host.faults.set('/dev/sdb', 'unkillable');
@@ -134,7 +134,7 @@ test('a fence excuses a block device, but neither a network mount nor an earlier
   host.isFencing = true;
   host.faults.set('/a', 'hang').set('/dev/drbd0', 'unkillable');
   await run(300_000);
-  expect(faults()).toEqual(['/a does not respond (g1)', '/dev/sdb does not respond (g3)']);
+  expect(faults()).toEqual(['/dev/sdb does not respond (g3)']);
 });
 
 test('nothing that a service provides is open while it stops', async () => {

@@ -198,6 +198,14 @@ test('a node whose storage hangs keeps its services, and starts no other until t
   expect(made.where()).toBe('a@2 b@2');
 });
 
+test('the only member is tried despite a fault of its storage', async () => {
+  const made = bench({ nodes: 2, missing: [1], services: [{ name: 'a' }] });
+  made.hung.add(2);
+  made.controller.evaluate();
+  await made.pass();
+  expect(made.where()).toBe('a@2');
+});
+
 describe('a node that fails a health check', () => {
   const plan: ServicesPlan = { nodes: 2, services: [{ name: 'a', needs: ['br0'] }, { name: 'b' }] };
 
