@@ -75,6 +75,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-memory',
   'readiness-hardware',
   'readiness-monitors',
+  'readiness-standby',
   'readiness-trials',
   'readiness-verdict',
   'readiness-alive',
