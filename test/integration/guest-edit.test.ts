@@ -106,6 +106,8 @@ labTest('a wrong edit is refused with its location, and changes nothing', async 
   expect(await problemOf(diskOf(before), diskOf(await readFile(db.xmlFile, 'utf8')))).toMatch(
     /is in use by vm:db on n2/,
   );
+  await picketOk(hosts, 'n2', 'disable', 'vm:db');
+  expect(await problemOf(diskOf(before), diskOf(await readFile(db.xmlFile, 'utf8')))).toContain('vm:db');
   expect((await client.guests.definition('filed')).message).toContain('Edit that file on all nodes');
   expect((await client.guests.definition('vm:web0')).message).toContain('did you mean web0?');
   expect(await stored('n1')).toBe(before);

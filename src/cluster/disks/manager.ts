@@ -48,8 +48,13 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   claimForHook(guest: string, disks: readonly DiskUse[]): Promise<GuestVerdict>;
   /** Describes the conflicts that the configuration would introduce. */
   objections(next: ClusterConfig): Promise<readonly string[]>;
-  /** Collects the current users, and returns a function that checks a guest's definition against them. */
-  checker(): Promise<(guest: string, definition: string) => Promise<readonly GuestFinding[]>>;
+  /**
+   * Collects the current users, and returns a function that checks a guest's definition against them. Disabled
+   * services are included for a guest that is not managed yet, and otherwise only with `withDisabled`.
+   */
+  checker(
+    withDisabled?: boolean,
+  ): Promise<(guest: string, definition: string) => Promise<readonly GuestFinding[]>>;
 }
 
 const HOOK_TIMEOUT: Millis = 10_000;
@@ -141,13 +146,13 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
         .map((one) => (isNew(one.other) ? reversed(one) : one))
         .map((conflict) => `${conflict.user.id}: ${refusalText(conflict)}`);
     },
-    async checker() {
+    async checker(withDisabled = false) {
       const current = await currentUsers(parts);
       const disabled = eligible(config()).filter(({ isEnabled }) => !isEnabled);
       return async (guest, definition) => {
         const id = `vm:${guest}`;
         const user: DiskUser = { id, service: id, stage: 'configured', disks: guestDiskUses(definition) };
-        const others = guestsOf(config()).has(guest) ? current : [...current, ...disabled];
+        const others = guestsOf(config()).has(guest) && !withDisabled ? current : [...current, ...disabled];
         return (await survey.compare([user], others)).map((conflict) => ({
           ...error(describeConflict(conflict), conflictRemedy(conflict)),
           ...(current.includes(conflict.other) && { unsafe: true }),

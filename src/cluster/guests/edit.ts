@@ -126,7 +126,7 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
 
   /** Returns the disk conflicts that the edit would introduce (S1). An existing one must not block other changes. */
   async function newConflicts(guest: string, stored: string, edited: string): Promise<readonly string[]> {
-    const conflictsOf = await deps.disks.checker();
+    const conflictsOf = await deps.disks.checker(true);
     const known = (await conflictsOf(guest, stored)).map(({ text }) => text);
     return (await conflictsOf(guest, edited))
       .filter(({ text }) => !known.includes(text))
