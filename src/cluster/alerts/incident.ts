@@ -46,13 +46,18 @@ export interface Due {
   readonly announced: Announced;
 }
 
+/** How long an improvement must last after that many setbacks. */
+export function holdOf(setbacks: number): Millis {
+  return HOLDS_MS[setbacks] ?? HOUR;
+}
+
 export function dueAlert(situation: Situation): Due | undefined {
   const { problems, missed, calmFor, announced, remind, now } = situation;
   const last = announced?.severity ?? 'ok';
   const known = announced?.ids ?? [];
   const settled = problems.filter(({ isSettled }) => isSettled);
   const current = worstOf(settled);
-  const hold = HOLDS_MS[announced?.rises ?? 0] ?? HOUR;
+  const hold = holdOf(announced?.rises ?? 0);
   const age = announced === undefined ? Infinity : Math.abs(now - announced.at);
   const isRecent = age < CALM_MS;
   const counts = { additions: 0, rises: 0, ...(isRecent && announced) };

@@ -31,7 +31,12 @@ interface Situation extends Intentions {
 
 export function toleranceOf(status: StatusDocument, intentions: Intentions): (one: Condition) => Millis {
   const conditions = conditionsOf(status);
-  const hasFailed = conditions.some((one) => hasCode(one, 'power.failed', 'power.overdue', 'fence.failed'));
+  const hasJoined = (node = ''): boolean => intentions.starting?.includes(node) === false;
+  const hasFailed = conditions.some(
+    (one) =>
+      hasCode(one, 'power.failed', 'power.overdue', 'fence.failed') ||
+      (hasCode(one, 'node.lost') && hasJoined(one.node)),
+  );
   const starting = hasFailed ? undefined : intentions.starting;
   const away = status.nodes.flatMap((node) =>
     starting?.includes(node.name) === true || (isOffline(node, status) && absenceOf(node, status) > 0)

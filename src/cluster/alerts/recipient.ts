@@ -6,7 +6,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Alert } from './alert.ts';
 import { type AnnouncementStore, keyOf } from './announcements.ts';
 import type { ChannelFailure } from './channels/transport.ts';
-import { type Due, dueAlert } from './incident.ts';
+import { type Due, dueAlert, holdOf } from './incident.ts';
 import type { PeerReport } from './members.ts';
 import { composeAlert } from './message.ts';
 import type { Observation } from './observer.ts';
@@ -34,6 +34,8 @@ export interface Recipient {
 const TAKEOVER_MS: Millis = 45_000;
 const FIRST_RETRY_MS: Millis = 10_000;
 const LONGEST_RETRY_MS: Millis = 120_000;
+/** A program that fails may already have sent its message. */
+const LONGEST_PROGRAM_RETRY_MS: Millis = 30 * 60_000;
 /** The delay after the target has refused an alert. */
 const REFUSED_MS: Millis = 300_000;
 const MAX_UNREPORTED = 200;
@@ -42,6 +44,8 @@ export function createRecipient(deps: RecipientDeps): Recipient {
   const { clock, store, log } = deps;
   const unreported = new Map<string, Problem>();
   const lastSeen = { critical: clock.now(), warning: clock.now() };
+  /** When each announced problem was last seen, or `over` once it has stayed away long enough to be news again. */
+  let seenAt = new Map<string, Millis | 'over'>();
   let followed: Announced | undefined;
   let dueSince: Millis | undefined;
   let failed:
@@ -49,15 +53,31 @@ export function createRecipient(deps: RecipientDeps): Recipient {
     | undefined;
   let isBusy = false;
 
-  /** Returns the problems that have ended without being reported. */
-  function track(problems: readonly Problem[], announced: Announced | undefined): readonly Problem[] {
-    const known = new Set(announced?.ids);
+  /** Returns what the target has received, without the problems that are over. */
+  function follow(problems: readonly Problem[], announced: Announced | undefined): Announced | undefined {
+    const isNew = announced !== followed;
+    followed = announced;
     // An alert of any member includes the problems that all members had at that time.
-    if (announced !== followed) {
+    if (isNew) {
       unreported.clear();
       dueSince = undefined;
     }
-    followed = announced;
+    if (announced === undefined) return undefined;
+    const now = clock.now();
+    const present = new Set(problems.map(({ id }) => id));
+    const hold = holdOf(Math.max(announced.rises, announced.additions));
+    const update = (id: string): Millis | 'over' => {
+      const last = seenAt.get(id) ?? now;
+      if (present.has(id) && (isNew || last !== 'over')) return now;
+      return last === 'over' || now - last >= hold ? 'over' : last;
+    };
+    seenAt = new Map(announced.ids.map((id) => [id, update(id)]));
+    return { ...announced, ids: announced.ids.filter((id) => seenAt.get(id) !== 'over') };
+  }
+
+  /** Returns the problems that have ended without being reported. */
+  function track(problems: readonly Problem[], announced: Announced | undefined): readonly Problem[] {
+    const known = new Set(announced?.ids);
     for (const one of problems) {
       if (!one.isSettled && !known.has(one.id)) continue;
       lastSeen.warning = clock.now();
@@ -92,7 +112,8 @@ export function createRecipient(deps: RecipientDeps): Recipient {
     } else {
       if (failed === undefined) log.warn({ target: name }, `cannot send an alert: ${failure.message}`);
       const attempts = failed?.attempts ?? 0;
-      const delay = failure.retry ? Math.min(FIRST_RETRY_MS * 2 ** attempts, LONGEST_RETRY_MS) : REFUSED_MS;
+      const longest = target.kind === 'program' ? LONGEST_PROGRAM_RETRY_MS : LONGEST_RETRY_MS;
+      const delay = failure.retry ? Math.min(FIRST_RETRY_MS * 2 ** attempts, longest) : REFUSED_MS;
       failed = { failure, attempts: attempts + 1, retryAt: clock.now() + delay };
     }
     deps.attempted();
@@ -104,7 +125,7 @@ export function createRecipient(deps: RecipientDeps): Recipient {
       const { name, remind } = target;
       const now = clock.now();
       const problems = all.filter((one) => isFor(target, one));
-      const announced = store.of(target);
+      const announced = follow(problems, store.of(target));
       const missed = track(problems, announced);
       const calmFor = { critical: now - lastSeen.critical, warning: isChecking ? 0 : now - lastSeen.warning };
       const due = dueAlert({ problems, missed, calmFor, announced, remind, now: Math.round(clock.wall()) });

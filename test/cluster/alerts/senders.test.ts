@@ -62,6 +62,20 @@ test('restarts of both daemons neither repeat an alert nor lose its end', async 
   expect(pair.alerts[1]?.incident).toBe(pair.alerts[0]?.incident);
 });
 
+test('a problem that returns during a lasting incident causes another alert', async () => {
+  const pair = await start();
+  const reports = (): number =>
+    pair.alerts.filter(({ problems }) => problems.some(({ code }) => code.startsWith('fence.'))).length;
+  fillDisk(pair);
+  for (const expected of [1, 2]) {
+    pair.lan.set('bmc2', 'down');
+    await pair.until('an alert about the BMC', () => reports() === expected, 12 * MINUTE);
+    pair.lan.set('bmc2', 'forwarding');
+    await pair.run(3 * MINUTE);
+  }
+  expect(new Set(pair.alerts.map(({ incident }) => incident)).size).toBe(1);
+});
+
 test('the next member delivers what the first one cannot, and reports that failure', async () => {
   const pair = await start();
   pair.broken.add(1);
