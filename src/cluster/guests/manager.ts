@@ -19,9 +19,12 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { virshAt } from '#src/libvirt/virsh.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
+import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { createBaselines } from './baselines.ts';
@@ -291,6 +294,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     async begin() {
       if (state === undefined) return;
       void sweepStandIn(ports);
+      void sweepCheckedCopy(ports.files, virshAt(ports, QEMU_URI));
       await notes.begin();
       await notes.managed(config());
       synchronizer.start();

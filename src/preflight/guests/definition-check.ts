@@ -4,6 +4,7 @@
  */
 import { escaped } from '#src/config/add-guest.ts';
 import { readTree } from '#src/config/xml/tree.ts';
+import type { Files } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Answer, Virsh } from '#src/libvirt/virsh.ts';
 
@@ -45,8 +46,10 @@ export async function checkDefinition(
 
   // The schema is checked last, because the messages of libvirt's parser are more precise.
   const defined = await virsh(['define', '/dev/stdin'], copy);
-  if (defined.kind !== 'done') return failed(defined);
+  if (defined.kind === 'refused') return failed(defined);
   try {
+    // A call that has timed out may still take effect.
+    if (defined.kind === 'silent') return failed(defined);
     const valid = withSchema ? await virsh(['define', '--validate', '/dev/stdin'], copy) : defined;
     if (valid.kind === 'silent') return failed(valid);
     if (valid.kind === 'refused') return failed(valid, schemaError(valid.stderr));
@@ -54,8 +57,19 @@ export async function checkDefinition(
     if (dumped.kind !== 'done') return { verdict: 'unknown', text: dumped.message };
     return { verdict: 'accepted', text: restored(dumped.stdout, escaped(name)) };
   } finally {
-    await virsh(['undefine', ...keptState(copy), '--domain', COPY.name]);
+    await undefine(virsh, copy);
   }
+}
+
+/** Removes a copy that a crash has left behind, because it names the guest's real disks. Never rejects. */
+export async function sweepCheckedCopy(files: Pick<Files, 'read'>, virsh: Virsh): Promise<void> {
+  const stored = await files.read(`/etc/libvirt/qemu/${COPY.name}.xml`).catch(() => undefined);
+  const copy = Buffer.from(stored ?? []).toString();
+  if (parseDomain(copy)?.uuid === COPY.uuid) await undefine(virsh, copy);
+}
+
+function undefine(virsh: Virsh, copy: string): Promise<Answer> {
+  return virsh(['undefine', ...keptState(copy), '--domain', COPY.name]);
 }
 
 /** The copy can name the guest's own UEFI variables and TPM state, which libvirt must not delete with it. */

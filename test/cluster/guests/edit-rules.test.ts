@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { locate, openConsoles, revertedImages, textProblems } from '#src/cluster/guests/edit-rules.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { checkDefinition } from '#src/preflight/guests/definition-check.ts';
+import { checkDefinition, sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 
 const UUID = '0a81f5b2-8403-7b23-c8d6-21ccc2f80d6f';
 const STORED = `<domain type='kvm'>
@@ -84,6 +84,15 @@ test('the check never defines the guest itself, and keeps its firmware state', a
   expect(await checkDefinition(virsh, xml, true)).toEqual({ verdict: 'accepted', text: xml });
   expect(inputs.join()).not.toMatch(/amp|0a81/);
   expect(calls.at(-1)).toBe('undefine --keep-nvram --keep-tpm --domain picket-edit-check');
+});
+
+test('a copy that a crash has left behind is removed, but not a guest with its name', async () => {
+  const { virsh, calls, inputs } = echo();
+  await checkDefinition(virsh, STORED, false);
+  calls.length = 0;
+  for (const stored of [STORED.replace('web0', 'picket-edit-check'), inputs[0] ?? ''])
+    await sweepCheckedCopy({ read: async () => Buffer.from(stored) }, virsh);
+  expect(calls).toEqual(['undefine --domain picket-edit-check']);
 });
 
 test('a name that cannot be replaced never reaches libvirt', async () => {
