@@ -79,6 +79,8 @@ function causeIn(stderr: string): string {
       '',
     )
     .replaceAll(/ on process \d+/g, '')
+    // The environment of a hook can be longer than the limit, and precedes its path.
+    .replace(/(?<=Child process \()(?:[A-Z_]+=(?:'[^']*'|\S*) )+/, '')
     .replaceAll(/domain-\d+-/g, 'domain-N-')
     .replaceAll(/\s+/g, ' ')
     .trim();

@@ -122,6 +122,7 @@ test.each([
   ["error: Could not open '/run/libvirt/picket-stand-in/disk': Permission denied", 'unproven'],
   ["error: operation failed: domain 'picket-stand-in' is already being removed", 'inconclusive'],
   ['error: Hook script execution failed: (/etc/libvirt/hooks/qemu picket-stand-in prepare)', 'inconclusive'],
+  [`error: Child process (PATH=${'/bin:'.repeat(90)} /etc/libvirt/hooks/qemu) failed`, 'inconclusive'],
   ['error: Nicht unterstützte Konfiguration', 'failed'],
 ])('%s is %s', (stderr, kind) => {
   expect(explainRefusal({ stderr }, '/usr/share/VARS.fd').kind).toBe(kind);
