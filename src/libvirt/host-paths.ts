@@ -5,6 +5,8 @@ import { find, type XmlNode } from '../config/xml/tree.ts';
 export interface HostPath {
   readonly what: string;
   readonly path: string;
+  /** The guest creates a file in this directory. */
+  readonly isWritten?: true;
 }
 
 /** libvirt creates the directories of its own sockets when the guest starts. */
@@ -89,5 +91,6 @@ function characterBackend(device: XmlNode): readonly HostPath[] {
 }
 
 function directoryOf(path = ''): readonly HostPath[] {
-  return LIBVIRT_DIRECTORY.test(path) ? [] : named('directory', path.slice(0, path.lastIndexOf('/')));
+  if (LIBVIRT_DIRECTORY.test(path)) return [];
+  return named('directory', path.slice(0, path.lastIndexOf('/'))).map((one) => ({ ...one, isWritten: true }));
 }

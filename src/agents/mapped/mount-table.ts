@@ -34,10 +34,14 @@ export function isWithin(directory: string, path: string): boolean {
   return path === directory || path.startsWith(directory.endsWith('/') ? directory : `${directory}/`);
 }
 
-/** Returns the device of the file system that contains `path`. */
-export function deviceOf(mounts: readonly Mount[], path: string): string | undefined {
+/** Returns the mount that contains `path`. */
+export function mountOf(mounts: readonly Mount[], path: string): Mount | undefined {
   const around = mounts.filter((mount) => isWithin(mount.path, path));
-  return around.toSorted((a, b) => a.path.length - b.path.length).at(-1)?.device;
+  return around.toSorted((a, b) => a.path.length - b.path.length).at(-1);
+}
+
+export function deviceOf(mounts: readonly Mount[], path: string): string | undefined {
+  return mountOf(mounts, path)?.device;
 }
 
 /** mountinfo escapes spaces, tabs, newlines and backslashes in octal. */

@@ -20,6 +20,7 @@ import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import type { TrialVerdict, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
+import { occupiedPorts, readOnlyPaths } from '../../preflight/guests/host-obstacles.ts';
 import { createHostObserver } from './host-observer.ts';
 import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -211,7 +212,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     const state = watch(guest);
     if (state === undefined) return [];
     const direct = await checkDirectly(context, state.direct);
-    const shortage = await hugePageShortage(context, ports.files);
+    const conflicts = typeof direct === 'string' ? [] : await conflictsOf(context, direct);
     if (watched.get(guest) !== state) return [];
     state.context = context;
     state.libvirtFault = undefined;
@@ -220,7 +221,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       lastAnswer = clock.now();
       state.answeredAt = lastAnswer;
       state.direct = direct;
-      state.conflicts = [...resourceConflicts(guest, direct.definition, deps.running()), ...shortage];
+      state.conflicts = conflicts;
     }
     const usable = typeof direct === 'string' || preventsStart(direct.findings) ? undefined : direct;
     // A trial would only repeat a fault that is already known, or hang on the same storage.
@@ -231,6 +232,22 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       );
     report(guest);
     return (state.direct?.findings ?? []).filter(losesState);
+  }
+
+  async function conflictsOf(
+    context: SyncContext,
+    { definition, written }: Checked,
+  ): Promise<readonly GuestFinding[]> {
+    const { guest } = context;
+    const withGuests = resourceConflicts(guest, definition, deps.running());
+    const withPrograms = withGuests.length > 0 ? [] : await occupiedPorts(ports.files, guest, definition);
+    return [
+      ...withGuests,
+      // During a migration, the guest's own QEMU may listen here.
+      ...(entryOf(guest)?.state === 'started' ? withPrograms : []),
+      ...(await readOnlyPaths(ports.files, written)),
+      ...(await hugePageShortage(context, ports.files)),
+    ];
   }
 
   function trialOf(guest: string, { definition }: Checked): (cancel: AbortSignal) => Promise<TrialVerdict> {

@@ -107,6 +107,8 @@ export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly findings: readonly GuestFinding[];
   /** Paths that must exist for the guest to start. */
   readonly required: readonly string[];
+  /** The image files and directories to which the guest writes. */
+  readonly written: readonly string[];
   /** Further paths that indicate a change of the host when they appear or disappear. */
   readonly indicators: readonly string[];
 }
@@ -148,7 +150,13 @@ export async function standbyFit(
     ),
     ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
   ];
-  return { findings, required: required.filter(isPath), indicators, writable };
+  const written = [
+    ...domain.disks.flatMap((one) =>
+      one.kind === 'file' && one.device === 'disk' && !one.readonly ? one.source : [],
+    ),
+    ...domain.hostPaths.flatMap(({ path, isWritten }) => (isWritten ? path : [])),
+  ];
+  return { findings, required: required.filter(isPath), written, indicators, writable };
 }
 
 function belongsToHost(path: string, provided: Provided): boolean {
