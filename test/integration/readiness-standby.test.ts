@@ -81,7 +81,7 @@ const GUEST_FAULTS = [
       "<disk type='file'><driver name='qemu' type='raw' cache='none'/><source file='/var/lib/images/data.raw'/><target dev='vdb' bus='virtio'/></disk>",
     ),
     prepare:
-      'mkdir -p /var/lib/images $SHARED/images; truncate -s 1M $SHARED/images/data.raw; bindfs -o subtype=glusterfs,fsname=nas:/guests $SHARED/images /var/lib/images',
+      'mknod /dev/fuse c 10 229; mkdir -p /var/lib/images $SHARED/images; truncate -s 1M $SHARED/images/data.raw; bindfs -o subtype=glusterfs,fsname=nas:/guests $SHARED/images /var/lib/images',
     inject: 'mount -o remount,bind,ro /var/lib/images',
     cause: /data\.raw/,
   },
