@@ -31,7 +31,7 @@ async function migrate(attributes: Readonly<Record<string, string>>): Promise<Op
 }
 
 it.skipIf(missing).each([
-  ['nobody', /^ssh cannot verify the target's host key/],
+  ['none', /^ssh cannot verify the target's host key/],
   ['hosts', /^the target refused the ssh login/],
 ] as const)('an SSH failure with trust "%s" is explained, and the guest stays', async (trust, reason) => {
   await ways.trust(trust);

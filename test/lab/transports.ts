@@ -11,7 +11,7 @@ import { must } from './run.ts';
 export const TLS_URI = 'qemu+tls://%s/system?pkipath=/run/pki';
 
 /** Root's SSH setup: nothing, known host keys, also an authorized key on the other hosts, or outdated host keys. */
-export type Trust = 'nobody' | 'hosts' | 'all' | 'changed';
+export type Trust = 'none' | 'hosts' | 'all' | 'changed';
 
 export interface Transports {
   trust(trust: Trust): Promise<void>;
@@ -53,7 +53,7 @@ export async function openTransports(lab: Lab, hosts: LibvirtHosts): Promise<Tra
       for (const node of lab.nodes)
         await onNode(
           node,
-          `${trust === 'nobody' ? 'rm -f /root/.ssh/known_hosts' : `printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts`}
+          `${trust === 'none' ? 'rm -f /root/.ssh/known_hosts' : `printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts`}
            ${trust === 'all' || trust === 'changed' ? `cp ${directory}/root.pub` : 'rm -f'} /run/ssh/authorized`,
         );
     },
