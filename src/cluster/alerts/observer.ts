@@ -5,6 +5,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -41,7 +42,7 @@ export function createObserver(deps: ObserverDeps): Observer {
   let histories: Histories = new Map();
   /** The ledger with which the daemon started, until its first view. */
   let stored: Ledger | undefined;
-  let start: { readonly until: Millis; missing: readonly NodeId[] } | undefined;
+  let start: { readonly until: Millis; readonly missing: readonly NodeId[] } | undefined;
   /** When the last node joined after a planned start, in wall-clock ms. */
   let completedAt = Infinity;
 
@@ -59,11 +60,15 @@ export function createObserver(deps: ObserverDeps): Observer {
       const entry = serviceEntry(ledger(), service);
       return entry !== undefined && needsEnable(entry);
     };
+    const mayRunOnLateNode = (service: string): boolean =>
+      config().services.some(
+        (one) => one.id === service && start?.missing.some((node) => mayRunOn(one, config(), node)),
+      );
     const observed = [
       // A cluster that starts as planned may fence a node that is late.
       ...failover(status, starting === undefined ? -Infinity : completedAt),
       ...[...recent.values()].map(({ one }) => one),
-      ...problemsOf(status, { starting, isTurnedOff }),
+      ...problemsOf(status, { starting, mayRunOnLateNode, isTurnedOff }),
     ];
     const result = settle(histories, observed, { hasView: status.view !== null, wall: status.at });
     histories = result.histories;
@@ -87,8 +92,11 @@ export function createObserver(deps: ObserverDeps): Observer {
     follow() {
       const view = membership().agreement.activeView;
       if (view === undefined) return;
-      if (start !== undefined)
-        start.missing = start.missing.filter((node) => !view.members.some(({ id }) => id === node));
+      const missing = config().nodes.flatMap(({ id }) =>
+        view.members.some((one) => one.id === id) ? [] : id,
+      );
+      // The start does not explain the loss of a node that has already joined.
+      start = start && missing.every((id) => start?.missing.includes(id)) ? { ...start, missing } : undefined;
       if (start?.missing.length === 0) completedAt = Math.min(completedAt, clock.wall());
       if (stored !== undefined && followsBlackout(stored, view)) record(blackout());
       stored = undefined;

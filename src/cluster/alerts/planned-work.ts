@@ -13,6 +13,8 @@ import type { Millis } from '#src/host/ports.ts';
 export interface Intentions {
   /** After a clean stop of all nodes: the nodes that have not joined yet. Undefined once the start is over. */
   readonly starting: readonly string[] | undefined;
+  /** Whether one of those nodes may run the service. */
+  readonly mayRunOnLateNode: (service: string) => boolean;
   /** Whether an operator has stopped or disabled the service. */
   readonly isTurnedOff: (service: string) => boolean;
 }
@@ -31,11 +33,8 @@ interface Situation extends Intentions {
 
 export function toleranceOf(status: StatusDocument, intentions: Intentions): (one: Condition) => Millis {
   const conditions = conditionsOf(status);
-  const hasJoined = (node = ''): boolean => intentions.starting?.includes(node) === false;
-  const hasFailed = conditions.some(
-    (one) =>
-      hasCode(one, 'power.failed', 'power.overdue', 'fence.failed') ||
-      (hasCode(one, 'node.lost') && hasJoined(one.node)),
+  const hasFailed = conditions.some((one) =>
+    hasCode(one, 'power.failed', 'power.overdue', 'fence.failed', 'view.write-failed', 'config.conflict'),
   );
   const starting = hasFailed ? undefined : intentions.starting;
   const away = status.nodes.flatMap((node) =>
@@ -145,15 +144,20 @@ function isTransition(one: Condition, { status, conditions }: Situation): boolea
 }
 
 /** Whether the condition is a normal stage of starting or stopping the whole cluster. */
-function isStartOrStop(one: Condition, { status, conditions, starting }: Situation): boolean {
-  if (one.kind === 'warning' || hasCode(one, 'service.failed')) return false;
-  if (starting !== undefined && starting.length > 0) return true;
+function isStartOrStop(
+  one: Condition,
+  { status, conditions, starting, mayRunOnLateNode }: Situation,
+): boolean {
+  if (one.kind === 'warning') return false;
+  const { service } = one;
+  if (service === undefined && starting !== undefined && starting.length > 0) return true;
   const isStopping =
     status.state === 'leaving' || conditions.some((wait) => hasCode(wait, 'shutdown.running'));
   if (isStopping && hasCode(one, 'view.missing', 'quorum.missing', 'quorum.lost')) return true;
+  if (service === undefined || !hasCode(one, 'service.down', 'service.no-node')) return false;
   // A service that only waits for its turn has no wait of its own.
-  const isQueued = !conditions.some(
-    ({ kind, severity, service }) => kind === 'wait' && severity === 'error' && service === one.service,
-  );
-  return hasCode(one, 'service.down') && (isStopping || (starting !== undefined && isQueued));
+  const isQueued = conditions
+    .filter((wait) => wait.kind === 'wait' && wait.severity === 'error' && wait.service === service)
+    .every((wait) => hasCode(wait, 'service.no-node') && mayRunOnLateNode(service));
+  return isStopping || (starting !== undefined && isQueued);
 }
