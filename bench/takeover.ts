@@ -18,7 +18,7 @@ have the settings of picket init with a witness, and the environment of their un
 under QEMU without KVM. Requires root and the test packages.
 
   --seconds S  length of the CPU and memory measurement of each host's daemon and its child processes (90)
-  --idle       skip the takeover
+  --idle       use guests that do not write, and skip the takeover
   --busy       keep all CPUs but one busy during the takeover
 
 memoryMiB is the sum of anonymousMiB (the median of one sample per second), fileMiB (each page once, even if the daemon
@@ -64,7 +64,7 @@ async function takeover(hosts: GuestHosts): Promise<object> {
 
 const plans = Array.from(
   { length: numbers.guests },
-  (_, index) => [`g${index + 1}`, { home: 'n1' }] as const,
+  (_, index) => [`g${index + 1}`, { home: 'n1', idle: flags.idle }] as const,
 );
 const hosts = await createGuestHosts(Object.fromEntries(plans), asInstalled(await installed()));
 try {

@@ -11,6 +11,8 @@ export interface GuestOptions {
   readonly fill?: number;
   /** The guest ignores the ACPI power button. */
   readonly deaf?: boolean;
+  /** The guest only waits for the power button. Thirty guests that count would saturate two CPUs. */
+  readonly idle?: boolean;
   /** Memory besides `fill`, MiB; it needs 4. */
   readonly memory?: number;
 }
@@ -33,11 +35,11 @@ export async function assembleGuest(directory: string): Promise<string> {
 }
 
 /** The whole disk of a guest that has never run. */
-export function guestDisk(bootSector: Buffer, { fill = 0, deaf = false }: GuestOptions): Buffer {
+export function guestDisk(bootSector: Buffer, { fill = 0, deaf, idle }: GuestOptions): Buffer {
   const disk = Buffer.alloc(DISK_BYTES);
   bootSector.copy(disk);
   disk.writeUInt32LE(fill, SECTOR + 8);
-  disk.writeUInt32LE(deaf ? 1 : 0, SECTOR + 12);
+  disk.set([deaf ? 1 : 0, idle ? 1 : 0], SECTOR + 12);
   return disk;
 }
 

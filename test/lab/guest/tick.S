@@ -4,8 +4,8 @@
 # number that identifies this boot. If another boot has written there since, it reports SPLIT-BRAIN. A new boot continues
 # from the count on the disk. The guest obeys the ACPI power button.
 #
-# Sector 1 has four 32-bit fields: the count, the boot that wrote it, the MiB of memory to fill for a migration, and 1 to
-# ignore the power button.
+# Sector 1 has three 32-bit fields: the count, the boot that wrote it, and the MiB of memory to fill for a migration. Two
+# bytes follow: 1 to ignore the power button, and 1 to stay idle instead of counting.
 #
 # Lines: `UP COUNT`, `TICK COUNT`, `SPLIT-BRAIN COUNT`, `POWER-BUTTON COUNT`, and `IO-ERROR COUNT`, after which it
 # halts. COUNT has eight hexadecimal digits.
@@ -24,6 +24,7 @@
 .set record_boot, record + 4
 .set record_fill, record + 8
 .set record_deaf, record + 12
+.set record_idle, record + 13
 
 .code16
 .globl start
@@ -64,7 +65,9 @@ pace:   mov     BIOS_TICKS, %ebx
         inw     %dx, %ax
         test    $POWER_BUTTON, %ax
         jnz     off
-2:      cmp     %ebx, BIOS_TICKS
+2:      cmpb    $0, record_idle
+        jne     1b
+        cmp     %ebx, BIOS_TICKS
         jb      1b
         call    read
         jc      broken
