@@ -1,5 +1,5 @@
 /** Rotates the logs of `process` resources, and reads them to explain a failed start. */
-import { type Cancel, type Host, HostError, type Millis } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Host, HostError, type Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { lastLine } from './attributes.ts';
 import { instanceName } from './instance.ts';
@@ -41,7 +41,8 @@ export function keepLogsSmall(
   let cancel: Cancel = () => {};
 
   async function rotateLogs(): Promise<Millis> {
-    const all = await files.list(directory).catch(() => []); // The first start creates the directory.
+    // The first start creates the directory.
+    const all = (await files.stat(directory)) === undefined ? [] : await files.list(directory);
     const names = all.filter((name) => name.endsWith('.log'));
     let moved = false;
     for (const name of names) moved = (await files.rotate(`${directory}/${name}`, LOG_LIMIT)) || moved;
@@ -55,7 +56,7 @@ export function keepLogsSmall(
         return USUAL_MS;
       })
       .then((pause) => {
-        if (!over) cancel = clock.after(pause, poll);
+        if (!over) cancel = afterPeriod(clock, pause, poll);
       });
   }
 

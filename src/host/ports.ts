@@ -42,6 +42,16 @@ export interface Clock {
   wall(): Millis;
   /** Calls `fn` once, `delay` ms from now (not before); the returned function cancels it. */
   after(delay: Millis, fn: () => void): Cancel;
+  /** See {@link afterPeriod}. The default is `after`. */
+  readonly aligned?: Clock['after'];
+}
+
+/**
+ * Schedules the next round of periodic work. It may begin up to half a second early, so that rounds share a wakeup, which
+ * costs more CPU time than most of them do.
+ */
+export function afterPeriod(clock: Clock, period: Millis, fn: () => void): Cancel {
+  return clock.aligned?.(period, fn) ?? clock.after(period, fn);
 }
 
 /** Resolves after `delay` ms, or when `cancel` is aborted. Never rejects, so that callers have a single exit path. */

@@ -10,9 +10,10 @@ interface Idle {
   readonly cancelExpiry: Cancel;
 }
 
-const MAX_IDLE = 8;
-/** Longer than the default interval of a guest's monitor. */
-const IDLE_MS: Millis = 15_000;
+/** The periodic checks query all guests at once. */
+const MAX_IDLE = 64;
+/** Longer than the intervals of those checks. */
+const IDLE_MS: Millis = 45_000;
 
 const pools = new WeakMap<Dial, Set<Idle>>();
 

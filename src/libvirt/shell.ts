@@ -18,6 +18,7 @@ export async function runScript(
     file: 'sh',
     args: ['-c', script, 'sh', ...args],
     env: VIRSH_ENVIRONMENT,
+    childless: true,
     ...rest,
   });
   if (outcome.kind === 'not-started') return new Error(outcome.reason);

@@ -1,7 +1,7 @@
 /**
  * Periodically checks whether this node should propose a view, and proposes it. The rules are in proposal-policy.ts.
  */
-import type { Cancel, Clock, Log, Millis, Random } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Clock, type Log, type Millis, type Random } from '#src/host/ports.ts';
 import type { Admission, AdmissionDeps } from './admission.ts';
 import type { Detector } from './detector.ts';
 import { includesMember, sameIncarnation, sameMembers } from './epoch.ts';
@@ -258,9 +258,9 @@ export function createProposer(deps: ProposerDeps): Proposer {
     const until = decision.kind === 'propose' ? postponed(decision) : undefined;
     if (until !== undefined) decision = { kind: 'later', at: until };
     if (decision.kind === 'propose') return void propose(decision);
-    const at = decision.kind === 'later' ? decision.at : now + config.keepalive;
+    if (decision.kind === 'later') timer = clock.after(Math.max(decision.at - now, 1), deps.recheck);
     // Waits and missing sessions also time out, and checking once per keepalive is cheap.
-    timer = clock.after(Math.max(at - now, 1), deps.recheck);
+    else timer = afterPeriod(clock, config.keepalive, deps.recheck);
   }
 
   return {

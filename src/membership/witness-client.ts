@@ -6,6 +6,7 @@
  */
 import {
   type Address,
+  afterPeriod,
   type Cancel,
   type DatagramSocket,
   type Host,
@@ -248,7 +249,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
 
   async function tick(): Promise<void> {
     if (stopped) return;
-    timer = clock.after(keepalive, () => void tick());
+    timer = afterPeriod(clock, keepalive, () => void tick());
     if (socket === undefined) await open();
     if (stopped) return;
     send(deps.wanted());

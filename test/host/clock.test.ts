@@ -1,6 +1,7 @@
 /** The clock that times every decision in the daemon. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
+import { afterPeriod } from '#src/host/ports.ts';
 
 describe('the real clock', () => {
   const clock = createClock();
@@ -39,6 +40,20 @@ describe('the real clock', () => {
     cancel();
     await new Promise<void>((done) => clock.after(20, done));
     expect(called).toBe(false);
+  });
+
+  it('runs periodic work with one timer, except for the work that was canceled', async () => {
+    const calls: string[] = [];
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    vi.spyOn(performance, 'now').mockReturnValueOnce(100).mockReturnValue(400);
+    const cancel = afterPeriod(clock, 500, () => calls.push('canceled'));
+    afterPeriod(clock, 500, () => calls.push('first'));
+    const second = new Promise<void>((done) => afterPeriod(clock, 500, done));
+    cancel();
+    expect(timers).toHaveBeenCalledOnce();
+    vi.restoreAllMocks();
+    await second;
+    expect(calls).toEqual(['first']);
   });
 
   it('treats a negative delay as zero', async () => {

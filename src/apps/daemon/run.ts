@@ -15,7 +15,7 @@ import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { diskSpace } from '#src/host/free-space.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
-import { type Host, waitAtMost } from '#src/host/ports.ts';
+import { afterPeriod, type Host, waitAtMost } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
@@ -262,7 +262,7 @@ function startHousekeeping({ clock, notify }: Host, node: Node): void {
   const { watchdogInterval } = notify;
   const repeat = (every: number, work: () => void): void => {
     work();
-    clock.after(every, () => repeat(every, work));
+    afterPeriod(clock, every, () => repeat(every, work));
   };
   if (watchdogInterval !== undefined) repeat(watchdogInterval, () => notify.watchdog());
   let last = '';

@@ -1,6 +1,6 @@
 /** The life cycle of a node's background monitors. wiring/monitors.ts lists them. */
 import type { Condition } from '#src/conditions/types.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Clock, type Millis } from '#src/host/ports.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
 
 export interface Monitor {
@@ -52,7 +52,7 @@ export function createLoop(clock: Clock, round: () => Millis | Promise<Millis>, 
 
   function schedule(delay: Millis | Promise<Millis>): void {
     if (typeof delay !== 'number') void delay.then(schedule);
-    else if (!stopping.signal.aborted) timer = clock.after(delay, () => schedule(round()));
+    else if (!stopping.signal.aborted) timer = afterPeriod(clock, delay, () => schedule(round()));
   }
 
   return {

@@ -5,7 +5,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
 import {
   conflictRemedy,
   type DiskConflict,
@@ -88,7 +88,7 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
 
   function follow(): void {
     if (isStopped || timer !== undefined) return;
-    if (configured.resources(config()).length > 0) timer = clock.after(TICK, () => void tick());
+    if (configured.resources(config()).length > 0) timer = afterPeriod(clock, TICK, () => void tick());
     else {
       warnings = [];
       void deps.store(undefined);

@@ -6,7 +6,7 @@
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
 import { createQueue, type Queue } from '#src/host/queue.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
@@ -145,7 +145,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   }
 
   function tick(): void {
-    timer = clock.after(POLL, tick);
+    timer = afterPeriod(clock, POLL, tick);
     if (!deps.isMember()) return;
     const guests = deps.guests();
     for (const guest of [...tracked.keys()].filter((one) => !guests.has(one))) {

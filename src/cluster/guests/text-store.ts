@@ -44,6 +44,8 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
     part === 'definition' ? `${definitions}/${digest}.xml` : `${state}/${digest}.txt`;
   /** The files on disk, with the time until which each is kept without a record. */
   let stored: Promise<Map<string, Millis>> | undefined;
+  /** Several periodic checks read the definitions of all guests. */
+  const definitionTexts = new Map<string, string>();
 
   async function list(): Promise<Map<string, Millis>> {
     const found = new Map<string, Millis>();
@@ -64,11 +66,14 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
   }
 
   async function read(digest: string): Promise<string | undefined> {
+    if (definitionTexts.has(digest)) return definitionTexts.get(digest);
     if (!/^[0-9a-f]{64}$/.test(digest)) return undefined;
     for (const path of [pathOf('definition', digest), pathOf('firmware', digest)]) {
       const bytes = await files.read(path).catch(() => undefined);
       const text = bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8');
-      if (text !== undefined && checksum(text) === digest) return text;
+      if (text === undefined || checksum(text) !== digest) continue;
+      if (path.startsWith(definitions)) definitionTexts.set(digest, text);
+      return text;
     }
     return undefined;
   }
@@ -106,6 +111,7 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
       if (wanted.has(path) || clock.now() < keptUntil) continue;
       have.delete(path);
       await files.remove(path);
+      definitionTexts.clear();
     }
   }
 

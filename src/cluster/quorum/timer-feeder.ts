@@ -12,6 +12,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { evidenceTimeout, sinceFeeding, unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import {
+  afterPeriod,
   type Cancel,
   errorMessage,
   type Files,
@@ -110,7 +111,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
     timer();
     if (device === undefined || isStopped) return;
     const { heartbeat } = deps.config();
-    timer = clock.after(heartbeat.keepalive, tick);
+    timer = afterPeriod(clock, heartbeat.keepalive, tick);
     const began = clock.now();
     // After a stall of this daemon, the response of the BMC may be waiting to be read.
     if (began - tickedAt < unfedLimit(heartbeat)) report();

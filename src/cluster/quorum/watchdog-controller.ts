@@ -21,6 +21,7 @@ import type { WatchdogConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
 import { sameJson } from '#src/host/json.ts';
 import {
+  afterPeriod,
   type Cancel,
   errorMessage,
   HostError,
@@ -162,7 +163,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   function tick(): void {
     if (state.phase === 'off' || isReleased()) return;
     const { settings, fedAt } = state;
-    timer = clock.after(Math.min(deps.config().heartbeat.keepalive, settings.timeout / FEEDINGS), tick);
+    timer = afterPeriod(
+      clock,
+      Math.min(deps.config().heartbeat.keepalive, settings.timeout / FEEDINGS),
+      tick,
+    );
     const input = observe(settings);
     const { now, strict, lease } = input;
     const action = dueAction(state, input);
