@@ -22,7 +22,7 @@ import {
   time,
   union,
 } from './schema.ts';
-import { absence, StatusDocument } from './status.ts';
+import { nodeReport, StatusDocument } from './status.ts';
 import { steps } from './step.ts';
 
 const hostFacts = schemaOf<HostFacts>()(
@@ -89,9 +89,7 @@ export type ReplicationResult = Infer<typeof ReplicationResult>;
 export const ReplicationResult = object({
   nodes: list(
     object({
-      node: text(),
-      problem: text('Why the state is unknown; otherwise empty'),
-      absence: optional(absence),
+      ...nodeReport('Why the state is unknown; otherwise empty'),
       resources: list(drbdResource),
     }),
     'Every node in cluster.xml',
@@ -139,9 +137,7 @@ export const ClockDifference = object({
 
 export type DoctorNode = Infer<typeof DoctorNode>;
 export const DoctorNode = object({
-  node: text(),
-  problem: text('Why `look` is null; otherwise empty'),
-  absence: optional(absence),
+  ...nodeReport('Why `look` is null; otherwise empty'),
   look: nullable(MemberLook),
   clock: nullable(ClockDifference),
 });

@@ -19,7 +19,7 @@ import {
   shortText,
   text,
 } from './schema.ts';
-import { absence } from './status.ts';
+import { nodeReport } from './status.ts';
 import { steps } from './step.ts';
 
 export const finding = schemaOf<GuestFinding>()(
@@ -65,9 +65,7 @@ export type GuestsResult = Infer<typeof GuestsResult>;
 export const GuestsResult = object({
   nodes: list(
     object({
-      node: text(),
-      problem: text('Why the node did not respond; empty if it did'),
-      absence: optional(absence),
+      ...nodeReport('Why the node did not respond; empty if it did'),
       findings: list(finding, 'Faults of the host that endanger its guests'),
     }),
     'Every node in cluster.xml',
@@ -85,9 +83,7 @@ export type GuestDevicesResult = Infer<typeof GuestDevicesResult>;
 export const GuestDevicesResult = object({
   nodes: list(
     object({
-      node: text(),
-      problem: text('Why the node or its libvirt did not respond; otherwise empty'),
-      absence: optional(absence),
+      ...nodeReport('Why the node or its libvirt did not respond; otherwise empty'),
       ...guestDevices,
     }),
     'Every node in cluster.xml',

@@ -1,6 +1,6 @@
 /** `picket notify test`. */
 import { flag, type Infer, list, object, optional, shortText, text } from './schema.ts';
-import { absence } from './status.ts';
+import { nodeReport } from './status.ts';
 
 export const notifyTestFields = {
   name: optional(shortText('Only the `<alert>` with this name')),
@@ -20,9 +20,7 @@ export type NotifyTestResult = Infer<typeof NotifyTestResult>;
 export const NotifyTestResult = object({
   nodes: list(
     object({
-      node: text(),
-      problem: text('Why the node sent nothing; otherwise empty'),
-      absence: optional(absence),
+      ...nodeReport('Why the node sent nothing; otherwise empty'),
       deliveries: list(TestDelivery),
     }),
     'Every node in cluster.xml',

@@ -65,7 +65,12 @@ export const Condition = schemaOf<ReportedCondition>()(
 );
 
 export type Absence = Infer<typeof absence>;
-export const absence = oneOf(['not-member', 'no-response', 'too-old'], 'Why a node gave no report');
+const absence = oneOf(['not-member', 'no-response', 'too-old'], 'Why a node gave no report');
+
+/** The first fields of one node's part in a result. `problem` is the description of that field. */
+export function nodeReport(problem: string) {
+  return { node: text(), problem: text(problem), absence: optional(absence) };
+}
 
 const directive = { who: text('Name of the operator; empty if unknown'), since: time() };
 
