@@ -57,7 +57,12 @@ export function isStranded(
   if (silentFor === undefined) return false;
   if (silentFor < timing.warntime && (silentFor <= 2 * timing.keepalive || !isUnplugged(current)))
     return false;
-  const recent = Math.min(2 * timing.keepalive, steadyFor - timing.keepalive);
+  // A link can be both late and recent if warntime is short, so the other link must have delivered a later heartbeat.
+  const recent = Math.min(
+    2 * timing.keepalive,
+    steadyFor - timing.keepalive,
+    silentFor - timing.keepalive / 2,
+  );
   return seen.some(({ up, silentFor: other }) => up && (other ?? Infinity) <= recent);
 }
 

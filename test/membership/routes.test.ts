@@ -57,6 +57,13 @@ test.each([
   expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, TIMING, 60_000)).toBe(stranded);
 });
 
+test('a late link is no alternative to itself if warntime is less than two keepalives', () => {
+  const timing = { keepalive: 2_000, warntime: 3_000 };
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, [silent, never], timing, 60_000)).toBe(false);
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, [silent, silent], timing, 60_000)).toBe(false);
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, [silent, fine], timing, 60_000)).toBe(true);
+});
+
 test.each([
   [2_000, false],
   [2_001, true],
