@@ -101,6 +101,8 @@ export interface Unready {
   readonly leave?: string;
   /** An operator must fix the problem, because repeated calls to `restore` could do harm. */
   readonly needsOperator?: boolean;
+  /** Both nodes of a migration still use the resource, so `restore` must wait. */
+  readonly handover?: true;
   /** None of the prerequisites is up on this node. */
   readonly down?: boolean;
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */

@@ -9,7 +9,7 @@ import { agentEnvironment } from '../environment.ts';
 import { attribute, wrong } from '../mapped/attribute-kinds.ts';
 import { copyFault, faultOf, replicaState, unready } from './condition.ts';
 import { createHistoryCheck } from './kernel-log.ts';
-import { demote, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
+import { demote, isShared, promote, resourceOf, share, takeDown, toolsFor } from './role.ts';
 import { createDrbdWatch, type DrbdWatch } from './watch.ts';
 
 const TIMING: AgentTiming = {
@@ -100,7 +100,14 @@ export function createDrbdAgent(): Agent {
       if (replica && (await isUnproven(found, watching(operation).timesStale(name), toolsFor(operation))))
         replica = { ...replica, unproven: true };
       const copy = copyFault(found);
-      return { ...unready(found, operation.nodeName), ...(replica && { replica }), ...(copy && { copy }) };
+      const areBothPrimary =
+        found.role === 'Primary' && found.connections.some(({ peerRole }) => peerRole === 'Primary');
+      return {
+        ...unready(found, operation.nodeName),
+        ...(replica && { replica }),
+        ...(copy && { copy }),
+        ...(areBothPrimary && !isShared(operation) && { handover: true }),
+      };
     }
     const why =
       found === undefined

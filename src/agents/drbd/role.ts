@@ -4,7 +4,14 @@
  * The promotion is attempted even if the peer still appears to be Primary. A Secondary normally takes up to 20 s to
  * detect its peer's death, but a promotion makes it check immediately.
  */
-import { type DrbdProblem, type DrbdResource, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import {
+  type DrbdFailure,
+  type DrbdProblem,
+  type DrbdResource,
+  type Millis,
+  pause,
+  readTextOrEmpty,
+} from '#src/host/ports.ts';
 import type { Operation, OperationResult } from '../agent.ts';
 import { durationOf } from '../attributes.ts';
 import { agentEnvironment } from '../environment.ts';
@@ -125,9 +132,12 @@ export async function share(operation: Operation): Promise<OperationResult> {
   const tools = toolsFor(operation);
   const found = await queryResource(tools, name);
   const obstacle = found !== undefined && 'problem' in found ? found.problem : whyNotShared(name, found);
-  const why =
-    obstacle ??
-    ((await tools.allowTwoPrimaries(name, true)) ?? (await tools.promote(name, operation.timeout)))?.reason;
+  const attempt = async (): Promise<DrbdFailure | undefined> =>
+    (await tools.allowTwoPrimaries(name, true)) ?? tools.promote(name, operation.timeout);
+  let failure = obstacle === undefined ? await attempt() : undefined;
+  // A `drbdadm adjust` that began on either node before the migration may have reset the option.
+  if (failure?.refusal === ONE_ALLOWED) failure = await attempt();
+  const why = obstacle ?? failure?.reason;
   return why === undefined ? { ok: true } : { ok: false, reason: why, timedOut: false };
 }
 

@@ -123,9 +123,14 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
     prerequisite.timer = clock.after(Math.min(wait, CHECK_INTERVAL_MS), () => void reconcile(prerequisite));
   }
 
+  /** The source releases its storage only after the ledger has recorded the end of the migration. */
+  function isMigrating({ service, unready }: Prerequisite): boolean {
+    return deps.migrates(service) || unready.handover === true;
+  }
+
   async function reconcileOnce(prerequisite: Prerequisite): Promise<void> {
     const { service, resource } = prerequisite;
-    if (deps.migrates(service)) prerequisite.due = true;
+    if (isMigrating(prerequisite)) prerequisite.due = true;
     else if (prerequisite.due && clock.now() >= prerequisite.tryAt) await restore(prerequisite);
     const before = JSON.stringify(prerequisite.unready);
     const wasReady = prerequisite.unready.move === undefined;
@@ -149,6 +154,7 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
   async function restore(prerequisite: Prerequisite): Promise<void> {
     if (prerequisite.takenDown !== undefined && deps.forbids() === undefined) await prerequisite.takenDown;
     const release = await slots.acquire();
+    if (isMigrating(prerequisite)) return release();
     const forbidden = deps.forbids();
     if (forbidden !== undefined) {
       prerequisite.problem = prerequisite.mayBeUp ? '' : forbidden;
@@ -159,7 +165,8 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
     const result = await runner.restore(prerequisite.service, prerequisite.resource);
     release();
     prerequisite.due = !result.ok;
-    prerequisite.problem = result.ok ? '' : result.reason;
+    // A migration that began during the call can make it fail. It is repeated afterward.
+    prerequisite.problem = result.ok || deps.migrates(prerequisite.service) ? '' : result.reason;
     prerequisite.tryAt = clock.now() + (result.ok ? 0 : prerequisite.pauseNext);
     if (!result.ok) prerequisite.pauseNext = Math.min(2 * prerequisite.pauseNext, LONGEST_PAUSE_MS);
   }

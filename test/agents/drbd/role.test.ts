@@ -1,7 +1,7 @@
 /** When a DRBD resource may start without its peer. */
 import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
-import { promote } from '#src/agents/drbd/role.ts';
+import { promote, share } from '#src/agents/drbd/role.ts';
 import type { Command, CommandOutcome, Millis } from '#src/host/ports.ts';
 import { text9 } from './samples.ts';
 
@@ -20,7 +20,7 @@ interface Start {
  * Starts r0 on a host with 1000 s of uptime and no fencing policy. `off` is the daemon's record of the peer, and
  * `refusals` are DRBD's responses to the first promotions.
  */
-async function start(off: string, state = ALONE, refusals: number[] = []): Promise<Start> {
+async function start(off: string, state = ALONE, refusals: number[] = [], change = promote): Promise<Start> {
   let promoted = false;
   let paused = 0;
   const clock = {
@@ -49,7 +49,7 @@ async function start(off: string, state = ALONE, refusals: number[] = []): Promi
     read: (path: string) => Promise.resolve(new TextEncoder().encode(texts.get(path))),
     stat: () => Promise.resolve({}),
   };
-  const { ok } = await promote({
+  const { ok } = await change({
     resource: { type: 'drbd', name: 'r0', attributes: { resource: 'r0', wait_connect: '0' } },
     ports: { clock, commands: { run }, files },
     runDirectory: '/run',
@@ -79,4 +79,9 @@ test('a promotion that comes before DRBD has detected the fenced peer is retried
 
 test('a refusal because of a live Primary is retried slowly', async () => {
   expect((await start('', CONTESTED, [-1])).paused).toBe(2_000);
+});
+
+test('a migration allows two Primaries again if a concurrent `drbdadm adjust` has reset that option', async () => {
+  expect(await start('', CONTESTED, [-1], share)).toMatchObject({ ok: true, promoted: true });
+  expect(await start('', CONTESTED, [-1, -1], share)).toMatchObject({ ok: false, promoted: false });
 });

@@ -1,0 +1,53 @@
+/** `drbdadm adjust` forbids two Primaries, so it must not coincide with a migration. */
+
+import { setImmediate } from 'node:timers/promises';
+import { expect, test } from 'vitest';
+import type { OperationResult } from '#src/agents/agent.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { createPrerequisiteKeeper, type PrerequisiteDeps } from '#src/resources/node/prerequisites.ts';
+import { RECOMMENDED } from '#src/sim/pair/config.ts';
+import { createPair } from '#src/sim/pair/pair.ts';
+import { program, web } from './local-fixture.ts';
+
+test.each([1, 5])('no resource is restored until the source has released it (seed %i)', async (seed) => {
+  const pair = createPair(RECOMMENDED, seed);
+  const { world } = pair;
+  await pair.start();
+  world.apply({ kind: 'standby', node: 2, on: true, target: 1 });
+  for (let step = 0; step < 100; step++) {
+    await pair.run(200);
+    const conditions = world.hosts.flatMap(({ daemon }) => daemon?.status().conditions ?? []);
+    expect(conditions.filter((one) => hasCode(one, 'resource.not-ready'))).toEqual([]);
+  }
+  expect(world.config.services.map(({ id }) => world.where(id))).toEqual([[2], [2]]);
+});
+
+test('a migration postpones a queued restore, and the failure of a running one is not reported', async () => {
+  const { promise, resolve } = Promise.withResolvers<OperationResult>();
+  let migrates = false;
+  let restores = 0;
+  const keeper = createPrerequisiteKeeper({
+    registry: { find: () => ({ prerequisites: {} }) },
+    runner: {
+      restore: () => {
+        restores += 1;
+        return promise;
+      },
+      checkPrerequisites: async () => ({}),
+      watch: () => () => {},
+    },
+    clock: { now: () => 0, after: () => () => {} },
+    migrates: () => migrates,
+    isUnmanaged: () => false,
+    forbids: () => undefined,
+    changed: () => {},
+  } as unknown as PrerequisiteDeps);
+  keeper.follow(['a', 'b', 'c'].map((id) => ({ ...web(program(id, {})), id })));
+  await setImmediate();
+  expect(restores).toBe(2);
+  migrates = true;
+  resolve({ ok: false, reason: 'both nodes are Primary', timedOut: false });
+  await setImmediate();
+  expect(restores).toBe(2);
+  expect(keeper.warnings()).toEqual([]);
+});
