@@ -13,13 +13,11 @@ import {
   START_WITNESS,
   toRun,
 } from './remedies.ts';
-import { run, type Step } from './step.ts';
+import { run } from './step.ts';
 import type { Definition, Ending, Facts, Named, Wording } from './types.ts';
 
 type Nodes = { readonly nodes: readonly string[] };
-/** Undefined if `picket fence` would be refused. */
-type Fence = { readonly fence: Step | undefined };
-type Unfenceable = { readonly unfenceable?: readonly string[] };
+type Reset = { readonly reset: Advice };
 type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };
 /** `subject` is the name of the node, or `this node`. */
 type Leaver = Named<'node' | 'subject'>;
@@ -350,20 +348,9 @@ export const WAITS = {
     area: 'storage',
     meaning: 'GFS2 has withdrawn on a node, and its journal can only be replayed after a fence.',
     title: ({ resource }) => `lockspace ${resource} is blocked`,
-    render({ nodes, unfenceable = [] }: Named<'resource' | 'cause'> & Nodes & Unfenceable) {
-      const commands = nodes
-        .filter((node) => !unfenceable.includes(node))
-        .map((node) => advise`${picket('fence', node, '--reboot')}`.text);
-      const fence = advise`to fence now, run on another node: ${commands.join(' and ')}`;
-      const reset = advise`reset ${unfenceable.join(' and ')} manually, because a fence requires a fence device, and quorum among the other nodes`;
-      return {
-        ends: [
-          `${nodes.join(', ')} is ${unfenceable.length === 0 ? 'fenced' : 'reset'}`,
-          ...(commands.length === 0 ? [] : [manual(fence)]),
-          ...(unfenceable.length === 0 ? [] : [manual(reset)]),
-        ],
-      };
-    },
+    render: ({ nodes, resets }: Named<'resource' | 'cause'> & Nodes & { resets: readonly Advice[] }) => ({
+      ends: [`${nodes.join(', ')} is reset`, manual(advise`to continue now, ${joined(resets, '. Then ')}`)],
+    }),
   },
   'cluster.maintenance': {
     severity: 'warning',
@@ -438,15 +425,15 @@ export const WAITS = {
     area: 'services',
     meaning: 'A node will be rebooted or reset once its services have moved.',
     /** `cause`: why a reset is required; undefined for a reboot. */
-    render({ node, who, cause, fence }: Named<'node' | 'who'> & { cause: string | undefined } & Fence) {
-      const reset = advise`another node then fences it. To fence it now, with its services still running, ${fenceOrReset(fence)}`;
+    render({ node, who, cause, reset }: Named<'node' | 'who'> & { cause: string | undefined } & Reset) {
+      const fence = advise`another node then fences it. To fence it now, with its services still running, ${reset}`;
       return {
         summary:
           cause === undefined
             ? `reboot of ${node} is pending${requestedBy(who)}`
             : `reset of ${node} is pending: ${cause}`,
         ends: [
-          advise`all services have moved off ${node}; ${cause === undefined ? 'it then leaves the cluster and reboots' : reset}. To cancel, run: ${picket('online', node)}`,
+          advise`all services have moved off ${node}; ${cause === undefined ? 'it then leaves the cluster and reboots' : fence}. To cancel, run: ${picket('online', node)}`,
         ],
       };
     },
@@ -477,10 +464,8 @@ export const WAITS = {
     severity: 'warning',
     area: 'services',
     meaning: 'A reboot or reset was aborted.',
-    render({ node, who, isReset, cause, fence }: Reboot & Named<'cause'> & Fence) {
-      const retry = isReset
-        ? advise`to retry, ${fenceOrReset(fence)}`
-        : advise`to retry, run: ${picket('reboot', node)}`;
+    render({ node, who, isReset, cause, reset }: Reboot & Named<'cause'> & Reset) {
+      const retry = isReset ? advise`to retry, ${reset}` : advise`to retry, run: ${picket('reboot', node)}`;
       return {
         summary: `${isReset ? 'reset' : 'reboot'} of ${node}${requestedBy(who)} was aborted: ${cause}`,
         ends: [manual(retry), manual(advise`to cancel the request, run: ${picket('online', node)}`)],
@@ -797,9 +782,4 @@ function retryStart(facts: Retry): readonly Advice[] {
 
 function notRebooted(nodes: readonly string[]): string {
   return nodes.length === 0 ? '' : `. Remaining: ${nodes.join(', ')}`;
-}
-
-function fenceOrReset(fence: Step | undefined): Advice {
-  if (fence === undefined) return advise`reset it with its BMC or power button`;
-  return advise`run on ${fence.on ?? 'another node'}: ${fence}`;
 }

@@ -380,7 +380,7 @@ function fenceWithdrawn(world: World, { conditions = [], nodes }: StatusDocument
       const other = nodes.find((one) => one.name !== name && one.standing === 'member');
       if (target === undefined || other === undefined) continue;
       world.exempt('withdrawn-node');
-      if (wait.ends?.some(({ text }) => text.includes(`picket fence ${name} `)))
+      if (wait.steps.some(({ command }) => command[1] === 'fence' && command[2] === name))
         world.apply({ kind: 'fence', node: other.id, target: target.id, action: 'reboot' });
       else world.apply({ kind: 'reset', node: target.id });
     }

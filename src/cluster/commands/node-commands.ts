@@ -10,6 +10,7 @@ import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
 import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { quorumLoss } from '#src/cluster/ledger/reset-advice.ts';
 import { mayFenceWithoutView, votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
@@ -162,7 +163,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const message = `without ${node.name} there is no quorum (${reason}), and fencing requires quorum`;
     return result(
       'QUORUM',
-      `${message}; its power state was not changed. To reset it anyway, use its BMC or power button`,
+      `${message}; its power state was not changed. To reset it anyway, use its BMC or power button. ${quorumLoss(deps.config(), node.name)}`,
     );
   }
 

@@ -15,9 +15,13 @@ export function votesOf({ nodes, quorum }: ClusterConfig): Votes {
 
 /** Whether `picket fence` can power off the node. That requires a fence device, and quorum among the other members. */
 export function isFenceable(config: ClusterConfig, node: NodeId, members: readonly NodeId[]): boolean {
-  const others = members.filter((id) => id !== node);
   const hasDevice = config.nodes.some((one) => one.id === node && deviceMethods(one).length > 0);
-  return hasDevice && judgeQuorum(votesOf(config), others, true).quorate;
+  return hasDevice && isQuorateWithout(config, node, members);
+}
+
+export function isQuorateWithout(config: ClusterConfig, node: NodeId, members: readonly NodeId[]): boolean {
+  const others = members.filter((id) => id !== node);
+  return judgeQuorum(votesOf(config), others, true).quorate;
 }
 
 /** Whether an operator may have a node without a view fence its peer. Only one of two nodes has quorum on its own. */

@@ -4,7 +4,7 @@ import type { LockspaceAnswer, LockspaceBoots, LockspaceOrder } from '#src/clust
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { isFenceable } from '#src/cluster/ledger/votes.ts';
+import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
 import { createLockspaceKeeper, type LockspaceKeeper } from '#src/cluster/lockspaces/keeper.ts';
 import { createLockspaceRounds, type LockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
 import { createShare, type Share } from '#src/cluster/lockspaces/share.ts';
@@ -161,10 +161,10 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
     const before = shown.lockspaces;
     const seen = { plans, restarting: restarting(), undecided, nodeName, now: clock.wall(), before };
     const present = members.map(({ id }) => id);
-    const unfenceable = parts
-      .config()
-      .nodes.flatMap(({ id }) => (isFenceable(parts.config(), id, present) ? [] : id));
-    const next = showLockspaces({ ...seen, unfenceable });
+    const next = showLockspaces({
+      ...seen,
+      reset: (id) => resetAdvice(parts.config(), id, present, '--reboot'),
+    });
     shown = { ...next, epoch };
     share?.show(next);
   }

@@ -1,6 +1,7 @@
 /** Builds the lockspace status from the coordinator's observations of all members. */
 
 import type { LockspaceStatus, Wait } from '#src/api/types/status.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import { asWait, condition } from '#src/conditions/catalog.ts';
 import { legacyWait } from '#src/conditions/legacy.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -24,8 +25,7 @@ export interface ShownInput {
   /** Why the view cannot make decisions. Undefined if it can. */
   readonly undecided: string | undefined;
   readonly nodeName: (id: NodeId) => string;
-  /** The nodes that `picket fence` cannot reset, because they have no fence device or are needed for quorum. */
-  readonly unfenceable?: readonly NodeId[];
+  readonly reset: (id: NodeId) => Advice;
   /** Wall-clock ms. */
   readonly now: Millis;
   /** The previous status, possibly from an earlier view. An unchanged state keeps its `since`. */
@@ -98,14 +98,14 @@ function whyBlocked(
 function waitOf(
   { name: resource, since, why: cause }: LockspaceStatus,
   { waitsFor, evicted, withdrawn, cannotReplay }: LockspacePlan,
-  { nodeName, unfenceable = [] }: ShownInput,
+  { nodeName, reset }: ShownInput,
 ): Condition {
   const facts = { resource, since, cause };
   if (cannotReplay.length > 0)
     return condition('lockspace.needs-fence', {
       ...facts,
       nodes: withdrawn.map(nodeName),
-      unfenceable: withdrawn.filter((id) => unfenceable.includes(id)).map(nodeName),
+      resets: withdrawn.map(reset),
     });
   const areEvicted = evicted.length > 0;
   return condition('lockspace.blocked', {

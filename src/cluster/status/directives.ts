@@ -12,11 +12,10 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { isFenceable } from '#src/cluster/ledger/votes.ts';
+import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
+import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
-import { picket } from '#src/conditions/picket.ts';
-import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -83,7 +82,7 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Condition[
       input.boot !== undefined &&
       nodeRecord(ledger, id).incarnation?.boot !== input.boot;
     if (reboot !== undefined && !isOver)
-      waits.push(rebootWait(name, reboot, nodeRecord(ledger, id).standing, fenceElsewhere(id, input)));
+      waits.push(rebootWait(name, reboot, nodeRecord(ledger, id).standing, resetOf(id, input)));
     const record = standbyDirective(ledger, id);
     if (record !== undefined) waits.push(...standbyWaits(id, name, record, input));
   }
@@ -144,25 +143,15 @@ function issuedBy({ who, since }: DirectiveRecord): Said {
   return { who, since };
 }
 
-/** The command that fences a node, unless it would be refused. It must run on another member. */
-function fenceElsewhere(node: NodeId, { config, ledger }: DirectiveStatusInput): Step | undefined {
-  const { nodes } = config;
-  const members = nodes.flatMap(({ id }) => (nodeRecord(ledger, id).standing === 'member' ? id : []));
-  if (!isFenceable(config, node, members)) return undefined;
-  const other = nodes.find(({ id }) => id !== node && members.includes(id));
-  const name = nodes.find(({ id }) => id === node)?.name ?? String(node);
-  return { ...picket('fence', name), ...(other && { on: other.name }) };
+function resetOf(node: NodeId, { config, ledger }: DirectiveStatusInput): Advice {
+  const members = config.nodes.flatMap(({ id }) => (nodeRecord(ledger, id).standing === 'member' ? id : []));
+  return resetAdvice(config, node, members);
 }
 
-function rebootWait(
-  name: string,
-  record: DirectiveRecord,
-  standing: NodeStanding,
-  fence: Step | undefined,
-): Condition {
+function rebootWait(name: string, record: DirectiveRecord, standing: NodeStanding, reset: Advice): Condition {
   const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
-  const facts = { node: name, who, since, isReset, fence };
+  const facts = { node: name, who, since, isReset, reset };
   if (reboot?.drill)
     return reboot.failed === undefined
       ? condition('drill.running', { ...facts, isDrained: reboot.told !== undefined })

@@ -215,7 +215,7 @@ describe('operator commands', () => {
     const result = await asked(world, fence);
     expect(result).toMatchObject({
       code: 'QUORUM',
-      message: expect.stringContaining('its power state was not changed'),
+      message: expect.stringMatching(/its power state was not changed.*no quorum and stop their services/),
     });
     const { length } = world.power.powerCommands;
     world.power.setMode(3, 'ok');

@@ -4,6 +4,7 @@ import type { LockspaceStatus } from '#src/api/types/status.ts';
 import type { Lockspace } from '#src/cluster/base/call-schemas.ts';
 import { planLockspaces } from '#src/cluster/lockspaces/plan.ts';
 import { readShown, type ShownLockspaces, showLockspaces } from '#src/cluster/lockspaces/shown.ts';
+import { advise } from '#src/conditions/advise.ts';
 
 const NOW = 1_000_000;
 const EARLIER = NOW - 60_000;
@@ -27,6 +28,7 @@ function shown(seen: readonly (readonly [node: number, Lockspace])[], around: Ar
     restarting: new Set(restarting),
     undecided,
     nodeName: (id) => `node${id}`,
+    reset: (id) => advise`reset node${id}`,
     now: NOW,
     before: before === undefined ? [] : [before],
   });

@@ -42,6 +42,7 @@ test('a node with an older kernel waits for the fence, also under another coordi
         'GFS2 has withdrawn on node1, and the kernel or Picket on node3 is too old',
       ),
       ends: expect.stringContaining('picket fence node1 --reboot'),
+      steps: [{ command: ['picket', 'fence', 'node1', '--reboot'], on: 'node2' }],
     },
   ]);
   world.apply({ kind: 'fence', node: 2, target: 1, action: 'reboot' });
