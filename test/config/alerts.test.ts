@@ -84,3 +84,8 @@ test.each(['https://h.test/T0KEN', 'https:/h.test/T0KEN', 'https:h.test/T0KEN', 
   'the path of %s is a secret',
   (url) => expect(replaceParts(url, partsOfValue('url', url), '***')).toBe(url.replace('T0KEN', '***')),
 );
+
+test('the password in a URL is a secret, although such a file is invalid', () => {
+  const url = 'https://me:PW@h.test/T0KEN';
+  expect(replaceParts(url, partsOfValue('ping', url), '***')).toBe('https://me:***@h.test/***');
+});

@@ -72,8 +72,8 @@ export function partsOfComment(text: string): readonly Part[] {
 /** Secrets inside the value of an attribute that is not itself a secret. */
 export function partsOfValue(attribute: string, value: string): readonly Part[] {
   const path = attribute === 'url' || attribute === 'ping' ? BEFORE_PATH.exec(value)?.[0].length : undefined;
-  if (path !== undefined) return [{ index: path, length: value.trimEnd().length - path }];
-  return partsText(value);
+  if (path === undefined) return partsText(value);
+  return [...partsText(value.slice(0, path)), { index: path, length: value.trimEnd().length - path }];
 }
 
 /** Replaces the parts, which may overlap, with `by`. */
