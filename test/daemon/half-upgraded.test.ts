@@ -19,7 +19,12 @@ test.each([
   const failing = `${cluster.directory}/failing`;
   const script = `${cluster.directory}/health`;
   await writeFile(script, `#!/bin/sh\ntest ! -e ${failing}\n`, { mode: 0o755 });
-  await cluster.configure({ rm: `<health name="san" script="${script}" interval="1s"/>${SERVICES}` });
+  const notify = `${cluster.directory}/notify`;
+  await writeFile(notify, `#!/bin/sh\necho "$PICKET_EVENT $PICKET_NODE" >>${notify}.log\n`, { mode: 0o755 });
+  await cluster.configure({
+    rm: `<health name="san" script="${script}" interval="1s"/>${SERVICES}`,
+    spoil: [['<rm ', `<notify program="${notify}" events="node.lost"/><rm `]],
+  });
   const released = `${cluster.directory}/released`;
   installReleased(released, release);
   const optionsOf = (node: string) => (node === old ? { picketd: `${released}/bin/picketd` } : {});
@@ -115,6 +120,14 @@ test.each([
     for (const args of [['key', 'rotate'], ['shutdown'], ['reboot', '--all']])
       expect((await current(old, ...args, '--dry-run')).stderr).toContain('the running daemon is too old');
   } else for (const node of ['n1', 'n2']) await picket(node, 'shutdown', '--dry-run');
+  for (const [node, message] of [
+    [newer, `${old} runs a version of Picket without alerts`],
+    [old, 'the running daemon is too old'],
+  ] as const)
+    expect(await current(node, 'notify', 'add', 'program', notify)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(message),
+    });
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 
@@ -139,4 +152,5 @@ test.each([
     'off n2',
     'off n1',
   ]);
+  await expect.poll(() => readFile(`${notify}.log`, 'utf8')).toBe('node.lost n2\nnode.lost n1\n');
 });

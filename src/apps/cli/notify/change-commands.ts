@@ -27,6 +27,7 @@ export async function notifyAddCommand(
     const attributes = await gatherTarget(given, options, taken, ports);
     const { name } = attributes;
     const edited = checked(addAlert(standing.text, attributes));
+    if (standing.client !== undefined) await requireSupport(client, name);
     if (!(await isAgreed(edited, options, ports))) return 0;
     const why = `alert ${name} was added`;
     if (options.json === true && standing.client !== undefined) return addWithJson(client, edited, name, why);
@@ -42,6 +43,16 @@ export async function notifyAddCommand(
     print(`The target stays in cluster.xml. After you have fixed the cause, run: picket notify test ${name}`);
     return 1;
   });
+}
+
+/** An earlier release would only report an unknown element. The test sends nothing, because no target has the name yet. */
+async function requireSupport(client: ControlClient, name: string): Promise<void> {
+  const { nodes } = await client.notifyTest({ name });
+  const old = nodes.find(({ absence }) => absence === 'too-old');
+  if (old !== undefined)
+    throw new CliError(
+      `${old.node} runs a version of Picket without alerts. Upgrade all nodes, and then repeat the command`,
+    );
 }
 
 /** Prints the results of the change and of the test as one document. */
