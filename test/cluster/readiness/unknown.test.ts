@@ -59,6 +59,8 @@ test('host checks that keep timing out are published as unknown, until one compl
   onTestFinished(() => void vi.useRealTimers());
   let ledger = ledgerOf();
   let timedOut = false;
+  let isReleased = false;
+  let reports = 0;
   const watch = createFitnessWatch({
     self: 2,
     nodeName: 'node2',
@@ -70,7 +72,8 @@ test('host checks that keep timing out are published as unknown, until one compl
     redact: (text) => text,
     nextChange: async () => {},
     async sendReport({ service: key, reason }) {
-      ledger = ledgerOf(record(key, JSON.parse(reason)));
+      reports += 1;
+      ledger = ledgerOf(record(key, JSON.parse(isReleased ? reason.replace(',"unknown":true', '') : reason)));
       return true;
     },
     clock: {
@@ -93,4 +96,9 @@ test('host checks that keep timing out are published as unknown, until one compl
   expect(await after(30_000)).toBe(true);
   timedOut = false;
   expect(await after(60_000)).toBeUndefined();
+
+  // A coordinator of an earlier release drops the field, and writes the ledger for every report.
+  [timedOut, isReleased, reports] = [true, true, 0];
+  await after(300_000);
+  expect(reports).toBe(1);
 });
