@@ -5,7 +5,8 @@ import { readTree } from '#src/config/xml/tree.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
-import { fitsHere } from '#src/preflight/guests/fit-check.ts';
+import { virshAt } from '#src/libvirt/virsh.ts';
+import { fitsHere, standbyFit } from '#src/preflight/guests/fit-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { standInFor } from '#src/preflight/guests/stand-in.ts';
 import { type TrialPorts, trialStart } from '#src/preflight/guests/trial-start.ts';
@@ -186,6 +187,69 @@ END
       errors: [],
       trial: 'passed without <shmem>',
     });
+  });
+
+  /** Compares the direct check with a real start, which comes second because it changes the owner of the image. */
+  async function agrees(prepare: string, problem: string | undefined, inDisk = ''): Promise<void> {
+    const xml = plainGuest(
+      `<disk type='file'><driver type='qcow2'/><source file='${DATA}/disk'/><target dev='vda'/>${inDisk}</disk>`,
+    );
+    await writeFile(`${fixture.lab.shared}/plain.xml`, xml);
+    await sh(`mkdir -p /srv/images; mount -t tmpfs -o mode=755 tmpfs /srv/images; cd /srv/images; mkdir bases
+      qemu-img create -qf qcow2 bases/base 1M; qemu-img create -qf qcow2 -F qcow2 -b $PWD/bases/base top
+      chmod 600 top bases/base; ln -srf top ${DATA}/disk; ${prepare}`);
+    try {
+      const host = {
+        ...ports,
+        files: { ...ports.files, read: async (path: string) => Buffer.from(await sh(`cat ${path} || true`)) },
+      };
+      const fit = await standbyFit(host, virshAt(ports, QEMU_URI), xml, NOTHING);
+      const texts = fit?.findings
+        .map(({ text }) => text)
+        .filter((text) => !text.includes('local file system'));
+      const start = await sh(
+        `virsh -q create --paused --autodestroy ${fixture.lab.shared}/plain.xml 2>&1 && virsh -q destroy plain >/dev/null 2>&1 || true`,
+      );
+      expect(texts, start).toEqual(problem === undefined ? [] : [expect.stringContaining(problem)]);
+      expect(start).toMatch(problem === undefined ? /^$/ : /Permission denied|Read-only file system/);
+    } finally {
+      await sh(`while virsh -q list --name | grep -q plain; do sleep 0.05; done; umount -l /srv/images`);
+    }
+  }
+
+  const READ_ONLY = 'mount -o remount,ro /srv/images';
+
+  test.each([
+    ["root's private image", 'true', undefined],
+    ['a private directory', 'chmod 700 .', "QEMU's user libvirt-qemu cannot enter /srv/images"],
+    ['a private directory of a backing file', 'chmod 700 bases', 'cannot enter /srv/images/bases'],
+    ['a write-protected image', 'chmod 444 top', `cannot write ${DATA}/disk`],
+    [
+      'a link to a read-only mount',
+      `chown -R libvirt-qemu .; ${READ_ONLY}`,
+      '/srv/images/top is on a read-only file system',
+    ],
+    [
+      'an image whose owner root cannot change',
+      `chmod 644 bases/base; ${READ_ONLY}`,
+      `cannot read ${DATA}/disk`,
+      '<readonly/>',
+    ],
+  ])('has a direct check that agrees with libvirt about %s', (_, prepare, problem, inDisk?) =>
+    agrees(prepare, problem, inDisk),
+  );
+
+  test('has a direct check that agrees with libvirt without dynamic_ownership', async () => {
+    async function restartWith(value: number): Promise<void> {
+      await sh(`sed -i 's/dynamic_ownership = ./dynamic_ownership = ${value}/' /etc/libvirt/qemu.conf`);
+      await fixture.hosts.signalLibvirtd('n2', 'KILL');
+      await sh(EXITED);
+      await fixture.hosts.startLibvirtd('n2');
+    }
+    await restartWith(0);
+    await agrees('chmod 644 bases/base', `cannot write ${DATA}/disk`);
+    await agrees('chown libvirt-qemu top bases/base', undefined);
+    await restartWith(1);
   });
 
   test("proves nothing if an operator's hook refuses the stand-in", async () => {

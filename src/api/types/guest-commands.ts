@@ -29,6 +29,7 @@ export const finding = schemaOf<GuestFinding>()(
     text: text(),
     fix: text(),
     unsafe: optional(flag('The guest would destroy data, so `force` does not override the finding')),
+    unknown: optional(flag('The check gave no result')),
     steps: optional(steps),
   }),
 );

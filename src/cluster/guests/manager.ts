@@ -38,7 +38,7 @@ import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
 import { createPeers, digestsOf } from './peers.ts';
-import { createStandbyCheck, type StandbyCheckDeps } from './standby-check.ts';
+import { createStandbyCheck, type StandbyCheck, type StandbyCheckDeps } from './standby-check.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
@@ -63,6 +63,7 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
+  readonly trials: StandbyCheck['results'];
   /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
   definitionOf(guest: ResourceConfig): Promise<string | undefined>;
   readonly storeDiskUsers: GuestNotes['diskUsers'];
@@ -256,6 +257,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
     errorsOfAdded: async (next) => mapTexts(await commands.errorsOfAdded(next), deps.configManager().redact),
     waits: commands.waits,
+    trials: standby.results,
     async mayStart(guest, coming) {
       const context = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };
       const verdict = mayStartHere(guest, { ...context, doubt: deps.orderExecutor().doubts() }, coming);

@@ -16,11 +16,11 @@ import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
 import type { GuestFinding, GuestFit } from '#src/preflight/guests/guest-types.ts';
+import { occupiedPorts, readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import type { TrialVerdict, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
-import { occupiedPorts, readOnlyPaths } from '../../preflight/guests/host-obstacles.ts';
 import { createHostObserver } from './host-observer.ts';
 import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -51,6 +51,8 @@ export interface StandbyCheck {
   adopt<T extends { readonly guests: readonly GuestFit[] }>(
     inspect: (trial: typeof trialStart) => Promise<T>,
   ): Promise<T>;
+  /** The results as they would be published. */
+  results(): readonly GuestTrial[];
   start(): void;
   /** Must be called when the ledger has changed. */
   follow(): void;
@@ -180,7 +182,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     if (typeof before === 'string') return before;
     if (current?.inputs === inputs && before?.join(' ') === current.observed) {
       const readOnly = await Promise.all(current.writable.map((one) => isReadOnly(ports, one)));
-      if (!readOnly.includes(true) && clock.now() - current.at < intervalOf(current, before)) return current;
+      const isWritable =
+        !readOnly.includes(true) && (await readOnlyPaths(ports.files, current.written)).length === 0;
+      if (isWritable && clock.now() - current.at < intervalOf(current, before)) return current;
     }
     let isSilent = false;
     const virsh: Virsh = async (...args) => {
@@ -211,8 +215,11 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     const { guest } = context;
     const state = watch(guest);
     if (state === undefined) return [];
-    const direct = await checkDirectly(context, state.direct);
-    const conflicts = typeof direct === 'string' ? [] : await conflictsOf(context, direct);
+    const checked = await checkDirectly(context, state.direct);
+    const conflicts = typeof checked === 'string' ? [] : await conflictsOf(context, checked);
+    const found = typeof checked === 'string' ? [] : [...checked.findings, ...conflicts];
+    // One check without a result leaves the guest without one, unless another check has found a fault.
+    const direct = (preventsStart(found) ? undefined : found.find(({ unknown }) => unknown)?.text) ?? checked;
     if (watched.get(guest) !== state) return [];
     state.context = context;
     state.libvirtFault = undefined;
@@ -231,12 +238,12 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         usable && { inputs: `${usable.inputs} ${usable.observed}`, run: trialOf(guest, usable) },
       );
     report(guest);
-    return (state.direct?.findings ?? []).filter(losesState);
+    return (state.direct?.findings ?? []).filter((one) => losesState(one) && !one.unknown);
   }
 
   async function conflictsOf(
     context: SyncContext,
-    { definition, written }: Checked,
+    { definition }: Checked,
   ): Promise<readonly GuestFinding[]> {
     const { guest } = context;
     const withGuests = resourceConflicts(guest, definition, deps.running());
@@ -245,7 +252,6 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       ...withGuests,
       // During a migration, the guest's own QEMU may listen here.
       ...(entryOf(guest)?.state === 'started' ? withPrograms : []),
-      ...(await readOnlyPaths(ports.files, written)),
       ...(await hugePageShortage(context, ports.files)),
     ];
   }
@@ -371,6 +377,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       if (watched.size > 0) publish(true);
       return found;
     },
+    results: publisher.offered,
     start: loop.start,
     follow() {
       // Paths that have timed out are inspected rarely, so the return of their storage would be detected late.

@@ -2,6 +2,7 @@
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import {
   type GuestTrial,
+  storesTrials,
   type TrialsRecord,
   trialsKey,
   trialsOf,
@@ -19,6 +20,7 @@ export interface TrialPublisherDeps extends Pick<PublisherDeps<TrialsRecord>, 's
 export interface TrialPublisher {
   /** If only the times of the trials have changed, they are published later unless `isRequested` is set. */
   offer(guests: readonly GuestTrial[], isRequested?: boolean): void;
+  offered(): readonly GuestTrial[];
   follow(): void;
   stop(): void;
 }
@@ -30,11 +32,8 @@ export function createTrialPublisher({ self, view, ledger, ...deps }: TrialPubli
   let offeredAt = 0;
   const withoutTimes = (guests: readonly GuestTrial[]): unknown => guests.map((one) => ({ ...one, at: 0 }));
 
-  /** A coordinator of an earlier release has no record of its own, and would refuse the report forever. */
-  function isAccepted(): boolean {
-    const coordinator = view()?.members.find(({ id }) => id === view()?.epoch.proposer);
-    return coordinator !== undefined && (coordinator.id === self.id || !!trialsOf(ledger(), coordinator));
-  }
+  /** A coordinator of an earlier release would refuse the report forever. */
+  const isAccepted = (): boolean => view()?.epoch.proposer === self.id || storesTrials(ledger(), view());
 
   const publisher = createPublisher<TrialsRecord>({
     ...deps,
@@ -46,6 +45,7 @@ export function createTrialPublisher({ self, view, ledger, ...deps }: TrialPubli
 
   return {
     ...publisher,
+    offered: () => record?.guests ?? [],
     offer(guests, isRequested = false) {
       const isSame = record !== undefined && sameJson(withoutTimes(guests), withoutTimes(record.guests));
       if (isSame && !isRequested && deps.clock.now() - offeredAt < TIMES_EVERY) return;

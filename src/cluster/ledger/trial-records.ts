@@ -39,19 +39,17 @@ export function trialsOf(ledger: Ledger, { id, incarnation }: Member): readonly 
   return record !== undefined && sameIncarnation(record.incarnation, incarnation) ? record.guests : undefined;
 }
 
-/**
- * The results of all members. They are empty unless every member publishes them, because an earlier release may neither
- * supply the definitions of its guests nor store the updates of the other members.
- */
+/** A coordinator of an earlier release has no record of its own, and does not store those of the other members. */
+export function storesTrials(ledger: Ledger, view: View | undefined): boolean {
+  const coordinator = view?.members.find(({ id }) => id === view.epoch.proposer);
+  return coordinator !== undefined && trialsOf(ledger, coordinator) !== undefined;
+}
+
+/** The results of the members that publish them. They are empty while the coordinator would not store their updates. */
 export function clusterTrials(
   ledger: Ledger,
-  view: Pick<View, 'members'> | undefined,
+  view: View | undefined,
 ): ReadonlyMap<NodeId, readonly GuestTrial[]> {
-  const found = new Map<NodeId, readonly GuestTrial[]>();
-  for (const member of view?.members ?? []) {
-    const trials = trialsOf(ledger, member);
-    if (trials === undefined) return new Map();
-    found.set(member.id, trials);
-  }
-  return found;
+  const members = storesTrials(ledger, view) ? (view?.members ?? []) : [];
+  return new Map(members.map((member) => [member.id, trialsOf(ledger, member) ?? []]));
 }

@@ -19,7 +19,7 @@ import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.t
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
 import { clusterTrials, type GuestTrial } from '#src/cluster/ledger/trial-records.ts';
-import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type Advice, advise, joined } from '#src/conditions/advise.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { restoreStorage } from '#src/conditions/remedies.ts';
@@ -29,6 +29,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
+import { migratable } from '#src/resources/migratable.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
@@ -42,6 +43,8 @@ export interface SurveyInput {
   readonly ledger: Ledger;
   readonly agents: AgentRegistry;
   readonly ports: Pick<NodeContext, 'clock' | 'log'>;
+  /** This node's own results, which apply while the coordinator runs a release that does not store them. */
+  readonly ownTrials?: readonly [node: NodeId, results: readonly GuestTrial[]];
 }
 
 export interface Survey extends Pick<SurveyInput, 'config' | 'ports'> {
@@ -69,13 +72,14 @@ export function fixedBy({ text, steps }: Advice): Pick<Cause, 'fix' | 'steps'> {
 }
 
 export function createSurvey(input: SurveyInput): Survey {
-  const { config, view, ledger, agents, ports } = input;
+  const { config, view, ledger, agents, ports, ownTrials } = input;
   const now = ports.clock.wall();
   const members = new Map(view.members.map((member) => [member.id, surveyMember(member, input)]));
   const entry = (service: ServiceConfig): ServiceEntry =>
     serviceEntry(ledger, service.id) ?? newEntry(service, now);
 
-  const trials = clusterTrials(ledger, view);
+  const stored = clusterTrials(ledger, view);
+  const trials = stored.size === 0 && ownTrials !== undefined ? new Map([ownTrials]) : stored;
   const guests = guestsOf(config);
   const trialsOn = (node: NodeId, { id }: ServiceConfig): readonly GuestTrial[] =>
     (trials.get(node) ?? []).filter(({ guest }) => guests.get(guest)?.service === id);
@@ -90,21 +94,37 @@ export function createSurvey(input: SurveyInput): Survey {
     if (found === undefined || trialsOn(node, service).some(({ reproduced = 0 }) => reproduced >= found.at))
       return undefined;
     const name = nameOfNode(config.nodes, node);
-    const hasGuest = [...guests.values()].some((guest) => guest.service === id);
-    const test = picket(hasGuest ? 'move' : 'relocate', id, name);
+    const isLive = (one: ServiceConfig): boolean => migratable(one, agents).can;
+    const leaders = [...new Set(leadersOf(service, config))];
+    const moves = leaders.map((one) => advise`${picket(isLive(one) ? 'move' : 'relocate', one.id, name)}`);
+    const way = leaders[0] === service && isLive(service) ? 'migrating' : 'restarting';
+    const clear = advise`clear the failure by ${way} the service there: ${joined(moves, '; ')}`;
     return {
       kind: 'failed-start',
       node: name,
       text: `the last start of ${id} on ${name} failed (${found.why})`,
-      ...fixedBy(advise`correct the cause on ${name}, then test with: ${test}`),
+      ...fixedBy(advise`correct the cause on ${name}, then ${clear}`),
     };
   }
 
   /** This includes a guest whose migration to the node has failed, until a trial shows whether it could start there. */
   function untried(id: NodeId, service: ServiceConfig): Cause | undefined {
-    if (!trialsOn(id, service).some(({ state }) => state === 'pending')) return undefined;
+    // A failed or unknown trial normally has a finding, but the first release does not store findings.
+    const open = trialsOn(id, service).find(({ state }) => state !== 'proven' && state !== 'unsupported');
+    if (open === undefined) return undefined;
     const node = nameOfNode(config.nodes, id);
-    return { kind: 'host', node, text: `${node} has not finished its trial starts`, pending: true };
+    const text = `${node} has not ${open.state === 'failed' ? 'passed' : 'finished'} its trial starts`;
+    return { kind: 'host', node, text, pending: true };
+  }
+
+  /** An earlier release may not publish or store these figures, but one that publishes trial results does. */
+  function unmeasured(id: NodeId, service: ServiceConfig): Cause | undefined {
+    if (!stored.has(id) || trialsOn(id, service).length === 0) return undefined;
+    const { capacityMiB, needs = {} } = members.get(id)?.memory ?? {};
+    if (capacityMiB !== undefined && (needs[service.id] ?? 0) > 0) return undefined;
+    const node = nameOfNode(config.nodes, id);
+    const what = capacityMiB === undefined ? 'its memory' : `the memory that ${service.id} needs`;
+    return { kind: 'host', node, text: `${node} has not measured ${what}`, pending: true };
   }
 
   function copyOn(node: NodeId, service: ServiceConfig): Unready | undefined {
@@ -121,7 +141,8 @@ export function createSurvey(input: SurveyInput): Survey {
     members: [...members.keys()],
     entry,
     obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
-    doubt: (node, service) => members.get(node)?.doubt(service) ?? untried(node, service),
+    doubt: (node, service) =>
+      members.get(node)?.doubt(service) ?? untried(node, service) ?? unmeasured(node, service),
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
     networks: (node, { id }) => members.get(node)?.networks(id) ?? [],
     memory: (node) => members.get(node)?.memory,
@@ -138,6 +159,14 @@ export function createSurvey(input: SurveyInput): Survey {
       return hasPrerequisites(service, agents) && (start ?? move) === undefined;
     },
   };
+}
+
+/** The services that must move so that this one moves, because a service follows its hard dependencies. */
+function leadersOf(service: ServiceConfig, config: ClusterConfig): readonly ServiceConfig[] {
+  const needed = config.services.filter(
+    ({ id }) => service.dependMode === 'hard' && service.depend.includes(id),
+  );
+  return needed.length === 0 ? [service] : needed.flatMap((one) => leadersOf(one, config));
 }
 
 interface MemberSurvey {

@@ -16,7 +16,7 @@ import { type Cause, createSurvey, fixedBy, type SurveyInput } from './survey.ts
 import { isRunning, suspendedBy, takeover } from './takeover.ts';
 
 /** What this node knows in addition to the ledger. */
-export interface Observations {
+export interface Observations extends Pick<SurveyInput, 'ownTrials'> {
   /** The members that do not reach the witness. */
   readonly withoutWitness: readonly NodeId[];
   /** The members that cannot write their ledger. */

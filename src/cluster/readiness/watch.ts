@@ -6,6 +6,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
@@ -19,6 +20,7 @@ export interface ReadinessWatchDeps
   readonly agents: AgentRegistry;
   readonly events: Pick<EventLog, 'emit'>;
   readonly devices: OwnDevices;
+  readonly trials: () => readonly GuestTrial[];
   readonly reachesWitness: () => boolean;
   /** The members that are leaving or waiting to leave. */
   readonly leaving: () => readonly NodeId[];
@@ -87,6 +89,7 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
         const state = unsettled(id, leaving);
         return state === undefined ? [] : [[id, state] as const];
       }),
+      ownTrials: [self, deps.trials()],
       isEarly: clock.now() - renewedAt < EXPECTED_WITHIN_MS,
     };
   }

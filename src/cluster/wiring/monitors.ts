@@ -36,7 +36,11 @@ import {
 import { createPublisher, type Publisher } from '#src/cluster/ledger/publisher.ts';
 import type { Departure } from '#src/cluster/operations/departure.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
-import { createReadinessWatch, type ReadinessWatch } from '#src/cluster/readiness/watch.ts';
+import {
+  createReadinessWatch,
+  type ReadinessWatch,
+  type ReadinessWatchDeps,
+} from '#src/cluster/readiness/watch.ts';
 import type { OwnDevices } from '#src/cluster/status/fencing.ts';
 import { unstoredWarnings } from '#src/cluster/status/unstored.ts';
 import { publishedByPeers, untold } from '#src/cluster/status/warnings.ts';
@@ -50,6 +54,7 @@ export interface WatchesDeps extends NodeContext, Pick<FencingMonitorsDeps, 'coo
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
   readonly strays: Monitor;
   readonly guests: GuestNetworks;
+  readonly trials: ReadinessWatchDeps['trials'];
   readonly status: () => StatusDocument;
   readonly connections: Monitor | undefined;
   readonly storage: StorageManager | undefined;

@@ -298,6 +298,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     departure,
     copies: drbd.copies,
     guests: guests.networks,
+    trials: guests.trials,
     storage: disks.storage,
     connections,
     strays,

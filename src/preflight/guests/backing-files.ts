@@ -4,7 +4,7 @@ import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import type { HostPorts } from './disk-check.ts';
-import { error, type GuestFinding, type HostDisk } from './guest-types.ts';
+import { error, type GuestFinding, type HostDisk, unverified } from './guest-types.ts';
 import type { Inspected } from './host-resources.ts';
 
 /**
@@ -45,8 +45,7 @@ export async function inspectBackingFiles(
     const args = [follows ? 'follow' : '', disk.source, ...declared];
     const chain = await runScript(commands, { script: CHAIN, args, timeout: QUERY_MS });
     if (chain instanceof Error) {
-      const text = `disk ${disk.target}: cannot check the backing files of ${disk.source}: ${chain.message}`;
-      findings.push({ ...error(text, 'verify that this host can read the image'), severity: 'warning' });
+      findings.push(unverified(`the backing files of ${disk.source}`, chain.message));
       // The other disks are probably on the same storage, and each would cost another timeout.
       break;
     }

@@ -6,7 +6,7 @@ import type { Commands, Files, HostError, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
-import { error, type GuestFinding, type HostDisk } from './guest-types.ts';
+import { error, type GuestFinding, type HostDisk, unverified } from './guest-types.ts';
 
 export interface HostPorts {
   readonly commands: Pick<Commands, 'run'>;
@@ -119,7 +119,7 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
   const found = await run(ports, 'findmnt', ['-nro', 'FSTYPE,SOURCE,TARGET,OPTIONS', '-T', source]);
   const [type = '', from = '', mounted = '', options = ''] = (found ?? '').trim().split(' ');
   const disk: HostDisk = { target, source, identity: '', size };
-  if (type === '') return [disk, []];
+  if (type === '') return [disk, [unverified(`the file system of ${source}`, 'findmnt failed')]];
   if (SHARED.includes(type)) {
     const locks = lockKindOn(type, options) === 'nfs3' && { hasNfs3Locks: true };
     return [{ ...disk, identity: `${type} ${from} ${source}`, ...locks }, []];
@@ -132,8 +132,11 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
 
 async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevices): Promise<Inspection> {
   const { target, source } = disk;
-  const listed = await run(ports, 'lsblk', ['-bdnro', 'MAJ:MIN,SIZE,WWN', '--', source]);
-  const [numbers = '', size = '0', wwn = ''] = (listed ?? '').trim().split(' ');
+  // lsblk refuses a character device, which is no fault.
+  const listed = await run(ports, 'lsblk', ['-bdnro', 'MAJ:MIN,SIZE,WWN', '--', source], '');
+  if (listed === undefined)
+    return [{ target, source, identity: '', size: 0 }, [unverified(source, 'lsblk did not respond')]];
+  const [numbers = '', size = '0', wwn = ''] = listed.trim().split(' ');
   const mapped = await readLine(ports, `/sys/dev/block/${numbers}/dm/uuid`);
   const isDrbd = numbers.startsWith(`${DRBD_MAJOR}:`);
   const identity = isDrbd
@@ -207,12 +210,14 @@ async function readLine({ files }: HostPorts, path: string): Promise<string> {
   return bytes === undefined ? '' : new TextDecoder().decode(bytes).trim();
 }
 
-/** Returns the standard output, or undefined if the program failed or could not be run. */
+/** Returns the standard output, `ifFailed` if the program failed, or undefined if it did not run to its end. */
 async function run(
   { commands }: HostPorts,
   file: string,
   args: readonly string[],
+  ifFailed?: string,
 ): Promise<string | undefined> {
   const outcome = await commands.run({ file, args, env: { PATH, LC_ALL: 'C' }, timeout: TIMEOUT });
-  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : undefined;
+  if (outcome.kind !== 'exited') return undefined;
+  return outcome.code === 0 ? outcome.stdout : ifFailed;
 }

@@ -4,13 +4,15 @@ import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
+import { runScript } from '#src/libvirt/shell.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import { type Answer, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import { type Answer, QUERY_MS, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
 import { type ConnectionTest, migrationUris, testConnection } from './connection.ts';
+import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {
   error,
@@ -18,9 +20,11 @@ import {
   type GuestFinding,
   type GuestFit,
   type HostFits,
+  unverified,
   warning,
 } from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
+import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
 import { CPU_FIX, HOW_TO_EDIT, remedyFor } from './trial-errors.ts';
 import { mergeFindings, type TrialCache, type TrialVerdict, trialStart } from './trial-start.ts';
@@ -107,7 +111,7 @@ export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly findings: readonly GuestFinding[];
   /** Paths that must exist for the guest to start. */
   readonly required: readonly string[];
-  /** The image files and directories to which the guest writes. */
+  /** The image files and directories to which the guest writes, with symbolic links resolved. */
   readonly written: readonly string[];
   /** Further paths that indicate a change of the host when they appear or disappear. */
   readonly indicators: readonly string[];
@@ -126,7 +130,7 @@ export async function standbyFit(
   const whole = parseDomain(definition);
   if (whole === undefined) return undefined;
   const domain = withoutProvided(whole, provided);
-  const { findings, disks, writable, paths } = await fitOf(
+  const { findings, disks, writable, written, paths } = await fitOf(
     ports,
     virsh,
     domain,
@@ -149,12 +153,6 @@ export async function standbyFit(
       kind === 'network' ? [`/run/libvirt/network/${source}.xml`] : [],
     ),
     ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
-  ];
-  const written = [
-    ...domain.disks.flatMap((one) =>
-      one.kind === 'file' && one.device === 'disk' && !one.readonly ? one.source : [],
-    ),
-    ...domain.hostPaths.flatMap(({ path, isWritten }) => (isWritten ? path : [])),
   ];
   return { findings, required: required.filter(isPath), written, indicators, writable };
 }
@@ -211,14 +209,16 @@ async function fitOf(
   domain: DomainDefinition,
   { definition, drbd, volumes = [] }: Pick<FitQuestion['guests'][number], 'definition' | 'drbd' | 'volumes'>,
   provided: Provided,
-): Promise<DisksHere & Inspected> {
+): Promise<DisksHere & Inspected & Pick<StandbyFit, 'written'>> {
   const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes);
   const tree = readTree(definition);
   const backing = await inspectBackingFiles(ports, tree, disks, (path) => belongsToHost(path, provided));
   const resources = await inspectResources(ports, tree, provided);
+  const use = await inspectUse(ports, withoutProvided(domain, provided), tree, disks, backing.paths);
   const all = [
     ...findings,
     ...backing.findings,
+    ...use.findings,
     ...(await fileFindings(ports, domain)),
     ...(await hostPathFindings(ports, domain)),
     ...resources.findings,
@@ -233,7 +233,36 @@ async function fitOf(
       ),
     ),
   ];
-  return { findings: all, disks, writable, paths: [...backing.paths, ...resources.paths] };
+  const paths = [...backing.paths, ...resources.paths];
+  return { findings: all, disks, writable, written: use.written, paths };
+}
+
+/** Checks that the guest could read and write its files. */
+async function inspectUse(
+  ports: HostPorts,
+  domain: DomainDefinition,
+  tree: XmlNode | undefined,
+  found: DisksHere['disks'],
+  backing: readonly string[],
+): Promise<Pick<StandbyFit, 'findings' | 'written'>> {
+  const disks = domain.disks.flatMap(({ target, device, readonly }) => {
+    // A disk of size 0 is absent, is not a path, or is on storage that hangs.
+    const path = found.find((one) => one.target === target && one.size > 0)?.source;
+    return path === undefined ? [] : [[path, !readonly && device !== 'cdrom'] as const];
+  });
+  const given = [
+    ...disks.flatMap(([path, writes]) => (writes && !path.startsWith('/dev/') ? path : [])),
+    ...domain.hostPaths.flatMap(({ path, isWritten }) => (isWritten ? path : [])),
+  ];
+  const script = { script: 'realpath -m -- "$@"', args: given, timeout: QUERY_MS };
+  const resolved = given.length === 0 ? '' : await runScript(ports.commands, script);
+  if (resolved instanceof Error)
+    return { findings: [unverified("the paths of the guest's files", resolved.message)], written: [] };
+  const written = resolved.match(/^\/.*/gm) ?? [];
+  const readOnly = await readOnlyPaths(ports.files, written);
+  if (readOnly.some(({ unknown }) => !unknown)) return { findings: readOnly, written };
+  const files = new Map([...backing.map((path) => [path, false] as const), ...disks]);
+  return { findings: [...readOnly, ...(await accessFindings(ports, tree, files))], written };
 }
 
 function hypervisorArgs(

@@ -94,6 +94,8 @@ export interface GuestFinding {
   readonly fix: string;
   /** The guest would destroy data, so `--force` does not override the finding. */
   readonly unsafe?: boolean;
+  /** The check gave no result, so the guest is neither fit nor unfit. */
+  readonly unknown?: boolean;
   /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
   readonly steps?: readonly Step[];
 }
@@ -104,6 +106,11 @@ export function error(text: string, fix: string, stops: GuestFinding['stops'] = 
 
 export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
   return { severity: 'warning', stops, text, fix };
+}
+
+export function unverified(what: string, why: string): GuestFinding {
+  const fix = 'correct the cause on this host, then repeat the check with picket doctor';
+  return { ...warning('start', `cannot check ${what}: ${why}`, fix), unknown: true };
 }
 
 /** A guest of the cluster. */

@@ -1,19 +1,23 @@
 /** Finds obstacles to a guest's start that no trial start meets. They are read from /proc, so every check can include them. */
 import { mountOf, readMounts } from '#src/agents/mapped/mount-table.ts';
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, readText } from '#src/host/ports.ts';
 import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
-import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { error, type GuestFinding, unverified } from '#src/preflight/guests/guest-types.ts';
 
-/** `written` lists the files and directories to which the guest writes. Never rejects. */
+/** After an error, ext4 in Linux 6.15 and later keeps `rw` and adds one of the other options. */
+const READ_ONLY = ['ro', 'emergency_ro', 'shutdown'];
+
+/** `written` lists the files and directories to which the guest writes, with symbolic links resolved. Never rejects. */
 export async function readOnlyPaths(
   files: Pick<Files, 'read'>,
   written: readonly string[],
 ): Promise<readonly GuestFinding[]> {
-  const mounts = written.length === 0 ? [] : await readMounts(files).catch(() => []);
+  if (written.length === 0) return [];
+  const mounts = await readMounts(files).catch(() => []);
+  if (mounts.length === 0) return [unverified('the mounts', '/proc/self/mountinfo is unreadable')];
   return written.flatMap((path) => {
     const { path: at = '/', options = [] } = mountOf(mounts, path) ?? {};
-    // A root file system can be read-only by design, with symbolic links to writable ones.
-    if (at === '/' || !options.includes('ro')) return [];
+    if (!options.some((option) => READ_ONLY.includes(option))) return [];
     const fix = `check the kernel log of this host for errors, then mount ${at} read-write`;
     return error(`${path} is on a read-only file system`, fix);
   });
@@ -30,7 +34,10 @@ export async function occupiedPorts(
 ): Promise<readonly GuestFinding[]> {
   const wanted = exclusiveResources(definition).filter(({ name }) => name.startsWith('TCP port '));
   if (wanted.length === 0) return [];
-  const tables = await Promise.all(['tcp', 'tcp6'].map((one) => readTextOrEmpty(files, `/proc/net/${one}`)));
+  const reads = ['tcp', 'tcp6'].map((one) => readText(files, `/proc/net/${one}`));
+  const tables = await Promise.all(reads).catch(() => []);
+  // A host without IPv6 has no tcp6.
+  if (tables[0] === undefined) return [unverified('the TCP ports', '/proc/net/tcp or tcp6 is unreadable')];
   const listeners = [...tables.join('').matchAll(LISTENER)].map(([, address = '', port = '']) => ({
     name: `TCP port ${Number.parseInt(port, 16)}`,
     address: /^0+$/.test(address) ? undefined : Buffer.from(address, 'hex').reverse().join('.'),

@@ -8,7 +8,7 @@ import { ask } from '../ask-host.ts';
 import { inspectPaths } from '../paths.ts';
 import type { Provided } from '../provided.ts';
 import type { HostPorts } from './disk-check.ts';
-import { error, type GuestFinding } from './guest-types.ts';
+import { error, type GuestFinding, unverified } from './guest-types.ts';
 
 export interface Inspected {
   readonly findings: readonly GuestFinding[];
@@ -43,6 +43,8 @@ async function usbDevices(ports: HostPorts, domain: XmlNode | undefined): Promis
     );
     if (ids.length !== 2 || isOptional(source)) continue;
     const found = await ask(ports, 'sh', ['-c', FIND_USB, 'sh', ids.join('/')]);
+    if (found === undefined)
+      findings.push(unverified('the USB devices', 'the search in /sys/bus/usb failed'));
     paths.push(...(found?.match(/.+/g) ?? []));
     const text = `USB device ${ids.map((id) => id.padStart(4, '0')).join(':')} is not connected to this host`;
     if (found === '')
@@ -55,7 +57,9 @@ async function usbDevices(ports: HostPorts, domain: XmlNode | undefined): Promis
 async function tpmFindings(ports: HostPorts, domain: XmlNode | undefined): Promise<readonly GuestFinding[]> {
   const backends = find(domain, 'devices', 'tpm', 'backend');
   if (!backends.some(({ attributes }) => attributes['type'] === 'emulator')) return [];
-  const programs = await inspectPaths(ports, ['swtpm', 'swtpm_setup', 'swtpm_ioctl']);
+  const wanted = ['swtpm', 'swtpm_setup', 'swtpm_ioctl'];
+  const programs = await inspectPaths(ports, wanted);
+  if (programs.size < wanted.length) return [unverified('swtpm', 'the search for its programs failed')];
   const missing = [...programs].filter(([, { is }]) => is === 'missing').map(([name]) => name);
   const text = `the guest's TPM requires programs that are not installed: ${missing.toSorted().join(', ')}`;
   return missing.length === 0 ? [] : [error(text, 'install swtpm and swtpm-tools on this host')];
@@ -79,7 +83,8 @@ async function hugePageFindings(
   const isMemfd = find(domain, 'memoryBacking', 'source')[0]?.attributes['type'] === 'memfd';
   if (isMemfd || find(domain, 'memoryBacking', 'hugepages').length === 0) return findings;
   const mounts = await readTextOrEmpty(files, '/proc/mounts');
-  if (mounts === '' || mounts.includes(' hugetlbfs ')) return findings;
+  if (mounts === '') return [...findings, unverified('hugetlbfs', '/proc/mounts is unreadable')];
+  if (mounts.includes(' hugetlbfs ')) return findings;
   const fix = 'run on this host: systemctl start dev-hugepages.mount. Then restart libvirt';
   return [...findings, error('the guest uses huge pages, but hugetlbfs is not mounted', fix)];
 }
@@ -96,8 +101,9 @@ async function listenFindings(
   const wanted = [...new Set(given.flatMap((address) => canonicalIp(address ?? '') ?? []))].filter(
     (address) => !/^(?:0\.0\.0\.0|127\..*|::1?)$/.test(address),
   );
-  const listed = wanted.length === 0 ? undefined : await ask(ports, 'ip', ['-o', 'address']);
-  if (listed === undefined) return [];
+  if (wanted.length === 0) return [];
+  const listed = await ask(ports, 'ip', ['-o', 'address']);
+  if (listed === undefined) return [unverified("the console's address", 'ip address failed')];
   const local = [...provided, ...(listed.match(/(?<= inet6? )[^/ ]+/g) ?? [])].map((one) => canonicalIp(one));
   return wanted
     .filter((address) => !local.includes(address))

@@ -121,7 +121,7 @@ function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly objec
   // Without `self`, both nodes are queried through `ask`.
   const deps = {
     ...depsWith([]),
-    membership: () => ({ agreement: { activeView: { members }, ledger } }),
+    membership: () => ({ agreement: { activeView: { members, epoch: { proposer: 1 } }, ledger } }),
     rpc: () => ({ ask }),
     disks: { checker: async () => async () => [] },
     ports: { clock: { now: () => 0, wall: () => 0 }, files: { read: async () => undefined } },

@@ -43,6 +43,7 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     prints: { lsblk: '8:16 1024 0x5' },
     hangs: [] as string[],
     readOnly: '0',
+    texts: { '/proc/net/tcp': '' } as Record<string, string>,
     verdict: PROVEN as TrialVerdict,
     running: new Map<string, string>(),
     isPolled: true,
@@ -74,7 +75,10 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     files: {
       stat: async (path: string) =>
         paths[path] && { kind: paths[path], size: 1, changed: host.changed[path] },
-      read: async (path: string) => (path.endsWith('/ro') ? Buffer.from(`${host.readOnly}\n`) : undefined),
+      read: async (path: string) => {
+        const text = path.endsWith('/ro') ? host.readOnly : host.texts[path];
+        return text === undefined ? undefined : Buffer.from(`${text}\n`);
+      },
       list: async () => [],
     },
   };
@@ -320,6 +324,25 @@ test('the trial of doctor corrects the result in both directions', async () => {
 const WITH_LUN = withDevice(
   "<disk type='block' device='disk'><source dev='/dev/lun'/><target dev='vdb'/></disk>",
 );
+
+test.each([
+  ['lsblk', WITH_LUN, '/dev/lun'],
+  ['ip', withDevice("<graphics type='vnc' listen='10.0.0.1'/>"), "the console's address"],
+  ['findmnt', XML.replace("device='cdrom'", "device='disk'"), 'the file system of /iso/tools.iso'],
+])('a guest is unknown if %s does not respond', async (program, xml, what) => {
+  const { host, after } = standby({ xml });
+  host.hangs.push(program);
+  expect(await after(2 * MINUTE)).toContain(`unknown: cannot check ${what}: `);
+});
+
+test('a guest is unknown while the ports of the host cannot be read', async () => {
+  const { host, after } = standby({ xml: withDevice("<graphics type='vnc' port='5900'/>") });
+  expect(await after()).toBe('proven');
+  host.texts = {};
+  expect(await after(1.5 * MINUTE)).toMatch(/^unknown: cannot check the TCP ports/);
+  host.texts = { '/proc/net/tcp': '' };
+  expect(await after()).toBe('proven');
+});
 
 test('a block device that becomes read-only is found in the next round, and so is its repair', async () => {
   const { host, after } = standby({ xml: WITH_LUN });

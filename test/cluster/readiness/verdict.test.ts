@@ -81,13 +81,15 @@ const hangs = (node: number, writers: readonly string[] = ['service:web'], boot 
   },
 });
 const GUEST = { name: 'web', resources: [{ ...RESOURCE_DEFAULTS, type: 'vm', name: 'g', id: 'vm:g' }] };
-const tried = (result: object) =>
-  Object.fromEntries(
+const tried = (result: object, memory: object | null = { capacityMiB: 2, needs: { 'service:web': 1 } }) => ({
+  'memory:2': memory,
+  ...Object.fromEntries(
     view(3, 1, 1, 2).members.map(({ id, incarnation }) => [
       `trials:${id}`,
       { incarnation, guests: id === 2 ? [{ guest: 'g', state: 'proven', ...result }] : [] },
     ]),
-  );
+  ),
+});
 const only = (...nodes: readonly number[]) => [
   {
     name: 'only',
@@ -259,9 +261,49 @@ test.each<readonly [string, Situation, string]>([
   ['a passed trial start', { services: [GUEST], records: tried({}) }, 'ready'],
   ['a pending trial start', { services: [GUEST], records: tried({ state: 'pending' }) }, 'checking: host'],
   [
-    'a pending trial start while a member runs an earlier release',
+    'a pending trial start whose end a coordinator of an earlier release would not store',
     { services: [GUEST], records: { ...tried({ state: 'pending' }), 'trials:1': null } },
     'ready',
+  ],
+  [
+    'a pending trial start on the coordinator, while its peer runs an earlier release',
+    {
+      services: [GUEST],
+      records: { ...tried({ state: 'pending' }), 'trials:1': null },
+      input: { view: view(3, 2, 1, 2) },
+    },
+    'checking: host',
+  ],
+  [
+    'a pending trial start on this node, while the coordinator runs an earlier release',
+    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'pending' }]] } },
+    'checking: host',
+  ],
+  [
+    'a failed trial start whose finding the coordinator does not store',
+    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'failed' }]] } },
+    'checking: host',
+  ],
+  [
+    'no memory figures, while the coordinator runs an earlier release',
+    { services: [GUEST], input: { ownTrials: [2, [{ guest: 'g', state: 'proven' }]] } },
+    'ready',
+  ],
+  [
+    'no memory figures from a standby that runs an earlier release',
+    { services: [GUEST], records: { ...tried({}, null), 'trials:2': null } },
+    'ready',
+  ],
+  ['no memory figures', { services: [GUEST], records: tried({}, null) }, 'checking: host'],
+  [
+    'a host of unknown size',
+    { services: [GUEST], records: tried({}, { needs: { 'service:web': 1 } }) },
+    'checking: host',
+  ],
+  [
+    'a guest of unknown size',
+    { services: [GUEST], records: tried({}, { capacityMiB: 2, needs: { 'service:web': 0 } }) },
+    'checking: host',
   ],
   [
     'a pending trial start and too little memory',
@@ -318,6 +360,12 @@ test.each<readonly [string, Situation, string]>([
   ],
 ])('%s', (_, situation, expected) => {
   expect(outcome(situation)).toBe(expected);
+});
+
+test('the remedy for a failed start does not migrate a guest that cannot migrate', () => {
+  const resources = GUEST.resources.map((one) => ({ ...one, attributes: { migrate: 'never' } }));
+  const [cause] = assess({ services: [{ ...GUEST, resources, is: failedOn(5_000, true) }] })[0]?.causes ?? [];
+  expect(cause?.fix).toContain('picket relocate service:web node2');
 });
 
 test('the shortage of memory covers all services that do not fit', () => {

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
 import { palette } from '#src/apps/cli/terminal.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
 import { simulate } from '#src/sim/whatif/simulate.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -47,6 +47,40 @@ test('a failed start on the standby outlasts a restart of the service, until a s
     const expected = manner === 'fail' ? 'not-ready' : 'ready';
     expect(states(world)).toEqual([expected, expected]);
   }
+});
+
+const PREFERRED = { name: 'first', restricted: false, ordered: true, nofailback: false };
+
+test.each<[string, Omit<ClusterPlan, 'nodes'>, string?]>([
+  ['no rules', { services: WEB }],
+  ['a dependency', { services: [{ name: 'db' }, { name: 'web', depend: ['service:db'] }] }, 'service:db'],
+  ['a dependent', { services: [...WEB, { name: 'cache', depend: ['service:web'] }] }],
+  ['a keep_together group', { services: ['web', 'db'].map((name) => ({ name, keepTogether: 'shop' })) }],
+  [
+    'failback',
+    {
+      services: [{ name: 'web', domain: 'first' }],
+      domains: [{ ...PREFERRED, members: [1, 2].map((node) => ({ node, priority: node })) }],
+    },
+  ],
+])('the remedy clears the failed start of a service with %s', async (_, plan, moved = 'service:web') => {
+  const world = await runningCluster({ nodes: 2, ...plan });
+  const service = 'service:web';
+  const standby = 3 - (world.where(service)[0] ?? 0);
+  const node = `node${standby}`;
+  const relocate = async (manner: 'fail' | 'ok', to = node): Promise<void> => {
+    world.apply({ kind: 'behave', service, node: standby, operation: 'start', manner });
+    await asked(world, world.host(1).daemon?.service({ verb: 'relocate', service: moved, node: to }));
+    await world.run(10_000);
+  };
+  await world.run(65_000);
+  await relocate('fail');
+  // A dependent stays down until its dependency has returned.
+  await relocate('fail', `node${3 - standby}`);
+  expect(text(world)).toContain('clear the failure by restarting the service there');
+  expect(text(world)).toContain(`picket relocate ${moved} ${node}`);
+  await relocate('ok');
+  expect(states(world)).toEqual(['ready', 'ready']);
 });
 
 test('neither time nor a new view refutes a failed start, and why keeps its cause', async () => {

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { occupiedPorts, readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
 
 const FILES: Readonly<Record<string, string>> = {
-  '/proc/self/mountinfo': `21 1 8:1 / / ro,relatime - ext4 /dev/sda1 ro
+  '/proc/self/mountinfo': `21 1 8:1 / / rw,relatime - ext4 /dev/sda1 rw,errors=remount-ro
+22 21 8:2 / /logs rw,relatime - ext4 /dev/sda2 rw,errors=remount-ro,emergency_ro
 30 21 0:40 / /srv ro,relatime - nfs4 nas:/vm rw,vers=4.2
 31 30 0:41 / /srv/fast rw,relatime - nfs4 nas:/fast rw,vers=4.2
 `,
@@ -16,9 +17,27 @@ const FILES: Readonly<Record<string, string>> = {
 };
 const files = { read: async (path: string) => Buffer.from(FILES[path] ?? '') };
 
-test('a path on a read-only mount other than the root is an obstacle', async () => {
-  const found = await readOnlyPaths(files, ['/srv/a.raw', '/srv/fast/b.raw', '/link/c.raw']);
-  expect(found.map(({ text }) => text)).toEqual(['/srv/a.raw is on a read-only file system']);
+test('a path on a read-only mount is an obstacle', async () => {
+  const found = await readOnlyPaths(files, ['/srv/a.raw', '/srv/fast/b.raw', '/c.raw', '/logs']);
+  expect(found.map(({ text }) => text)).toEqual([
+    '/srv/a.raw is on a read-only file system',
+    '/logs is on a read-only file system',
+  ]);
+});
+
+const VNC = "<domain><devices><graphics type='vnc' port='5901'/></devices></domain>";
+
+test.each([
+  ['missing', async () => undefined],
+  ['unreadable', () => Promise.reject(new Error('EMFILE'))],
+])('a file that is %s gives no result', async (_, read) => {
+  expect(await readOnlyPaths({ read }, ['/c.raw'])).toMatchObject([{ unknown: true }]);
+  expect(await occupiedPorts({ read }, 'web', VNC)).toMatchObject([{ unknown: true }]);
+});
+
+test('a host without IPv6 gives a result', async () => {
+  const read = async (path: string) => (path.endsWith('6') ? undefined : files.read(path));
+  expect(await occupiedPorts({ read }, 'web', VNC)).toMatchObject([{ severity: 'error' }]);
 });
 
 test.each([
