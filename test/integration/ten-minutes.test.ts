@@ -8,6 +8,7 @@ import { BMC_USER } from '#test/lab/bmc.ts';
 import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
 import { PASSWORD } from '#test/lab/picket.ts';
+import { mailbox, obtainPostfix, startPostfix } from '#test/lab/postfix.ts';
 import { openSsh } from '#test/lab/ssh.ts';
 import { createSystemdHosts, type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
 
@@ -38,6 +39,8 @@ beforeAll(async () => {
   });
   await installLibvirtUnits(hosts, packages);
   await openSsh(hosts);
+  const postfix = await obtainPostfix();
+  await Promise.all(hosts.lab.nodes.map((node) => startPostfix(hosts, node, postfix)));
   // A web server package leaves its unit enabled.
   for (const node of hosts.lab.nodes) {
     await hosts.write(node, '/etc/systemd/system/nginx.service', SERVER);
@@ -64,12 +67,13 @@ test.skipIf(packages === undefined)(
     const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
     const output = await type(
       'n1',
-      `picket init --node ${lab.address('n2', 'lan0')} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --yes`,
+      `picket init --node ${lab.address('n2', 'lan0')} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --alert-mail admin@lab.test --yes`,
     );
     expect(output).toMatch(/^n2: wrote .*cluster\.xml; picket check found no problems$/m);
     expect(output).toMatch(/^bmc\/bmc-n1 +n2 +ok .*reports on; power control allowed/m);
     expect(output).toMatch(/^bmc\/bmc-n2 +n1 +ok .*reports on; power control allowed/m);
     expect(output).toMatch(/^ +picket guest add web0 /m);
+    expect(output).toMatch(/^ +picket notify test /m);
     expect(output).not.toContain(PASSWORD);
     const listing = 'cd /etc/picket; stat -c "%a %U %n" *; sha256sum *';
     const files = await hosts.shell('n1', listing);
@@ -117,6 +121,11 @@ test.skipIf(packages === undefined)(
     const { lab } = hosts;
     for (const node of lab.nodes) await type(node, 'systemctl enable --now picket');
     await hosts.statusWhen('n1', 'a view of both', ({ view }) => view?.members.length === 2);
+    await type('n1', 'picket notify test');
+    for (const node of lab.nodes)
+      await expect
+        .poll(async () => (await mailbox(hosts, node)).join(), { timeout: 60_000 })
+        .toMatch(new RegExp(`Delivered-To: admin@lab.test.*TEST: alerts from ${node} reach you`, 's'));
     // Both hosts are idle, so the service starts on the first one.
     await type('n1', `picket service add web shop --address ${ADDRESS}/24 --yes`);
     await type('n1', 'picket guest add web0 --set migrate_transport=tcp --yes');
