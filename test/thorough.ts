@@ -62,6 +62,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guests-migration-links',
   'guests-reboot',
   'guests-recovery',
+  'guests-released',
   'guests-source-dies',
   'guests-target-dies',
   'at-3am-lost',

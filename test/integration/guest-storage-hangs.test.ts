@@ -1,47 +1,26 @@
-/** Guests on a network file system that hangs on one host. Each host has its own FUSE mount of one directory. */
-import { readFileSync, writeFileSync } from 'node:fs';
+/** Guests on a network file system that hangs on one host. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
-import type { Lab } from '#test/lab/lab.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
-import { LONG_DEADTIME, picketd } from '#test/lab/picket.ts';
+import { daemonWithNas, signalNas } from '#test/lab/nas.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
 
 const missing = await libvirtMissing();
 const GUESTS = { web0: { home: 'n1' }, db0: { home: 'n2' } };
 const WITHIN = 90_000;
 let hosts: GuestHosts;
 
-function moveDisksToNas({ shared }: Lab): void {
-  for (const name of Object.keys(GUESTS)) {
-    const xml = readFileSync(`${shared}/${name}.xml`, 'utf8')
-      .replace("type='block'", "type='file'")
-      .replace(`dev='/run/luns/${name}'`, `file='/srv/nas/${name}.raw'`);
-    writeFileSync(`${shared}/${name}.xml`, xml);
-  }
-}
-
 beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createGuestHosts(GUESTS, {
     deadtime: LONG_DEADTIME,
-    daemon(lab, node) {
-      moveDisksToNas(lab);
-      return `mount -t tmpfs tmpfs /srv; mkdir /srv/nas
-        bindfs -f -o subtype=glusterfs,fsname=nas:/guests ${lab.shared} /srv/nas & echo $! >/run/nas.pid
-        until mountpoint -q /srv/nas; do sleep 0.1; done
-        echo $$ >/run/picketd.pid; exec ${picketd(lab, node)}\n`;
-    },
+    daemon: (lab, node) => daemonWithNas(lab, node, Object.keys(GUESTS)),
   });
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await hosts?.logs());
 });
 afterAll(async () => hosts?.destroy());
-
-async function signalNas(node: string, signal: 'STOP' | 'CONT'): Promise<void> {
-  const { code } = await hosts.lab.exec(node, ['sh', '-c', `kill -${signal} $(cat /run/nas.pid)`]);
-  expect(code).toBe(0);
-}
 
 async function picket(...args: readonly string[]): Promise<{ code: number | null; text: string }> {
   const { code, stdout, stderr } = await hosts.picket('n1', ...args);
@@ -51,7 +30,7 @@ async function picket(...args: readonly string[]): Promise<{ code: number | null
 test.skipIf(missing)(
   'the stalled guest is reported, none is sent there, and it continues afterward',
   async () => {
-    await signalNas('n2', 'STOP');
+    await signalNas(hosts.lab, 'n2', 'STOP');
     await hosts.statusShows('n1', /Guests on n2 are stalled/, WITHIN);
     const status = await picket('status');
     expect(status.text).toContain('/srv/nas does not respond, which affects vm:db0');
@@ -71,7 +50,7 @@ test.skipIf(missing)(
     const doctor = await picket('doctor');
     expect(doctor.text).toContain('/srv/nas does not respond');
     expect(doctor.text).not.toMatch(/raw does not exist|Failover ready/);
-    await signalNas('n2', 'CONT');
+    await signalNas(hosts.lab, 'n2', 'CONT');
     await hosts.statusShows('n1', /Failover ready/, WITHIN);
     await hosts.guest('db0').ticks();
     expect([await hosts.boots('web0'), await hosts.boots('db0')]).toEqual([1, 1]);
@@ -79,7 +58,7 @@ test.skipIf(missing)(
 );
 
 test.skipIf(missing)('the suggested fence restarts the stalled guest on the peer', async () => {
-  await signalNas('n2', 'STOP');
+  await signalNas(hosts.lab, 'n2', 'STOP');
   await hosts.statusShows('n1', /picket\s+fence\s+n2/, WITHIN);
   expect((await picket('fence', 'n2', '--yes')).code).toBe(0);
   await hosts.started('db0', 'n1');
