@@ -161,8 +161,12 @@ export const CALLS = {
   ),
   /** Has the member's libvirt validate a definition. libvirt may first have to probe a new QEMU. */
   'guest-check-definition': member(
-    object({ guest: text(), text: text(), withSchema: flag() }),
-    object({ verdict: oneOf(['accepted', 'rejected', 'unknown']), text: text() }),
+    object({ guest: text(), text: text(), withSchema: flag(), ...optionals({ stored: text() }) }),
+    object({
+      verdict: oneOf(['accepted', 'rejected', 'unknown']),
+      text: text(),
+      ...optionals({ obstacles: list(text()) }),
+    }),
     90_000,
   ),
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */

@@ -17,8 +17,14 @@ import { mayRunOn } from '#src/config/may-run.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { createQueue } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { checkDefinition, type DefinitionCheck } from '#src/preflight/guests/definition-check.ts';
+import {
+  checkDefinition,
+  type DefinitionCheck,
+  newObstacles,
+} from '#src/preflight/guests/definition-check.ts';
+import type { HostPorts } from '#src/preflight/guests/disk-check.ts';
 import { type GuestPorts, libvirtOf } from '#src/preflight/guests/local-definition.ts';
+import { providedFor } from '#src/preflight/provided.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { locate, openConsoles, revertedImages, textProblems } from './edit-rules.ts';
@@ -37,7 +43,7 @@ export interface GuestEditorDeps extends Pick<NodeContext, 'self' | 'config' | '
   readonly peers: Pick<Peers, 'collect'>;
   readonly synchronizer: Pick<Synchronizer, 'sync'>;
   readonly disks: Pick<DiskManager, 'checker'>;
-  readonly ports: GuestPorts;
+  readonly ports: GuestPorts & HostPorts;
   /** Masks the passwords of cluster.xml in a message. */
   readonly redact: (text: string) => string;
 }
@@ -103,7 +109,7 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
     let completed: string | undefined;
     for (const node of deps.members().toSorted((a, b) => rank(a) - rank(b))) {
       const withSchema = !skipValidate && completed === undefined;
-      const argument = { guest, text: completed ?? text, withSchema };
+      const argument = { guest, text: completed ?? text, withSchema, stored };
       const reply = await deps.rpc().ask(node, 'guest-check-definition', argument);
       // An earlier release could overwrite the edit with the definition in its libvirt.
       if (reply instanceof Error && reply.kind === 'too-old')
@@ -111,8 +117,11 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
       if (node !== owner && service !== undefined && !mayRunOn(service, config(), node)) continue;
       const check: DefinitionCheck =
         reply instanceof Error ? { verdict: 'unknown', text: reply.message } : reply;
-      if (check.verdict === 'accepted') completed ??= check.text;
-      else if (check.verdict === 'unknown')
+      if (check.verdict === 'accepted') {
+        completed ??= check.text;
+        for (const obstacle of check.obstacles ?? [])
+          problems.push(`after this change, ${guest} cannot start on ${nodeName(node)}: ${obstacle}`);
+      } else if (check.verdict === 'unknown')
         problems.push(`cannot check the definition on ${nodeName(node)}: ${check.text}`);
       else {
         const where = completed === undefined ? locate(stored, text, check.text) : '';
@@ -196,10 +205,15 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
     definition,
     edit,
     handlers: {
-      'guest-check-definition': ({ guest, text, withSchema }) =>
+      'guest-check-definition': ({ guest, text, withSchema, stored }) =>
         enqueue(async () => {
           const attributes = guestsOf(config()).get(guest)?.resource.attributes ?? {};
-          return checkDefinition(await libvirtOf(deps.ports, attributes), text, withSchema);
+          const virsh = await libvirtOf(deps.ports, attributes);
+          const checked = await checkDefinition(virsh, text, withSchema);
+          if (checked.verdict !== 'accepted' || stored === undefined) return checked;
+          const change = { stored, edited: checked.text };
+          const obstacles = await newObstacles(deps.ports, virsh, providedFor(config(), guest), change);
+          return { ...checked, obstacles };
         }),
     },
   };

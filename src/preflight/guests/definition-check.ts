@@ -7,12 +7,17 @@ import { readTree } from '#src/config/xml/tree.ts';
 import type { Files } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Answer, Virsh } from '#src/libvirt/virsh.ts';
+import type { Provided } from '../provided.ts';
+import type { HostPorts } from './disk-check.ts';
+import { standbyFit } from './fit-check.ts';
 
 export interface DefinitionCheck {
   /** `rejected` is libvirt's verdict on the definition, and `unknown` means that there is no verdict. */
   readonly verdict: 'accepted' | 'rejected' | 'unknown';
   /** If accepted, the definition with the addresses and defaults that libvirt has added. Otherwise the reason. */
   readonly text: string;
+  /** If accepted, the result of `newObstacles`. */
+  readonly obstacles?: readonly string[] | undefined;
 }
 
 /** The name and the UUID are fixed, so that the next check removes a copy that a crash has left behind. */
@@ -59,6 +64,27 @@ export async function checkDefinition(
   } finally {
     await undefine(virsh, copy);
   }
+}
+
+/**
+ * Returns what prevents a start on this host only with the edited definition. libvirt accepts a mistyped disk, bridge or
+ * memory size, and detects it only at the start. Never rejects.
+ */
+export async function newObstacles(
+  ports: HostPorts,
+  virsh: Virsh,
+  provided: Provided,
+  { stored, edited }: { readonly stored: string; readonly edited: string },
+): Promise<readonly string[]> {
+  const obstaclesOf = async (definition: string): Promise<readonly string[]> => {
+    const { findings = [] } = (await standbyFit(ports, virsh, definition, provided)) ?? {};
+    return findings.flatMap(({ severity, stops, text }) =>
+      severity === 'error' && stops === 'start' ? text : [],
+    );
+  };
+  const found = await obstaclesOf(edited);
+  const known = found.length === 0 ? [] : await obstaclesOf(stored);
+  return found.filter((text) => !known.includes(text));
 }
 
 /** Removes a copy that a crash has left behind, because it names the guest's real disks. Never rejects. */
