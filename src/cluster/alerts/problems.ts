@@ -87,8 +87,13 @@ function textOf({ kind, text, summary, ends, node, reportedBy }: Condition, self
 }
 
 function remediesOf({ text, ends, steps, action, causes = [] }: State): readonly string[] {
-  if (ends !== undefined)
-    return ends.map((end) => (isInstruction(end) ? end.text : `wait until ${end.text}`));
+  if (ends !== undefined) {
+    // The fix precedes the advice to wait, unless an operator must first verify that it is safe.
+    const fix = ends.find(({ manual }) => manual === true);
+    const leads = fix?.steps.every(({ condition }) => condition === undefined) === true;
+    const ordered = leads ? [fix, ...ends.filter((end) => end !== fix)] : ends;
+    return ordered.map((end) => (isInstruction(end) ? end.text : `wait until ${end.text}`));
+  }
   const fixes = causes.flatMap(({ fix }) => fix ?? []);
   if (fixes.length > 0) return fixes.slice(0, 1);
   const proposed = steps.length === 0 && action !== undefined ? [action] : steps;

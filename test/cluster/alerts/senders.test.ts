@@ -34,6 +34,20 @@ test('a node that reboots while its peer crashes reports the outage and its reme
   expect(pair.alerts[0]?.problems.flatMap(({ remedies }) => remedies).join()).toContain(
     'picket confirm-down node1',
   );
+  expect(pair.alerts[0]?.problems[0]?.remedies[0]).not.toContain('confirm-down');
+});
+
+test('the first remedy for a failed start is its fix, and not to wait for the next attempt', async () => {
+  const pair = await start();
+  const service = statusOf(pair.world, 1).services[0]?.id ?? '';
+  for (const node of [1, 2])
+    pair.world.apply({ kind: 'behave', service, node, operation: 'start', manner: 'fail' });
+  pair.world.apply({ kind: 'operator', node: 1, verb: 'restart', service });
+  await pair.until('an alert', () => pair.alerts.length > 0, 2 * MINUTE);
+  const { remedies = [] } =
+    pair.alerts[0]?.problems.find(({ code }) => code === 'service.start-failed') ?? {};
+  expect(remedies[0], pair.transcript()).toMatch(/^correct the cause/);
+  expect(remedies[1]).toMatch(/^wait until the next attempt/);
 });
 
 test('a dead host with 15 guests causes one short alert', async () => {
