@@ -190,6 +190,15 @@ test('a fault that has its own warning is stated once, and the header adds its i
   expect(states(world)).toEqual(['ready', 'ready']);
 });
 
+test('the plan of a reboot does not promise a move that it warns about', async () => {
+  const world = await runningCluster({ nodes: 2, services: WEB });
+  world.apply({ kind: 'unit', service: 'service:web', node: 2, missing: true });
+  await world.run(60_000);
+  const plan = await asked(world, world.host(1).daemon?.reboots.plan({ node: 'node1' }));
+  expect(plan.warnings).toContainEqual(expect.stringContaining('service:web cannot move'));
+  expect(plan.nodes).toEqual([{ node: 'node1', migrate: [], restart: [], stop: [] }]);
+});
+
 test('simulate reproduces a fault of the real hosts', async () => {
   const world = await runningCluster({ nodes: 2, services: WEB });
   const resources = [{ ...RESOURCE_DEFAULTS, type: 'process', name: 'web', id: 'process:web' }];

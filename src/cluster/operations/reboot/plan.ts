@@ -1,4 +1,5 @@
 /** Predicts on the coordinator what taking a node down would do to its services, and finds the reasons to refuse it. */
+import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -41,18 +42,22 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
   ];
 }
 
-/** A guest whose migration would fail and leave it on the node is in no group, because it prevents the reboot. */
+/** A service whose move would fail and leave it on the node is in no group, because it prevents the reboot. */
 export function nodePlan(context: RebootContext, node: NodeId, stop = false): NodePlan {
   const { coordinator, nodeName } = context;
   const { services, drain } = coordinator;
   const { index } = services;
   const stranded = drain.preview(node, false).map(({ service }) => service);
+  const unfit = causesOf(context, node).flatMap((one) =>
+    one.kind === 'host' && !one.pending ? one.services : [],
+  );
   const isLive = (service: ServiceConfig): boolean =>
     // A dependent is stopped when its dependency moves, and a group can be relocated as a whole.
     !(service.dependMode === 'hard' && service.depend.some((id) => index.find(id) !== undefined)) &&
     [service, ...index.together(service)].every((one) => services.migratable(one).can);
   const groups = Object.groupBy(index.on(node), (service) => {
     if (service.only === node || stranded.includes(service.id)) return 'stop';
+    if (!stop && unfit.includes(service.id)) return 'stay';
     if (!isLive(service)) return 'restart';
     if (migrationFault(context, node, service) === undefined) return 'migrate';
     return stop || fallsBack(service) ? 'restart' : 'stay';
@@ -104,10 +109,13 @@ function migrationProblems(
   );
 }
 
+function causesOf({ readiness, nodeName }: RebootContext, node: NodeId): readonly ReadinessCause[] {
+  return readiness()?.nodes.find((one) => one.node === nodeName(node))?.causes ?? [];
+}
+
 /** The faults that placement does not detect in advance, so that the drain would fail halfway. */
-function targetFaults({ readiness, nodeName }: RebootContext, node: NodeId): readonly string[] {
-  const { causes = [] } = readiness()?.nodes.find((one) => one.node === nodeName(node)) ?? {};
-  return causes
+function targetFaults(context: RebootContext, node: NodeId): readonly string[] {
+  return causesOf(context, node)
     .filter(({ kind, pending, unknown }) => kind === 'memory' || (kind === 'host' && (!pending || unknown)))
     .map(
       ({ services, text, fix }) =>
