@@ -54,6 +54,8 @@ interface Peer {
 export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   const { self, clock, config } = deps;
   const peers = new Map<NodeId, Peer>();
+  /** The nodes that had a warning when they left. It must return before the alerts treat it as resolved. */
+  const suspects = new Set<NodeId>();
   let migrating: readonly string[] = [];
   const loop = createLoop(clock, round);
 
@@ -106,10 +108,15 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   /** A node that is not a member has a problem of its own, and is tested again when it returns. */
   function current(): readonly (readonly [NodeConfig, Peer])[] {
     const members = deps.members();
-    for (const id of peers.keys()) if (!members.includes(id)) peers.delete(id);
+    for (const [id, { failures }] of peers) {
+      if (members.includes(id)) continue;
+      peers.delete(id);
+      if (failures >= FAILURES_TO_WARN) suspects.add(id);
+    }
     return config().nodes.flatMap((node) => {
       if (node.id === self || !members.includes(node.id)) return [];
-      const peer = peers.get(node.id) ?? { dueAt: clock.now() + RETRY_MS, failures: 0, faults: [] };
+      const failures = suspects.delete(node.id) ? FAILURES_TO_WARN : 0;
+      const peer = peers.get(node.id) ?? { dueAt: clock.now() + RETRY_MS, failures, faults: [] };
       peers.set(node.id, peer);
       return [[node, peer] as const];
     });

@@ -80,6 +80,21 @@ test('a requested test warns immediately, until the peer leaves', async () => {
   expect(watch.warnings()).toEqual([]);
 });
 
+test.each([
+  { broken: [FIRST, SECOND], warnings: 1 },
+  { broken: [], warnings: 0 },
+])('the first test of a returning peer decides whether its warning returns: $warnings', async (after) => {
+  const { host, watch, run } = watching();
+  host.broken = [FIRST, SECOND];
+  await watch.refresh();
+  host.members = [1];
+  await run(5_000);
+  host.members = [1, 2];
+  host.broken = after.broken;
+  await run(25_000);
+  expect(watch.warnings()).toHaveLength(after.warnings);
+});
+
 test('a failed migration causes a test', async () => {
   const { host, watch, run } = watching();
   await run(60_000);
