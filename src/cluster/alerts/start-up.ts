@@ -9,10 +9,11 @@ export function wasStoppedCleanly(stored: Ledger, node: NodeId): boolean {
   return standing === 'left' || standing === 'never' || wasShutDownWithCluster(stored, node);
 }
 
-/** Whether all members of the daemon's first view have booted since, and none of them had left the cluster. */
+/** Whether the members of the daemon's first view that had not left the cluster have all booted since. */
 export function followsBlackout(stored: Ledger, { members }: View): boolean {
-  return members.every(
-    ({ id, incarnation }) =>
-      !wasStoppedCleanly(stored, id) && nodeRecord(stored, id).incarnation?.boot !== incarnation.boot,
+  const running = members.filter(({ id }) => !wasStoppedCleanly(stored, id));
+  return (
+    running.some(({ id }) => nodeRecord(stored, id).standing === 'member') &&
+    running.every(({ id, incarnation }) => nodeRecord(stored, id).incarnation?.boot !== incarnation.boot)
   );
 }

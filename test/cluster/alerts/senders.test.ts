@@ -37,6 +37,19 @@ test('a node that reboots while its peer crashes reports the outage and its reme
   expect(pair.alerts[0]?.problems[0]?.remedies[0]).not.toContain('confirm-down');
 });
 
+test('a crash of the only running node is reported even if both nodes return quickly', async () => {
+  const pair = await start();
+  pair.setBootTime(1, 15_000);
+  pair.setBootTime(2, 20_000);
+  pair.world.apply({ kind: 'reboot', node: 1, target: 2 });
+  await pair.until('the reboot', () => pair.world.host(2).losses > 0, 2 * MINUTE);
+  pair.world.apply({ kind: 'power-off', node: 1 });
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(3 * MINUTE);
+  const codes = pair.alerts.flatMap(({ problems }) => problems.map(({ code }) => code));
+  expect(codes, pair.transcript()).toContain('cluster.restarted');
+});
+
 test('the first remedy for a failed start is its fix, and not to wait for the next attempt', async () => {
   const pair = await start();
   const service = statusOf(pair.world, 1).services[0]?.id ?? '';
