@@ -17,6 +17,7 @@ const packages = missing === undefined ? await obtainLibvirtUnits().catch(() => 
 /** One `trial_interval`, and the time for the trials of all guests. */
 const REPORTED_MS = 120_000;
 const QEMU = '/usr/bin/qemu-system-x86_64';
+const HOOKS = '/etc/libvirt/hooks/qemu.d';
 const WRAPPER = '/usr/local/bin/qemu-wrapper';
 const device = (xml: string) => ['</devices>', `${xml}</devices>`] as const;
 const nic = (type: string, source: string, rom = "enabled='no'") =>
@@ -85,13 +86,42 @@ const GUEST_FAULTS = [
     inject: 'mount -o remount,bind,ro /var/lib/images',
     cause: /data\.raw/,
   },
+  {
+    what: 'the storage pool of an installation CD is stopped',
+    guest: 'pool',
+    edit: device(
+      "<disk type='volume'><driver name='qemu' type='raw'/><source pool='media' volume='tools.iso'/><target dev='vdb' bus='virtio'/><readonly/></disk>",
+    ),
+    prepare:
+      'mkdir /var/lib/media; truncate -s 1M /var/lib/media/tools.iso; virsh pool-define-as media dir --target /var/lib/media; virsh pool-start media',
+    inject: 'virsh pool-destroy media',
+    cause: /media/,
+  },
+  {
+    what: 'the directory of a channel socket is removed',
+    guest: 'channel',
+    edit: device(
+      "<channel type='unix'><source mode='bind' path='/run/channels/monitoring'/><target type='virtio' name='org.example.monitoring'/></channel>",
+    ),
+    prepare: 'mkdir -m 777 /run/channels',
+    inject: 'rmdir /run/channels',
+    cause: /channels/,
+  },
+  {
+    what: 'the source of a random number generator is missing',
+    guest: 'rng',
+    edit: device("<rng model='virtio'><backend model='random'>/dev/entropy-key</backend></rng>"),
+    prepare: 'mknod -m 666 /dev/entropy-key c 1 9',
+    inject: 'rm /dev/entropy-key',
+    cause: /entropy-key/,
+  },
 ] as const;
 
 const HOST_FAULTS = [
   {
     what: 'the tun device is missing',
-    inject: 'mv /dev/net/tun /dev/net/off',
-    undo: 'mv /dev/net/off /dev/net/tun',
+    inject: 'umount /dev/net/tun; rm /dev/net/tun',
+    undo: 'mknod -m 666 /dev/net/tun c 10 200',
     cause: /tun/,
   },
   {
@@ -100,6 +130,18 @@ const HOST_FAULTS = [
       'systemctl mask --now virtlogd.socket virtlogd-admin.socket virtlogd.service; systemctl start libvirtd || true',
     undo: 'systemctl unmask virtlogd.socket virtlogd-admin.socket virtlogd.service; systemctl start virtlogd.socket libvirtd',
     cause: /virtlogd|libvirt/,
+  },
+  {
+    what: 'a hook of another program fails',
+    inject: `mkdir -p ${HOOKS}; printf '#!/bin/sh\\necho no license >&2\\nexit 1\\n' >${HOOKS}/backup; chmod 755 ${HOOKS}/backup; systemctl restart libvirtd`,
+    undo: `rm ${HOOKS}/backup`,
+    cause: /no license/,
+  },
+  {
+    what: "QEMU's user is locked out of libvirt's state directory",
+    inject: 'chmod 700 /var/lib/libvirt',
+    undo: 'chmod 755 /var/lib/libvirt',
+    cause: /Permission denied/,
   },
   {
     what: 'libvirtd hangs',

@@ -24,6 +24,7 @@ const TIMED_OUT_AGE: Millis = 2 * 60_000;
 /** A directory changes when a file in it is added, removed or replaced. A trial start must change none of these. */
 const SOFTWARE = [
   ...['libvirtd', 'virtqemud'].map((daemon) => `/run/${daemon}.pid`),
+  '/run/libvirt/storage',
   ...['qemu.conf', 'nwfilter', 'secrets', 'hooks', 'hooks/qemu.d'].map((name) => `/etc/libvirt/${name}`),
   ...['qemu', 'qemu/firmware', 'qemu-kvm', 'seabios', 'OVMF'].map((name) => `/usr/share/${name}`),
   ...['/usr/lib/x86_64-linux-gnu/qemu', '/usr/lib/ipxe/qemu', '/usr/lib64/qemu-kvm', '/usr/bin/swtpm'],

@@ -184,7 +184,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       const readOnly = await Promise.all(current.writable.map((one) => isReadOnly(ports, one)));
       const isWritable =
         !readOnly.includes(true) && (await readOnlyPaths(ports.files, current.written)).length === 0;
-      if (isWritable && clock.now() - current.at < intervalOf(current, before)) return current;
+      // These checks cover what a trial omits, so they must be at least as recent.
+      const interval = Math.min(intervalOf(current, before), config().trialInterval ?? Infinity);
+      if (isWritable && clock.now() - current.at < interval) return current;
     }
     let isSilent = false;
     const virsh: Virsh = async (...args) => {
