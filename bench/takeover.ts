@@ -11,7 +11,7 @@ import { measureIdle } from './lib/idle-node.ts';
 import { installed } from './lib/installed.ts';
 import { progress, report } from './lib/stats.ts';
 
-const HELP = `Usage: npm run bench:takeover -- [--guests K] [--seconds S] [--idle] [--busy]
+const HELP = `Usage: npm run bench:takeover -- [--guests K] [--seconds S] [--idle] [--busy] [--no-witness]
 
 Run two hosts (namespaces) with real daemons, a real libvirt each, and BMCs with a timer and 30 sensors. The daemons
 have the settings of picket init with a witness, and the environment of their unit. One host runs K guests (30) of 4 MiB
@@ -20,6 +20,7 @@ under QEMU without KVM. Requires root and the test packages.
   --seconds S  length of the CPU and memory measurement of each host's daemon and its child processes (90)
   --idle       use guests that do not write, and skip the takeover
   --busy       keep all CPUs but one busy during the takeover
+  --no-witness omit the witness, and with it the chipset's watchdog
 
 memoryMiB is the sum of anonymousMiB (the median of one sample per second), fileMiB (each page once, even if the daemon
 and the watchdog's feeder share it) and ipmiThreadMiB. The lab has no /dev/ipmi0, so that thread is measured in a
@@ -28,7 +29,7 @@ separate process. feeder is the share of that process in the totals, and its own
 The host with the guests is then killed. firstCalledMs is the time from the confirmed fence until the first guest's start is called,
 and allStartedMs until the last start finishes. The benchmark fails if a guest ever runs on both hosts.`;
 
-const { numbers, flags } = options(HELP, { guests: 30, seconds: 90 }, ['idle', 'busy']);
+const { numbers, flags } = options(HELP, { guests: 30, seconds: 90 }, ['idle', 'busy', 'no-witness']);
 const missing = await libvirtMissing();
 if (missing !== undefined) throw new Error(`bench:takeover ${missing}`);
 
@@ -66,7 +67,10 @@ const plans = Array.from(
   { length: numbers.guests },
   (_, index) => [`g${index + 1}`, { home: 'n1', idle: flags.idle }] as const,
 );
-const hosts = await createGuestHosts(Object.fromEntries(plans), asInstalled(await installed()));
+const hosts = await createGuestHosts(
+  Object.fromEntries(plans),
+  asInstalled(await installed(), !flags['no-witness']),
+);
 try {
   const quiet = await idle(hosts);
   if (flags.busy) keepBusy();

@@ -1,11 +1,10 @@
 /**
- * Options of `createGuestHosts` for the cluster.xml that `picket init` writes with a witness, with an alert target and a
+ * Options of `createGuestHosts` for the cluster.xml that `picket init` writes, with an alert target and a
  * dead man's switch, and for the environment of packaging/picket.service.
  */
 import type { GuestHostsOptions } from '#test/lab/guest-hosts.ts';
 import { bmcsFor, bootScript, bootWitness, initialize } from '#test/lab/initialized.ts';
 
-const SETUP = { witness: true, bmcWatchdog: true };
 const NOTIFY_SOCKET = '/run/notify';
 const PING_PORT = 8099;
 const ALERTS = `<alert url="http://127.0.0.1:${PING_PORT}/alert" format="json"/><alert ping="http://127.0.0.1:${PING_PORT}/"/>`;
@@ -25,13 +24,14 @@ box.bind("${NOTIFY_SOCKET}")
 while True: box.recv(4096)`;
 
 /** `home` is the directory of the installation. */
-export function asInstalled(home: string): GuestHostsOptions {
+export function asInstalled(home: string, witness: boolean): GuestHostsOptions {
+  const setup = { witness, bmcWatchdog: true };
   return {
     picket: home,
-    hardware: { ...bmcsFor(SETUP), smallBmc: { fans: 30 } },
+    hardware: { ...bmcsFor(setup), smallBmc: { fans: 30 } },
     async configure(lab, services) {
-      await initialize(lab, { ...SETUP, services, alerts: ALERTS });
-      await bootWitness(lab, home);
+      await initialize(lab, { ...setup, services, alerts: ALERTS });
+      if (witness) await bootWitness(lab, home);
     },
     daemon: (lab, node) => `(python3 -c '${RECEIVER}' &)
 until [ -S ${NOTIFY_SOCKET} ]; do sleep 0.05; done

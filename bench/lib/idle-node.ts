@@ -19,7 +19,6 @@ export async function measureIdle(lab: Lab, node: string, seconds: number): Prom
   const feeder = processTree(pid, proc).filter(
     (one) => unlessExited(() => nameOf(one), '') === 'picket-feeder',
   );
-  if (feeder.length === 0) throw new Error(`the daemon on ${node} has no feeder process`);
 
   const before = { all: cpu(processTree(pid, proc)), feeder: cpu(feeder), at: performance.now() };
   const samples: number[] = [];
