@@ -114,6 +114,22 @@ labTest('a wrong edit is refused with its location, and changes nothing', async 
   expect(guestNames(await hosts.virsh('n1', 'list', '--all', '--name'))).toEqual(['web0']);
 });
 
+labTest('an edit that would prevent the next start causes a warning for each node', async () => {
+  const client = await clientOf('n2');
+  const before = await stored('n2');
+  const warningsOf = async (from: RegExp, to: string): Promise<readonly string[]> => {
+    const text = before.replace(from, to);
+    return (await client.guests.edit({ name: 'web0', who: 'test', text, dryRun: true })).problems;
+  };
+  expect(await warningsOf(/luns\/web0/, 'luns/typo')).toEqual(
+    ['n1', 'n2'].map(
+      (node) => `after this change, web0 cannot start on ${node}: disk vda: /run/luns/typo does not exist`,
+    ),
+  );
+  expect((await warningsOf(/<memory unit='KiB'/, "<memory unit='GiB'"))[0]).toContain('this host has only');
+  expect(await warningsOf(/<on_crash>destroy/, '<on_crash>restart')).toEqual([]);
+});
+
 thoroughTest(
   'the editor reopens with the draft, into which a concurrent virsh change is merged',
   async () => {
