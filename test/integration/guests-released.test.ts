@@ -11,6 +11,7 @@ const missing = await libvirtMissing();
 const WITHIN = 60_000;
 /** Only a trial start detects that this device is missing. */
 const SERIAL = "<serial type='dev'><source path='/run/radio'/><target port='1'/></serial>";
+const FIRST_PORT = "<target port='0'/>";
 const PLUG = 'ln -s /dev/ptmx /run/radio';
 
 test.skipIf(missing).each([
@@ -26,7 +27,7 @@ test.skipIf(missing).each([
         daemon(lab, node) {
           if (node !== old) return `${PLUG}\n${daemonWithNas(lab, node, ['web0'])}`;
           const file = `${lab.shared}/web0.xml`;
-          writeFileSync(file, readFileSync(file, 'utf8').replace('</devices>', `${SERIAL}$&`));
+          writeFileSync(file, readFileSync(file, 'utf8').replace('</serial>', `${FIRST_PORT}$&${SERIAL}`));
           installReleased(`${lab.shared}/released`, 'd5b010b7');
           return `${PLUG}\n${daemonWithNas(lab, node, ['web0'], `${lab.shared}/released`)}`;
         },
