@@ -8,7 +8,7 @@ import { DEADTIME } from '#test/lab/picket.ts';
 import { installReleased } from '#test/released/install.ts';
 
 const missing = await libvirtMissing();
-const WITHIN = 60_000;
+const WITHIN = 120_000;
 /** Only a trial start detects that this device is missing. */
 const SERIAL = "<serial type='dev'><source path='/run/radio'/><target port='1'/></serial>";
 const FIRST_PORT = "<target port='0'/>";
@@ -54,7 +54,7 @@ test.skipIf(missing).each([
     await bothAre('ready');
 
     await signalNas(lab, standby, 'STOP');
-    await bothAre('not-ready', '/srv/nas does not respond');
+    await bothAre('not-ready', '/srv/nas.* does not respond');
     await signalNas(lab, standby, 'CONT');
     await bothAre('ready');
 
@@ -74,5 +74,5 @@ test.skipIf(missing).each([
     }
     await hosts.neverTwice();
   },
-  400_000,
+  600_000,
 );

@@ -8,8 +8,6 @@ import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import type { StorageFault } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageWarnings } from '#src/cluster/ledger/storage-records.ts';
-import { clusterTrials } from '#src/cluster/ledger/trial-records.ts';
-import { restoreStorage } from '#src/conditions/remedies.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { DiskUser } from '#src/preflight/disks/conflicts.ts';
@@ -23,8 +21,8 @@ export interface StorageManagerDeps extends Pick<NodeContext, 'clock' | 'config'
   /** See DiskSelection.users. */
   readonly users: () => readonly DiskUser[];
   readonly storageChanged: () => void;
-  /** See FitnessWatch.guestChecked. */
-  readonly storageChecked: (guest: string, findings: readonly FitnessFinding[], source: string) => void;
+  /** Receives the findings about a guest whose storage could not be tested. */
+  readonly storageChecked: (guest: string, findings: readonly FitnessFinding[]) => void;
 }
 
 export interface StorageManager extends Monitor {
@@ -42,29 +40,9 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
     commands: ports.commands,
     targets,
     isFencing,
-    changed() {
-      deps.storageChanged();
-      informEarlierReleases();
-    },
-    inconclusive: (guest, name) =>
-      deps.storageChecked(guest, name === undefined ? [] : [untested(name)], 'storage'),
+    changed: deps.storageChanged,
+    inconclusive: (guest, name) => deps.storageChecked(guest, name === undefined ? [] : [untested(name)]),
   });
-  let hasInformed = false;
-
-  /** An earlier release ignores the faults in the health record, but treats an `unknown` finding as a fault. */
-  function informEarlierReleases(): void {
-    const isNeeded = watch.faults().length > 0 && clusterTrials(ledger(), view()).size === 0;
-    if (!isNeeded && !hasInformed) return;
-    hasInformed = isNeeded;
-    const { text: fix, steps } = restoreStorage(self.name);
-    for (const [guest, { service }] of guestsOf(config())) {
-      const findings = watch
-        .faults()
-        .filter(({ services }) => isNeeded && services.includes(service))
-        .map(({ why }): FitnessFinding => ({ prevents: 'start', unknown: true, cause: why, fix, steps }));
-      deps.storageChecked(guest, findings, 'storage-fault');
-    }
-  }
 
   function isSettled(service: string): boolean {
     const { state, owner, frozen, partial = [] } = serviceEntry(ledger(), service) ?? {};
@@ -112,7 +90,6 @@ export function createStorageManager(deps: StorageManagerDeps): StorageManager {
   return {
     start: watch.start,
     stop: watch.stop,
-    follow: informEarlierReleases,
     faults: watch.faults,
     warnings: () =>
       storageWarnings({

@@ -115,7 +115,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     store: (users) => guests.storeDiskUsers(users),
     doubt: () => orderExecutor.doubts(),
     storageChanged: () => watches.healthChanged(),
-    storageChecked: (...result) => watches.fitness.guestChecked(...result),
+    storageChecked: (guest, findings) => watches.fitness.guestChecked(guest, findings, 'storage'),
   });
   const configManager = createConfigManager({
     ...shared,
