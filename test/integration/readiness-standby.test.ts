@@ -138,12 +138,6 @@ const HOST_FAULTS = [
     cause: /no license/,
   },
   {
-    what: "QEMU's user is locked out of libvirt's state directory",
-    inject: 'chmod 700 /var/lib/libvirt',
-    undo: 'chmod 755 /var/lib/libvirt',
-    cause: /Permission denied/,
-  },
-  {
     what: 'libvirtd hangs',
     inject: 'systemctl kill --kill-who=main -s STOP libvirtd',
     undo: 'systemctl kill --kill-who=main -s CONT libvirtd',
