@@ -134,6 +134,13 @@ const CASES: readonly Case[] = [
     contents: { web: ['data of web', 'data of web'] },
   },
   {
+    name: 'guest create with two disks',
+    design: 'drbd',
+    command: guestCreate('new', { moreDisks: [GIB] }),
+    contents: { 'new-disk2': ['zeros', 'zeros'] },
+    running: ['db', 'web', 'new'],
+  },
+  {
     name: 'drbd set-link',
     design: 'drbd',
     command: drbdSetLink('lan'),

@@ -3,9 +3,10 @@
 import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { Survey } from '#src/apps/storage/designs/design.ts';
 import { imageCopy } from '#src/apps/storage/guest-media.ts';
+import { firmwareOfDisk, firmwareOfImage } from '#src/apps/storage/images/firmware.ts';
 import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';
@@ -108,6 +109,36 @@ test('--no-image-check accepts unknown content, but no reference to another file
   await expectCopyOf('noise', false);
   await shell('qemu-img create -f qcow2 -b noise -F raw image');
   await expect(plan(false)).rejects.toThrow('refers to another file');
+});
+
+const table = (label: string, ...partitions: readonly string[]): string =>
+  `truncate -s 8M image; printf '%s\\n' ${partitions.map((one) => `'size=2048,${one}'`).join(' ')} | sfdisk -q --label ${label} image`;
+const code = (text: string): string => `; printf '${text}' | dd of=image conv=notrunc`;
+
+test.for([
+  ['an EFI system partition', table('gpt', 'type=L', 'type=U'), 'uefi'],
+  ['one in an MBR', table('dos', 'type=ef,bootable'), 'uefi'],
+  ['one and the boot code of Windows', table('gpt', 'type=U') + code('Invalid partition table'), 'uefi'],
+  ['one and an unused BIOS boot partition', table('gpt', 'type=U', 'type="BIOS boot"'), 'uefi'],
+  ['one and a BIOS boot partition', table('gpt', 'type=U', 'type="BIOS boot"') + code('x'), 'bios'],
+  ['one and the loader of FreeBSD', table('gpt', 'type=U', 'type="FreeBSD boot"') + code('x'), 'bios'],
+  ['one and SYSLINUX', table('gpt', 'type=U', 'attrs=LegacyBIOSBootable') + code('x'), 'bios'],
+  ['one and GRUB', table('gpt', 'type=U') + code('GRUB'), 'bios'],
+  ['one in an MBR with boot code', table('dos', 'type=ef') + code('x'), 'bios'],
+  ['other partitions', table('gpt', 'type=L'), 'bios'],
+  ['no data', 'truncate -s 8M image', 'bios'],
+] as const)('the firmware for a disk with %s is detected', async ([, create, firmware]) => {
+  await shell(`${create}; qemu-img convert -c -O qcow2 image target`);
+  expect(await firmwareOfImage(survey.local, `${cwd}/target`)).toBe(firmware);
+  expect(await firmwareOfImage(survey.local, image)).toBe(firmware);
+});
+
+test('the firmware of an existing disk is read through any of its paths, and always as raw data', async () => {
+  const device = (await shell(`${table('gpt', 'type=U')}; losetup --find --show image`)).trim();
+  onTestFinished(async () => void (await shell(`losetup --detach ${device}`)));
+  expect(await firmwareOfDisk(survey.local, [`${cwd}/missing`, device])).toBe('uefi');
+  await shell(`qemu-img convert -O qcow2 image target; dd if=target of=${device} conv=fsync`);
+  expect(await firmwareOfDisk(survey.local, [device])).toBe('bios');
 });
 
 test('a stopped guest uses the backing files that only its image names', async () => {

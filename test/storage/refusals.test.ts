@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import {
+  CDROMS,
   diskCreate,
   diskGrow,
   diskInit,
@@ -229,6 +230,23 @@ describe('guest create', () => {
     ['a missing image', guestCreate('new', { image: '/root/typo' }), 'does not exist on node1'],
     ['different sector sizes', create, SECTORS, largeSectors],
     ['text as a CD', guestCreate('new', { cdrom: '/root/user-data' }), 'is a text file'],
+    [
+      'text as a second CD',
+      guestCreate('new', { ...CDROMS, moreCdroms: [CDROMS.userData] }),
+      'is a text file',
+    ],
+    ['text as an SSH key', guestCreate('new', { sshKey: [IMAGE] }), 'not a complete SSH public key'],
+    [
+      'disks that fit only separately',
+      guestCreate('new', { moreDisks: [60 * GIB, 60 * GIB] }),
+      'the disks require 122 GiB',
+    ],
+    [
+      'the same disk twice',
+      guestCreate('new', { disk: 'spare', moreDisks: ['vg0/spare'] }),
+      'specified twice',
+    ],
+    ['--pxe for virt-install', guestCreate('new', { extra: ['--pxe'] }), 'option "pxe" cannot be used'],
     ['an empty image', create, 'is empty', image('')],
     ['a compressed image', create, 'is compressed', image('\xfd7zXZ\0')],
     ['an encrypted image', create, 'is encrypted', image({ encrypted: true })],

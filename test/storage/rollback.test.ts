@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { CDROMS, diskCreate, diskInit, guestCreate } from './commands.ts';
 import { run } from './model/run.ts';
-import type { World } from './model/state.ts';
+import { GIB, type World } from './model/state.ts';
 import { bareWorld, contentsOf, cutLink, DESIGNS, populatedWorld, stateOf, succeed } from './worlds.ts';
 
 /** `view` selects the part of the state that a rollback must restore. */
@@ -48,6 +48,15 @@ describe.each(DESIGNS)('with the %s design', (design) => {
   ])('%s leaves a complete disk or nothing', async (_name, command) => {
     await failEachChange(await populatedWorld(design), command, 'new', stateOf);
   });
+});
+
+test('a second disk that cannot be completed is removed, and the first one is kept', async () => {
+  const initial = await populatedWorld();
+  const create = guestCreate('new', { moreDisks: [GIB] });
+  const { changes } = await succeed(structuredClone(initial), create);
+  const failAt = changes.findIndex((change) => /new-current-uuid.*new-disk2/.test(change));
+  expect((await run(initial, create, { failAt })).message).toContain('rolled back');
+  expect(['new', 'new-disk2'].map((name) => contentsOf(initial, name).length)).toEqual([2, 0]);
 });
 
 test('a disk that cannot connect is rolled back, and the message names its port', async () => {

@@ -40,7 +40,7 @@ test('a guest with a CD and cloud-init data migrates', async () => {
     async () => (await run('drbdadm role db0', node)).trim() === 'Primary/Secondary' || undefined,
     WAIT_MS,
   );
-  const [installer, seed] = (await run('virsh domblklist db0', node)).match(/\S+\.iso/g) ?? [];
+  const [seed, installer] = (await run('virsh domblklist db0', node)).match(/\S+\.iso/g)?.sort() ?? [];
   expect(await run(`md5sum <${installer}`, node)).toBe(await run('md5sum </run/cd.iso'));
   expect(
     await run(

@@ -6,32 +6,25 @@ import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { checksum } from '#src/wire/checksum.ts';
-import { hasTag, isIncomplete, RESERVED, type SurveyedNode } from './designs/design.ts';
-import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { completeDefinition, generateDefinition, type Hardware, isCreatedBy } from './guest-definition.ts';
-import { imageCopy, type Media, planCdroms } from './guest-media.ts';
-import {
-  choosePool,
-  findDisk,
-  type Inventory,
-  nodesOfDomain,
-  requireDisk,
-  requireUnused,
-  takeInventory,
-} from './inventory.ts';
-import { type Cluster, fail, namesOf } from './node.ts';
+import { type DiskRequest, digestOf, planGuestDisks } from './guest-disks.ts';
+import type { Drives } from './guest-drives.ts';
+import { copiedMedium, type Medium, mediaDirectory, planMedia } from './guest-media.ts';
+import { type CloudInit, planSeed } from './guest-seed.ts';
+import { nodesOfDomain, takeInventory } from './inventory.ts';
+import { type Cluster, fail, type Node, namesOf } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
 import { requireOk, waitUntilStarted } from './services.ts';
 import { sizeText } from './values.ts';
 
 export interface GuestRequest
   extends Hardware,
-    Media,
-    Placement,
+    DiskRequest,
+    CloudInit,
     Pick<GuestAddCommand, 'attributes' | 'force'> {
-  /** The size of a new disk, or the name of an existing one. */
-  readonly disk: number | string;
+  /** Absolute paths on the local node. The guest boots from the first CD while its disk is empty. */
+  readonly cdrom?: string;
+  readonly moreCdroms?: readonly string[];
 }
 
 const DEFINITION_FILE = '/run/picket-storage.domain';
@@ -56,30 +49,18 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
   const nodes = nodesOfDomain(inventory, domain);
   if (!nodes.includes(local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
 
-  const diskName = typeof request.disk === 'string' ? request.disk : name;
-  const disk = isOwn
-    ? existingDisk(requireDisk(inventory, diskName))
-    : await planDisk(inventory, nodes, name, request);
-  const attributes = { ...request.attributes, ...disk.service.attributes };
-  const depend = [disk.service.attributes?.['depend'], request.attributes?.['depend']].filter(
-    (one) => one !== undefined,
-  );
-  if (depend.length > 1) attributes['depend'] = depend.join(' ');
-  const addition = {
-    name,
-    who,
-    force,
-    drbd: [],
-    ...disk.service,
-    attributes,
-    ...(domain !== undefined && { domain }),
-  };
-  const steps: Step[] = [...disk.steps];
+  const disks = await planGuestDisks(inventory, nodes, name, request, isOwn);
+  const { depend: storage, ...service } = disks.service;
+  const depend = [...storage, request.attributes?.['depend']].filter((one) => one !== undefined);
+  const attributes = { ...request.attributes, ...(depend.length > 0 && { depend: depend.join(' ') }) };
+  const addition = { name, who, force, ...service, attributes, ...(domain !== undefined && { domain }) };
+  const steps: Step[] = [...disks.steps];
   const warnings: string[] = [];
   if (!isOwn) {
-    const cdroms = await planCdroms(local, nodes, name, request);
-    const definition = await generateDefinition(local, nodes, name, request);
-    const check = await client.guests.add({ ...addition, dryRun: true, definition });
+    const detected = await disks.firmware();
+    const definition = await generateDefinition(local, nodes, name, request, detected);
+    const media = await planGuestMedia(local, nodes, name, request);
+    const check = await client.guests.add({ ...addition, dryRun: true, definition: definition.xml });
     if (!check.ok) {
       const causes = check.problems.length > 0 ? check.problems : [check.message];
       fail([`cannot create ${name}:`, ...causes].join('\n  '));
@@ -89,16 +70,26 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
       ...(check.report?.nodes.flatMap((node) => node.findings) ?? []),
     ];
     warnings.push(...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`))));
-    const { type, cpu, vcpus } = parseDomain(definition) ?? fail('cannot parse the output of virt-install');
+    const { type, cpu, vcpus } =
+      parseDomain(definition.xml) ?? fail('cannot parse the output of virt-install');
     if (type !== 'kvm') warnings.push('KVM is not available, so the guest will be emulated and slow.');
-    steps.unshift(...cdroms.steps);
+    const { firmware, bus } = definition;
+    if (
+      typeof request.disk === 'string' &&
+      (detected ?? request.firmware) === undefined &&
+      firmware === 'bios'
+    )
+      warnings.push(
+        `Cannot read the partitions of ${request.disk}. If it requires UEFI, specify --firmware uefi.`,
+      );
+    steps.unshift(...media.steps);
     steps.push({
-      text: `Define the guest ${name} (memory: ${sizeText(request.memory)}, vCPUs: ${vcpus}, CPU model: ${cpu.model || cpu.mode})`,
+      text: `Define the guest ${name} (memory: ${sizeText(request.memory)}, vCPUs: ${vcpus}, CPU model: ${cpu.model || cpu.mode}, firmware: ${firmware.toUpperCase()}, disk bus: ${bus})`,
       commits: true,
       async run() {
         await local.write(
           DEFINITION_FILE,
-          completeDefinition(definition, marker, disk.path, cdroms.paths, request),
+          completeDefinition(definition, marker, { ...media, disks: disks.paths() }),
           0o600,
         );
         await local.run(['virsh', 'define', '--file', DEFINITION_FILE]);
@@ -107,19 +98,13 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     });
   }
 
-  const reservations = new Set(
-    findDisk(inventory, diskName)
-      ?.tags.flat()
-      .filter((tag) => tag.startsWith(RESERVED)),
-  );
-  if (!isOwn && typeof request.disk === 'number') reservations.add(reservationOf(request));
   const id = `${addition.drbd.length > 0 || addition.volumes !== undefined ? 'service' : 'vm'}:${name}`;
   let owners: readonly string[] = [];
   steps.push(
     {
       text: `Add ${id} to cluster.xml`,
       async run() {
-        for (const tag of reservations) await disk.setTag(tag, false);
+        await disks.release();
         requireOk(await client.guests.add({ ...addition, dryRun: false }));
       },
     },
@@ -137,44 +122,39 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     message: `Guest ${name} is running on ${listed(owners)}`,
     service: id,
     node: owners[0],
-    disk: disk.path,
+    disk: disks.paths()[0],
+    disks: disks.paths(),
   });
   return { steps, warnings, result };
 }
 
-async function planDisk(
-  inventory: Inventory,
-  nodes: readonly SurveyedNode[],
-  name: string,
+async function planGuestMedia(
+  local: Node,
+  nodes: readonly Node[],
+  guest: string,
   request: GuestRequest,
-): Promise<PlannedDisk> {
-  const { disk: size, image, imageCheck, pool, link } = request;
-  const existing = typeof size === 'string' ? requireDisk(inventory, size) : findDisk(inventory, name);
-  const tag = reservationOf(request);
-  if (typeof size === 'number' && (existing === undefined || isIncomplete(existing))) {
-    const fill = image === undefined ? undefined : await imageCopy(inventory, image, size, imageCheck);
-    return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, link, fill, tags: [tag] });
-  }
-  if (existing === undefined || (typeof size === 'number' && !hasTag(existing, tag)))
-    fail(
-      `disk ${name} already exists. To keep its data, specify --use-disk ${name} instead of --disk and --image. To delete it, run: picket disk remove ${name}`,
-    );
-  requireUnused(inventory, existing);
-  if (existing.openOn !== undefined) fail(`disk ${existing.name} is in use on ${existing.openOn}`);
-  if (existing.problem !== undefined && existing.activation.length === 0 && !isIncomplete(existing))
-    fail(`disk ${existing.name} is ${existing.problem}. Restore its replication first`);
-  return existingDisk(existing);
-}
-
-function reservationOf(request: GuestRequest): string {
-  return `${RESERVED}${digestOf(request, ['disk', 'image'])}`;
+): Promise<Omit<Drives, 'disks'> & Pick<Plan, 'steps'>> {
+  const { cdrom, moreCdroms = [], imageCheck } = request;
+  const directory = mediaDirectory(guest);
+  const cdroms: Medium[] = [];
+  const nextPath = (): string =>
+    `${directory}/${cdroms.length === 0 ? 'install' : `cdrom-${cdroms.length + 1}`}.iso`;
+  for (const source of cdrom === undefined ? moreCdroms : [cdrom, ...moreCdroms])
+    cdroms.push(await copiedMedium(local, source, nextPath(), imageCheck));
+  const seed = await planSeed(local, guest, `${directory}/cloud-init.iso`, request);
+  return {
+    steps: await planMedia(nodes, seed === undefined ? cdroms : [...cdroms, seed]),
+    cdroms: cdroms.map(({ path }) => path),
+    seed: seed?.path,
+  };
 }
 
 function markerOf(request: GuestRequest): string {
   const media = ['disk', 'image', 'cdrom', 'userData', 'metaData', 'networkConfig'] as const;
-  return digestOf(request, [...media, 'memory', 'vcpus', 'cpu', 'network', 'osinfo', 'bus', 'extra']);
-}
-
-function digestOf(request: GuestRequest, fields: readonly (keyof GuestRequest)[]): string {
-  return checksum(JSON.stringify(fields.map((field) => request[field]))).slice(0, 16);
+  const hardware = ['memory', 'vcpus', 'cpu', 'network', 'osinfo', 'bus', 'extra'] as const;
+  // A command without these options must still recognize a guest that an earlier release created.
+  const added = (['moreDisks', 'moreCdroms', 'sshKey', 'firmware', 'pxe'] as const)
+    .filter((field) => [request[field] ?? []].flat().length > 0)
+    .map((field) => [field, request[field]]);
+  return digestOf([...[...media, ...hardware].map((field) => request[field]), ...added]);
 }

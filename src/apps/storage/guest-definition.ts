@@ -1,7 +1,8 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
 import { listed } from '#src/conditions/format.ts';
-import { escaped } from '#src/config/add-guest.ts';
-import { find, readTree, textAt } from '#src/config/xml/tree.ts';
+import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { type Drives, drivesXml } from './guest-drives.ts';
+import type { Firmware } from './images/firmware.ts';
 import { fail, type Node, namesOf } from './node.ts';
 import { settled } from './plan.ts';
 import { MIB } from './values.ts';
@@ -13,8 +14,17 @@ export interface Hardware {
   readonly network?: readonly string[];
   readonly osinfo?: string;
   readonly bus?: 'virtio' | 'sata';
+  readonly firmware?: Firmware;
+  readonly pxe?: boolean;
   /** Further options of virt-install. */
   readonly extra?: readonly string[];
+}
+
+export interface Definition {
+  /** It has no disks, so that the nodes can check it before they exist. */
+  readonly xml: string;
+  readonly bus: 'virtio' | 'sata';
+  readonly firmware: Firmware;
 }
 
 /** These options would create storage, rename the guest, or start an installation. virt-install accepts any unique prefix. */
@@ -24,6 +34,7 @@ const RESERVED = [
   'name',
   'cdrom',
   'location',
+  'pxe',
   'install',
   'reinstall',
   'cloud-init',
@@ -35,14 +46,18 @@ const RESERVED = [
 
 const CPU_FILE = '/run/picket-storage.xml';
 
-/** The definition has no disks, so that the nodes can check it before they exist. */
+/** virt-install selects a bus for this disk, which it neither opens nor registers in a storage pool. */
+const SAMPLE_DISK = 'source.protocol=nbd,source.host.transport=unix,source.host.socket=/nonexistent';
+
+/** `detected` is the firmware that the first disk requires. */
 export async function generateDefinition(
   local: Node,
   nodes: readonly Node[],
   name: string,
   hardware: Hardware,
-): Promise<string> {
-  const { memory, vcpus = '2', osinfo = 'linux2022', extra = [] } = hardware;
+  detected?: Firmware,
+): Promise<Definition> {
+  const { memory, vcpus = '2', osinfo = 'linux2022', pxe = false, extra = [] } = hardware;
   const given = extra.flatMap((argument) => /^--([^=]+)/.exec(argument)?.[1] ?? []);
   const reserved =
     RESERVED.find((option) => given.some((one) => option.startsWith(one))) ??
@@ -72,12 +87,14 @@ export async function generateDefinition(
     machine,
     'virt-type': types[0] ?? 'kvm',
     cpu: hardware.cpu ?? (await commonCpu(local, reports)),
-    disk: 'none',
+    disk: SAMPLE_DISK,
     graphics: 'vnc,listen=127.0.0.1',
+    // libvirt stops a guest that reports a panic, and Picket then recovers it.
+    ...(family === 'q35' && { panic: 'isa' }),
   };
   const networks =
     hardware.network ?? (given.includes('network') ? [] : [`bridge=${await commonBridge(nodes)}`]);
-  return local.run([
+  const output = await local.run([
     'virt-install',
     ...Object.entries(defaults).flatMap(([option, value]) =>
       given.includes(option) ? [] : [`--${option}=${value}`],
@@ -85,10 +102,60 @@ export async function generateDefinition(
     ...networks.map((network) => `--network=${network}`),
     '--channel=unix,target.type=virtio,target.name=org.qemu.guest_agent.0',
     // An empty disk does not boot, so an installer runs only until it has finished.
-    '--boot=hd,cdrom',
+    pxe ? '--boot=hd,network,cdrom' : '--boot=hd,cdrom',
     ...extra,
     ...['--import', '--dry-run', '--print-xml'],
   ]);
+  const domain = readTree(output) ?? fail('cannot parse the output of virt-install');
+  const system = find(domain, 'metadata', 'libosinfo:libosinfo', 'libosinfo:os')[0]?.attributes['id'];
+  const [sample] = find(domain, 'devices', 'disk', 'target');
+  // virt-install assumes that an unknown system lacks virtio drivers, but a cloud image may have no others.
+  const bus =
+    hardware.bus ?? (system === undefined || sample?.attributes['bus'] === 'virtio' ? 'virtio' : 'sata');
+  const diskless = output.replace(/<disk\b[\s\S]*?<\/disk>\s*/, '');
+  const xml = system?.startsWith('http://microsoft.com/') ? withOneSocket(diskless, domain) : diskless;
+  const definition = { ...withFirmware(xml, domain, hardware.firmware, detected), bus };
+  const lacking = nodes.filter((_, index) => !supportsUefi(capabilities[index]));
+  if (definition.xml.includes('firmware="efi"') && lacking.length > 0)
+    fail(
+      `${name} requires UEFI firmware, which is not installed on ${namesOf(lacking)}. Install ovmf (Debian) or edk2-ovmf (RHEL)`,
+    );
+  return definition;
+}
+
+/** By default, each vCPU is a socket, and the desktop editions of Windows use at most one or two sockets. */
+function withOneSocket(xml: string, domain: XmlNode): string {
+  if (find(domain, 'cpu', 'topology').length + find(domain, 'cpu', 'numa').length > 0) return xml;
+  const topology = `<topology sockets="1" cores="${Number(textAt(domain, 'vcpu'))}" threads="1"/>`;
+  if (find(domain, 'cpu').length === 0) return xml.replace('<devices>', `<cpu>${topology}</cpu><devices>`);
+  return xml.replace(/<cpu( [^>]*)?\/>/, '<cpu$1></cpu>').replace('</cpu>', `${topology}</cpu>`);
+}
+
+/** Without enrolled keys, unsigned boot loaders work too. Some distributions have no firmware without Secure Boot. */
+const UEFI = '<os firmware="efi"><firmware><feature enabled="no" name="enrolled-keys"/></firmware>';
+
+/** The choice of `--osinfo` or of virt-install's `--boot` takes precedence over the detected firmware. */
+function withFirmware(
+  xml: string,
+  domain: XmlNode,
+  wanted: Firmware | undefined,
+  detected: Firmware | undefined,
+): Pick<Definition, 'xml' | 'firmware'> {
+  const selected = find(domain, 'os')[0]?.attributes['firmware'];
+  const [loader] = find(domain, 'os', 'loader');
+  const isKernel = wanted === undefined && find(domain, 'os', 'kernel').length > 0;
+  if (selected === undefined && loader === undefined && !isKernel)
+    return (wanted ?? detected) === 'uefi'
+      ? { xml: xml.replace('<os>', UEFI), firmware: 'uefi' }
+      : { xml, firmware: 'bios' };
+  const firmware = selected === 'efi' || loader?.attributes['type'] === 'pflash' ? 'uefi' : 'bios';
+  if (wanted !== undefined && wanted !== firmware)
+    fail(`--osinfo or --boot selects ${firmware.toUpperCase()}. Omit that option or --firmware ${wanted}`);
+  return { xml, firmware };
+}
+
+function supportsUefi(capabilities: XmlNode | undefined): boolean {
+  return find(capabilities, 'os', 'enum', 'value').some(({ text }) => text === 'efi');
 }
 
 /** Returns the value of `--cpu` for the best model and features that all nodes support. */
@@ -137,24 +204,9 @@ export function isCreatedBy(xml: string, request: string): boolean {
 }
 
 /** Adds the disks, which virt-install would register in a storage pool, and a marker that identifies the request. */
-export function completeDefinition(
-  xml: string,
-  request: string,
-  path: string,
-  cdroms: readonly string[],
-  { bus = 'virtio' }: Hardware,
-): string {
-  const [type, source] = path.startsWith('/dev/') ? ['block', 'dev'] : ['file', 'file'];
-  const cdromBus = xml.includes('arch="x86_64"') ? 'sata' : 'scsi';
-  const disks = [
-    // With a host cache, a migration or failover would lose writes.
-    `<disk type="${type}" device="disk"><driver name="qemu" type="raw" cache="none" io="native"/><source ${source}="${escaped(path)}"/><target dev="${bus === 'virtio' ? 'vda' : 'sda'}" bus="${bus}"/></disk>`,
-    ...cdroms.map(
-      (file, index) =>
-        `<disk type="file" device="cdrom"><driver name="qemu" type="raw"/><source file="${escaped(file)}" startupPolicy="optional"/><target dev="sd${'bc'[index]}" bus="${cdromBus}"/><readonly/></disk>`,
-    ),
-  ];
+export function completeDefinition({ xml, bus }: Definition, request: string, drives: Drives): string {
+  const disks = drivesXml(drives, bus, xml.includes('arch="x86_64"') ? 'sata' : 'scsi');
   return (xml.includes('</metadata>') ? xml : xml.replace('</name>', '</name><metadata></metadata>'))
     .replace('</metadata>', `<picket:created ${MARKER} request="${request}"/></metadata>`)
-    .replace('</devices>', () => `${disks.join('\n')}\n</devices>`);
+    .replace('</devices>', () => `${disks}\n</devices>`);
 }

@@ -1,36 +1,36 @@
-/** The image, installer and cloud-init data of a new guest. CD images are copied to every node, so that the guest can move. */
+/** The disk image and the CD images of a guest. CD images are copied to every node, so that the guest can move. */
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import type { Survey } from './designs/design.ts';
 import { requireComplete } from './images/container-check.ts';
 import { COPY_AGAIN, type ImageFile } from './images/image-file.ts';
 import { requireRawImage, requireUnpacked } from './images/raw-check.ts';
-import { copyFile, fail, fileSystemAt, filesAt, type Node, UNLIMITED } from './node.ts';
-import { onEach, type Step, settled } from './plan.ts';
+import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf, UNLIMITED } from './node.ts';
+import { type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
-
-/** Absolute paths on the local node. */
-export interface Media {
-  readonly image?: string;
-  readonly cdrom?: string;
-  readonly userData?: string;
-  readonly metaData?: string;
-  readonly networkConfig?: string;
-  /** False accepts an image or CD that is not recognized or appears incomplete. */
-  readonly imageCheck?: boolean;
-}
 
 const IMAGES = '/var/lib/libvirt/images';
 export const MEDIA_DIRECTORY: string = `${IMAGES}/picket`;
 
-export function mediaPaths(guest: string): { readonly installer: string; readonly seed: string } {
-  return {
-    installer: `${MEDIA_DIRECTORY}/${guest}/install.iso`,
-    seed: `${MEDIA_DIRECTORY}/${guest}/cloud-init.iso`,
-  };
+export function mediaDirectory(guest: string): string {
+  return `${MEDIA_DIRECTORY}/${encodeURIComponent(guest)}`;
 }
 
-async function sizeOfFile(node: Node, path: string): Promise<number> {
+/** Whether Picket has put this file into a guest's directory, and removes it with the guest. */
+export function isMediaCopy(path: string): boolean {
+  return /\/(?:install|cloud-init|cdrom-[^/]*)\.iso(?:\.partial)?$/.test(path);
+}
+
+/** A CD image that every node of a guest needs under the same path. */
+export interface Medium {
+  readonly path: string;
+  readonly size: number;
+  /** The file that is copied, unless the image is generated. */
+  readonly source?: string;
+  step(nodes: readonly Node[]): Step;
+}
+
+export async function sizeOfFile(node: Node, path: string): Promise<number> {
   const [file] = await filesAt(node, path);
   return file?.path === path
     ? file.size
@@ -122,29 +122,52 @@ export async function imageCopy(
   ];
 }
 
-export async function planCdroms(
+export async function copiedMedium(
   local: Node,
-  nodes: readonly Node[],
-  guest: string,
-  media: Media,
-): Promise<{ readonly paths: readonly string[]; readonly steps: readonly Step[] }> {
-  const { cdrom, userData, metaData, networkConfig, imageCheck = true } = media;
-  const { installer, seed } = mediaPaths(guest);
-  const inputs = Object.entries({
-    'user-data': userData,
-    'meta-data': metaData,
-    'network-config': networkConfig,
-  }).flatMap(([name, path]) => (path === undefined ? [] : [{ name, path }]));
-  const sizes = await settled(
-    [...inputs.map(({ path }) => path), ...(cdrom === undefined ? [] : [cdrom])].map((path) =>
-      sizeOfFile(local, path),
-    ),
-  );
-  if (sizes.length === 0) return { paths: [], steps: [] };
-  if (cdrom === installer) fail(`${cdrom} would be overwritten. Move it to another directory`);
-  if (cdrom !== undefined && imageCheck) await requireRawImage(await openImage(local, cdrom));
+  source: string,
+  path: string,
+  imageCheck = true,
+): Promise<Medium> {
+  const size = await sizeOfFile(local, source);
+  if (imageCheck) await requireRawImage(await openImage(local, source));
+  return {
+    path,
+    size,
+    source,
+    step: (nodes) => ({
+      text: `Copy ${source} to ${path} on ${namesOf(nodes)}`,
+      run: () => settled(nodes.map((node) => copyFile(local, source, node, { path, mode: 0o644 }))),
+    }),
+  };
+}
+
+interface Recipe extends Pick<Medium, 'path' | 'size'>, Pick<Step, 'text'> {
+  /** A scratch directory on the local node. */
+  readonly directory: string;
+  /** Writes the content to the directory `data`, and its image to `iso`. */
+  build(data: string, iso: string): Promise<void>;
+}
+
+/** The content often includes passwords, so only root can read these files. */
+export function generatedMedium(local: Node, { text, path, size, directory, build }: Recipe): Medium {
+  const clear = (): Promise<unknown> => local.run(['rm', '-rf', directory]);
+  async function run(nodes: readonly Node[]): Promise<void> {
+    await clear();
+    await local.run(['mkdir', '-m', '700', directory]);
+    await build(`${directory}/data`, `${directory}/iso`);
+    await settled(nodes.map((node) => copyFile(local, `${directory}/iso`, node, { path, mode: 0o600 })));
+    await clear();
+  }
+  return { path, size, step: (nodes) => ({ text, run: () => run(nodes), undo: clear }) };
+}
+
+/** Checks the free space, and returns the steps that put the images on all of these nodes. */
+export async function planMedia(nodes: readonly Node[], media: readonly Medium[]): Promise<readonly Step[]> {
+  if (media.length === 0) return [];
+  const replaced = media.find(({ path }) => media.some(({ source }) => source === path));
+  if (replaced !== undefined) fail(`${replaced.path} would be overwritten. Move it to another directory`);
   // picketd usually stores its state on the same file system.
-  const needed = sizes.reduce((sum, size) => sum + size, 16 * MIB);
+  const needed = media.reduce((sum, { size }) => sum + size, 16 * MIB);
   for (const node of nodes) {
     const { free } = await fileSystemAt(node, IMAGES);
     if (needed > free)
@@ -152,54 +175,12 @@ export async function planCdroms(
         `${IMAGES} on ${node.name} has ${sizeText(free)} free, but the CD images require ${sizeText(needed)}`,
       );
   }
-  const undo = (path: string) => ({
-    undo: () => settled(nodes.map((node) => node.run(['rm', '-f', path, `${path}.partial`]))),
+  return media.map((medium) => {
+    const step = medium.step(nodes);
+    async function undo(): Promise<void> {
+      await settled(nodes.map((node) => node.run(['rm', '-f', medium.path, `${medium.path}.partial`])));
+      await step.undo?.();
+    }
+    return { ...step, undo };
   });
-  const steps =
-    cdrom === undefined
-      ? []
-      : [
-          ...onEach(
-            nodes,
-            `Copy ${cdrom} to ${installer}`,
-            (node) => copyFile(local, cdrom, node, { path: installer, mode: 0o644 }),
-            undo(installer),
-          ),
-        ];
-  const paths = cdrom === undefined ? [] : [installer];
-  if (inputs.length === 0) return { paths, steps };
-  await local.run(['xorrisofs', '-version']);
-
-  // The data often contains passwords, so only root can read these files.
-  async function createSeed(): Promise<void> {
-    const directory = '/run/picket-storage.seed';
-    await local.run(['rm', '-rf', directory]);
-    await local.run(['mkdir', '-m', '700', directory]);
-    await local.write(`${directory}/data/user-data`, '');
-    await local.write(`${directory}/data/meta-data`, `instance-id: "${guest}"\nlocal-hostname: "${guest}"\n`);
-    for (const { name, path } of inputs)
-      await copyFile(local, path, local, { path: `${directory}/data/${name}`, mode: 0o600 });
-    await local.run([
-      'xorrisofs',
-      '-quiet',
-      '-J',
-      '-R',
-      '-V',
-      'cidata',
-      '-o',
-      `${directory}/iso`,
-      `${directory}/data`,
-    ]);
-    await settled(
-      nodes.map((node) => copyFile(local, `${directory}/iso`, node, { path: seed, mode: 0o600 })),
-    );
-    await local.run(['rm', '-rf', directory]);
-  }
-  return {
-    paths: [...paths, seed],
-    steps: [
-      ...steps,
-      { text: `Write the cloud-init data to ${seed} on each node`, run: createSeed, ...undo(seed) },
-    ],
-  };
 }

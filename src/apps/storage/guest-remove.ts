@@ -3,7 +3,7 @@ import { removeService } from '#src/apps/setup/remove-service.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import { deletion, deletionWarning, planDiskRemove } from './disk-remove.ts';
-import { MEDIA_DIRECTORY, mediaPaths } from './guest-media.ts';
+import { isMediaCopy, mediaDirectory } from './guest-media.ts';
 import {
   findDisk,
   type Inventory,
@@ -31,7 +31,7 @@ export async function planGuestRemove(
   requireDefined(inventory, name);
   const defined = guests.filter((guest) => guest.name === name);
   const exists = service !== undefined || defined.length > 0;
-  const directory = `${MEDIA_DIRECTORY}/${encodeURIComponent(name)}`;
+  const directory = mediaDirectory(name);
   const saved = `${directory}/definition.xml`;
   // An interrupted removal may already have deleted the guest and some of its disks.
   const doomed = [
@@ -59,7 +59,6 @@ export async function planGuestRemove(
   const inUse = guests.flatMap((guest) =>
     guest.name === name ? [] : guest.disks.flatMap(({ paths }) => paths),
   );
-  const cdroms = Object.values(mediaPaths(encodeURIComponent(name))).filter((path) => !inUse.includes(path));
   const xml = (running ?? defined[0])?.xml ?? '';
   const warnings = doomed.map(deletionWarning);
   if (/<tpm\b/.test(xml))
@@ -79,7 +78,13 @@ export async function planGuestRemove(
       exists ? nodes : [],
       `Undefine ${name} and remove its CD images from ${directory}`,
       async (node) => {
-        await node.run(['rm', '-f', '--', ...cdroms]);
+        const files = (await filesAt(node, directory)).map(({ path }) => path);
+        await node.run([
+          'rm',
+          '-f',
+          '--',
+          ...files.filter((path) => isMediaCopy(path) && !inUse.includes(path)),
+        ]);
         if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
           await node.run(['virsh', 'undefine', '--domain', name, ...UNDEFINE]);
       },

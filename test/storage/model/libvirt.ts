@@ -2,6 +2,9 @@
 import { type Programs, refuse } from './program.ts';
 import { fileAt, openDisk } from './system.ts';
 
+/** A host with this file supports UEFI. */
+export const OVMF = '/usr/share/OVMF/OVMF_CODE.fd';
+
 const featuresXml = (names: readonly string[]): string =>
   names.map((name) => `<feature policy="require" name="${name}"/>`).join('');
 
@@ -13,7 +16,7 @@ export const LIBVIRT_QUERIES: Programs = {
   'virsh domblkinfo': ({ host, value }) => `Capacity: ${host.running.get(value('--domain'))}\n`,
   'virsh domcapabilities'({ host }) {
     const { type, machine, features } = host.hypervisor;
-    return `<domainCapabilities><domain>${type}</domain><machine>${machine}</machine><cpu><mode name="host-model" supported="yes"><model>Nehalem</model>${featuresXml(features)}</mode></cpu></domainCapabilities>`;
+    return `<domainCapabilities><domain>${type}</domain><machine>${machine}</machine><os><enum name="firmware">${host.files.has(OVMF) ? '<value>efi</value>' : ''}</enum></os><cpu><mode name="host-model" supported="yes"><model>Nehalem</model>${featuresXml(features)}</mode></cpu></domainCapabilities>`;
   },
   'virsh hypervisor-cpu-baseline'(call) {
     const cpus = fileAt(call, call.value('--file')).content.split('<cpu>').slice(1);
@@ -31,6 +34,7 @@ export const LIBVIRT_QUERIES: Programs = {
       <devices><interface type="bridge"><source bridge="${value('--network').replace('bridge=', '')}"/></interface></devices></domain>`;
   },
   'qemu-img --version': () => '',
+  'qemu-io': () => refuse('the model has no partitions'),
   'qemu-img check': () => '',
   'qemu-img map': () => '[]',
   'qemu-img info': (call) => fileAt(call, call.last).content,

@@ -31,6 +31,9 @@ const newName = checked(parseName);
 const size = checked(parseSize);
 const file = (path: string): string => resolve(path);
 const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
+const each =
+  <T>(parse: (text: string) => T) =>
+  (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];
 const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
 const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
 
@@ -204,30 +207,60 @@ function declareDisk(disk: Command, run: Run, end: End): void {
   );
 }
 
-type CreateOptions = Omit<GuestRequest, 'disk'> &
-  GuestAddOptions & { readonly disk?: number; readonly useDisk?: string };
+type CreateOptions = Omit<GuestRequest, 'disk' | 'cdrom'> &
+  GuestAddOptions & {
+    readonly disk?: readonly number[];
+    readonly useDisk?: readonly string[];
+    readonly cdrom?: readonly string[];
+  };
+
+function guestRequest(
+  { disk: sizes = [], useDisk, cdrom: [cdrom, ...moreCdroms] = [], ...options }: CreateOptions,
+  extra: readonly string[],
+): GuestRequest {
+  const hasSource = (options.image ?? cdrom ?? options.pxe) !== undefined;
+  const [disk, ...moreDisks] = useDisk ?? (hasSource ? sizes : []);
+  if (disk === undefined)
+    throw new CliError('specify --disk together with --image, --cdrom or --pxe, or specify --use-disk', 2);
+  const attributes = guestAttributes(options);
+  return {
+    ...options,
+    disk,
+    moreDisks,
+    ...(cdrom !== undefined && { cdrom }),
+    moreCdroms,
+    extra,
+    attributes,
+  };
+}
 
 function declareGuest(guest: Command, run: Run): void {
   const create = planned(
     guest,
     'create',
     'create a guest with a replicated disk, and start it',
-    'guest create web0 --memory 4G --disk 20G --image debian.qcow2',
+    'guest create web0 --memory 4G --disk 20G --image debian.qcow2 --ssh-key ~/.ssh/id_ed25519.pub',
   )
     .argument('<name>', 'name of the new guest and its disk', newName)
     .argument('[extra...]', 'further options for virt-install, after --')
     .requiredOption('--memory <size>', 'memory of the guest, such as 4G', size)
-    .option('--disk <size>', 'size of the new disk, such as 20G', size)
-    .option('--image <file>', 'disk image to copy, in any format that qemu-img reads', file)
-    .option('--cdrom <file>', 'ISO image of an installer', file)
+    .option('--disk <size>', 'size of a new disk, such as 20G; repeatable', each(size))
+    .option('--image <file>', 'disk image to copy to the first disk, in any format that qemu-img reads', file)
+    .option('--cdrom <file>', 'ISO image of an installer or of drivers; repeatable', each(file))
+    .option('--pxe', 'boot from the network while the disk is empty')
     .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
     .addOption(
-      new Option('--use-disk <name>', 'use an existing disk and its data').conflicts([
-        'disk',
-        'image',
-        'pool',
-        'link',
-      ]),
+      new Option('--use-disk <name>', 'use an existing disk and its data; repeatable')
+        .argParser(repeated)
+        .conflicts(['disk', 'image', 'pool', 'link']),
+    )
+    .addOption(
+      new Option(
+        '--ssh-key <file>',
+        "public key for the image's default user, passed to cloud-init; repeatable",
+      )
+        .argParser(each(file))
+        .conflicts('metaData'),
     )
     .option('--user-data <file>', 'cloud-init user data', file)
     .option(
@@ -244,17 +277,23 @@ function declareGuest(guest: Command, run: Run): void {
       repeated,
     )
     .option('--osinfo <name>', 'operating system, as for virt-install (default: linux2022)')
-    .addOption(new Option('--bus <name>', 'disk bus (default: virtio)').choices(['virtio', 'sata']));
+    .addOption(
+      new Option('--bus <name>', 'disk bus (default: virtio, or sata if --osinfo lacks that driver)').choices(
+        ['virtio', 'sata'],
+      ),
+    )
+    .addOption(
+      new Option(
+        '--firmware <type>',
+        'firmware (default: uefi if the image or --osinfo requires it)',
+      ).choices(['bios', 'uefi']),
+    );
   withPlacement(create)
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
     .option('--force', 'create the guest even if a node lacks the memory or fails another check')
     .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
-      const disk =
-        options.useDisk ?? ((options.image ?? options.cdrom) === undefined ? undefined : options.disk);
-      if (disk === undefined)
-        throw new CliError('specify --disk together with --image or --cdrom, or specify --use-disk', 2);
-      const request = { ...options, disk, extra, attributes: guestAttributes(options) };
+      const request = guestRequest(options, extra);
       const { planGuestCreate } = await import('#src/apps/storage/guest-create.ts');
       await run(command, (cluster) => planGuestCreate(cluster, name, request));
     });

@@ -16,25 +16,42 @@ export function hasMagic(head: Buffer, offset: number, magic: string): boolean {
 
 const uint64 = (head: Buffer, offset: number): number => Number(head.readBigUInt64LE(offset));
 
-/** Image builders often omit the backup table and the free space at the end, so only the partitions are required. */
-function gptSize(head: Buffer): number | undefined {
+/** `end` is the offset at which the table ends. `entries` are those in use that lie within `head`. */
+export function gptOf(
+  head: Buffer,
+): { readonly sector: number; readonly end: number; readonly entries: readonly Buffer[] } | undefined {
   const sector = [SECTOR, 4096].find((offset) => hasMagic(head, offset, 'EFI PART'));
   if (sector === undefined) return undefined;
   const start = uint64(head, sector + 72) * sector;
   const entrySize = Math.max(128, head.readUInt32LE(sector + 84));
   const end = start + head.readUInt32LE(sector + 80) * entrySize;
-  let size = Math.max(2 * sector, end);
+  const entries: Buffer[] = [];
   for (let at = start; at + entrySize <= Math.min(end, head.length); at += entrySize)
-    if (uint64(head, at) !== 0) size = Math.max(size, (uint64(head, at + 40) + 1) * sector);
-  return size;
+    if (uint64(head, at) !== 0) entries.push(head.subarray(at, at + entrySize));
+  return { sector, end, entries };
 }
 
-function mbrSize(head: Buffer): number | undefined {
-  const entries = [446, 462, 478, 494].map((at) => ({
+/** Image builders often omit the backup table and the free space at the end, so only the partitions are required. */
+function gptSize(head: Buffer): number | undefined {
+  const gpt = gptOf(head);
+  return gpt?.entries.reduce(
+    (size, entry) => Math.max(size, (uint64(entry, 40) + 1) * gpt.sector),
+    Math.max(2 * gpt.sector, gpt.end),
+  );
+}
+
+export function mbrEntries(
+  head: Buffer,
+): readonly { readonly status: number; readonly type: number; readonly end: number }[] {
+  return [446, 462, 478, 494].map((at) => ({
     status: head.readUInt8(at),
     type: head.readUInt8(at + 4),
     end: (head.readUInt32LE(at + 8) + head.readUInt32LE(at + 12)) * SECTOR,
   }));
+}
+
+function mbrSize(head: Buffer): number | undefined {
+  const entries = mbrEntries(head);
   // A boot sector without a partition table may contain code at these offsets.
   if (!hasBootSector(head) || entries.some(({ status }) => status !== 0 && status !== 0x80)) return undefined;
   const used = entries.filter(({ type }) => type !== 0);
@@ -63,7 +80,7 @@ const FILE_SYSTEMS: readonly FileSystem[] = [
   ['ext', 1080, '\x53\xef', extSize],
 ];
 
-function hasBootSector(head: Buffer): boolean {
+export function hasBootSector(head: Buffer): boolean {
   return hasMagic(head, 510, '\x55\xaa');
 }
 
