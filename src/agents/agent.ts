@@ -160,8 +160,11 @@ export interface Migration {
   readonly timeout: (attributes: Readonly<Record<string, string>>) => Millis;
 }
 
-/** `resume` and `keep-paused` accept a guest that has arrived by migration. `pause` halts a duplicate of a guest. */
-export type GuestAction = 'resume' | 'keep-paused' | 'pause';
+/**
+ * `resume` and `keep-paused` accept a guest that has arrived by migration. `pause` halts a duplicate of a guest.
+ * `check-cancel` changes nothing, and fails if the guest's migration from this host cannot be canceled.
+ */
+export type GuestAction = 'resume' | 'keep-paused' | 'pause' | 'check-cancel';
 
 /** The state that a guest had before its migration, and must have on the target. */
 export type Handover = 'running' | 'paused';

@@ -134,6 +134,15 @@ const TABLE = {
       if (althoughUnclear && verb !== 'disable') refuse(400, 'althoughUnclear is only valid for disable');
     },
   }),
+  cancelMigration: operation({
+    route: 'POST /v1/services/{service}/migration/cancel',
+    access: 'operators',
+    forward: 'migration-cancel',
+    summary: 'Cancel a running or pending migration, and keep the guest on its node',
+    description: BLOCKS,
+    request: commands.cancelMigrationFields,
+    reply: commandReply,
+  }),
   fence: operation({
     route: 'POST /v1/nodes/{node}/fence',
     access: 'operators',

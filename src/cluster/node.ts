@@ -165,6 +165,8 @@ export class Node implements ClusterControl {
   readonly service: ClusterControl['service'] = async (command) =>
     this.#serviceCommands?.run(command) ??
     this.#forwarded.track(command, this.#parts.rpc.forward('service', command));
+  readonly cancelMigration: ClusterControl['cancelMigration'] = (command) =>
+    this.#serviceCommands?.cancelMigration(command) ?? this.#parts.rpc.forward('migration-cancel', command);
   readonly explain: ClusterControl['explain'] = async (service) => {
     const { services } = this.#coordinator ?? {};
     const { config, readiness, membership } = this.#parts;

@@ -650,12 +650,19 @@ export const WAITS = {
     severity: 'info',
     area: 'services',
     meaning: 'A live migration is in progress.',
-    render: ({ service, from, to, progress }: Named<'service' | 'from' | 'to' | 'progress'>) => ({
-      summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
-      ends: [
-        advise`the guest runs on ${to}, or stays on ${from} if the migration fails. ${picket('stop', service)} aborts the migration if possible, and then stops the guest`,
-      ],
-    }),
+    render({ service, from, to, progress, isCanceled }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean }) {
+      if (isCanceled)
+        return {
+          summary: `the migration of ${service} from ${from} to ${to} is being canceled`,
+          ends: [`both nodes have reported where the guest runs${progress === '' ? '' : ` (${progress})`}`],
+        };
+      return {
+        summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
+        ends: [
+          advise`the guest runs on ${to}, or stays on ${from} if the migration fails. To keep it on ${from}, run: ${picket('migrate', '--cancel', service)}`,
+        ],
+      };
+    },
   },
   'migration.no-target': {
     severity: 'info',

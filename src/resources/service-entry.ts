@@ -47,6 +47,8 @@ export interface ServiceEntry {
   readonly clearedFailures?: readonly Failure[] | undefined;
   /** Failed migrations from the current node, if any. They do not prevent a start on their target. */
   readonly notTo?: readonly Failure[] | undefined;
+  /** An operator has canceled a move off the current node. Read it with `canceledMove`. */
+  readonly canceled?: (Attribution & { readonly node: number }) | undefined;
   /** Set from the moment that a standby moves the service until it runs on another node and the drain is complete. */
   readonly evacuation?: Evacuation | undefined;
   /** Set from the moment that a standby moves a guest until it has returned. Read it with `awayFrom`. */
@@ -167,6 +169,8 @@ export interface Migration {
   readonly why: string;
   /** The service is not restarted on the target if the migration fails. */
   readonly liveOnly?: true;
+  /** An operator has canceled the migration, so the source aborts it. It may still complete. */
+  readonly canceled?: Attribution;
 }
 
 /** An independent resource of a running service that is down, including all resources nested in it. */

@@ -52,6 +52,8 @@ export interface Guests {
   isBusy(service: string, node: number): boolean;
   /** The guest runs elsewhere, and needs the memory that is still on this node. */
   isNeeded(service: string, node: number): boolean;
+  /** Why the guest's migration from the node cannot be canceled, if it cannot. */
+  cancelObjection(service: string, node: number): string | undefined;
   /** The guest's last migration from the node succeeded, and the node has not booted since. */
   hasLeft(service: string, node: number): boolean;
   /** With `paused`, the guest waits on the target until it is resumed. */
@@ -234,6 +236,12 @@ export function createGuests(parts: GuestParts): Guests {
     isNeeded(service, node) {
       const job = jobs.get(service);
       return job?.split === true && job.guest.node === node;
+    },
+    cancelObjection(service, node) {
+      const job = jobs.get(service);
+      if (job?.manner === 'no-cancel') return 'the hypervisor cannot abort a migration';
+      if (job?.split === true) return 'it has switched to post-copy';
+      return invariants.where(service).includes(node) ? undefined : 'the guest has already left the source';
     },
     hasLeft: (service, node) => left.has(keyOf(service, node)),
     resume(service, node) {

@@ -94,6 +94,7 @@ export type Change =
   | 'migrate-paused'
   | 'pause'
   | 'resume'
+  | 'check-cancel'
   | 'abort';
 /** Exit code of a monitor that found nothing (OCF's number). */
 const NOT_RUNNING = 7;
@@ -273,6 +274,11 @@ export function createServiceWorld(
     });
   }
 
+  function checkCancel(run: Run, service: string, node: number): void {
+    const objection = guests.cancelObjection(service, node);
+    run.exit(objection === undefined ? 0 : 1, '', objection);
+  }
+
   function isWithdrawn(service: string, node: number, resource: string): boolean {
     return (
       of(service, node, resource).monitor === 'withdrawn' && invariants.isActive(service, node, resource)
@@ -391,6 +397,7 @@ export function createServiceWorld(
         );
       else if (op === 'resume') resume(run, service, node, resource);
       else if (op === 'pause') pause(run, service, node, resource);
+      else if (op === 'check-cancel') checkCancel(run, service, node);
       else if (op === 'abort') guests.abort(run, guest);
       else {
         if (guests.isBusy(service, node)) witness.stopWaits(service, node);

@@ -1,6 +1,7 @@
 /** A fake cluster behind the control API. It records commands, and the test sets its responses. */
 import type { ClusterControl, ConfigRestoreCommand } from '#src/api/operations.ts';
 import type {
+  CancelMigrationCommand,
   CommandResult,
   ConfigCheck,
   ConfigDiff,
@@ -26,6 +27,7 @@ import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/ty
 
 export type ReceivedCommand =
   | ({ readonly kind: 'service' } & ServiceCommand)
+  | ({ readonly kind: 'cancel-migration' } & CancelMigrationCommand)
   | ({ readonly kind: 'fence' } & FenceCommand)
   | ({ readonly kind: 'fence-test' } & FenceTestCommand)
   | ({ readonly kind: 'confirm-down' } & ConfirmDownCommand)
@@ -135,6 +137,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       return () => listeners.delete(listener);
     },
     service: (command) => act({ kind: 'service', ...command }),
+    cancelMigration: (command) => act({ kind: 'cancel-migration', ...command }),
     fence: (command) => act({ kind: 'fence', ...command }),
     fenceTest: (command) => {
       cluster.received.push({ kind: 'fence-test', ...command });

@@ -10,6 +10,7 @@ import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
+import { checkCancel } from './check-cancel.ts';
 import { removeHandoverNote } from './handover-note.ts';
 import { leasedDisk } from './leased-disk.ts';
 import { createLiveness } from './liveness.ts';
@@ -85,6 +86,7 @@ export function createVmAgent(): Agent {
         return catchHostError(() => migrateGuest(operation, target, progress));
       },
       async control(operation, action) {
+        if (action === 'check-cancel') return catchHostError(() => checkCancel(operation));
         await (action === 'pause' ? fullDisks.hold(operation) : fullDisks.release(operation));
         return catchHostError(() => controlGuest(operation, action));
       },

@@ -52,6 +52,9 @@ export const serviceFields = {
   althoughUnclear: optional(flag('Disable the service even if a member cannot verify its state')),
 };
 
+export type CancelMigrationCommand = Fields<typeof cancelMigrationFields>;
+export const cancelMigrationFields = { service: serviceFields.service, who: serviceFields.who };
+
 export type RestrictVerb =
   | 'standby'
   | 'online'

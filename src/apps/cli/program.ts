@@ -261,6 +261,8 @@ function declareServiceCommands(program: Command): void {
     const declared = subcommand(program, `${name} <service>${target}`, summary, example);
     if (verb === 'convalesce') declared.alias(verb);
     if (verb === 'enable') declared.alias('start');
+    if (verb === 'migrate')
+      declared.option('--cancel', 'cancel a running or pending migration, and keep the guest on its node');
     if (verb === 'disable')
       declared.option(
         '--although-unclear',

@@ -14,6 +14,11 @@ export interface OutputOptions {
   readonly quiet?: boolean;
 }
 
+interface ServiceOptions extends OutputOptions {
+  readonly althoughUnclear?: boolean;
+  readonly cancel?: boolean;
+}
+
 export async function moveCommand(
   client: ControlClient,
   name: string,
@@ -51,12 +56,14 @@ export function moveOf(
 export async function serviceCommand(
   client: ControlClient,
   command: ServiceCommand,
-  { json, quiet, althoughUnclear }: OutputOptions & { readonly althoughUnclear?: boolean },
+  { json, quiet, althoughUnclear, cancel }: ServiceOptions,
 ): Promise<number> {
+  if (cancel === true && command.node !== undefined)
+    throw new CliError(`--cancel does not take a node: picket migrate --cancel ${command.service}`, 2);
   const override = althoughUnclear === true ? { althoughUnclear } : {};
   const place = command.node === undefined ? {} : { node: await nodeAsNamed(client, command.node) };
   const request = (service: string): Promise<CommandResult> =>
-    execute(
+    cancel === true ? client.cancelMigration({ service, who: user() }) : execute(
       client,
       { ...command, ...place, ...override, service, who: user() },
       json === true || quiet === true,

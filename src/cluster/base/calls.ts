@@ -86,6 +86,7 @@ const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>)
 export const CALLS = {
   // The operations of the API that a member forwards to the coordinator.
   service: command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) })),
+  'migration-cancel': command(object(commands.cancelMigrationFields)),
   explain: command(object({ service: text() }), { explanations: list(Explanation) }),
   fence: command(object({ ...commands.fenceFields, action: strict(commands.fenceFields.action) })),
   'fence-test': command(object(commands.fenceTestFields), { paths: list(commands.FencePath) }),
@@ -173,6 +174,8 @@ export const CALLS = {
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
   /** Tests the member's migration connections now. Each address of a node may take 10 s. */
   'check-migration': member(none, object({ faults: list(schemas.MigrationFault) }), 45_000),
+  /** Returns why the member cannot abort its migration of the service, if it cannot. libvirt may take 15 s. */
+  'check-cancel': member(object({ service: text() }), object({ objection: v.optional(text()) }), 20_000),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
 
   'drbd-claim': command(schemas.DrbdClaim),

@@ -1,21 +1,27 @@
 /** Executes service commands on the coordinator, in order and subject to the active directives. */
 
+import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { type CancelMigrationDeps, cancelMigration } from './cancel-migration.ts';
 import { withPreferred } from './directive-check.ts';
 import { type CommandQueue, createCommandQueue } from './queue.ts';
 import { createServiceCommands, type ServiceCommands, type ServiceCommandsDeps } from './service-commands.ts';
 
-export type CommandDispatcher = Pick<ServiceCommands, 'check' | 'stop'> & Pick<CommandQueue, 'run' | 'waits'>;
+export interface CommandDispatcher extends Pick<ServiceCommands, 'check' | 'stop'>, Pick<CommandQueue, 'run' | 'waits'> {
+  /** Bypasses the queue, in which the migration's own command may be waiting. */
+  cancelMigration(command: CancelMigrationCommand): Promise<CommandResult>;
+}
 
-export function createCommandDispatcher(deps: ServiceCommandsDeps): CommandDispatcher {
+export function createCommandDispatcher(deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving'>): CommandDispatcher {
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);
+  const nodeName = (id: number): string => nameOfNode(deps.nodes(), id);
   const queue = createCommandQueue({
     // The preferred node is resolved when the command starts, because the node may have joined or left by then.
     run: async (command, overruled) =>
       coordinator.annotate(await commands.run(withPreferred(coordinator, command), overruled)),
     entry: (service) => coordinator.services.entry(service),
-    nodeName: (id) => nameOfNode(deps.nodes(), id),
+    nodeName,
     clock,
   });
   return {
@@ -23,6 +29,7 @@ export function createCommandDispatcher(deps: ServiceCommandsDeps): CommandDispa
       const refused = commands.refusal(command);
       return refused === undefined ? queue.run(command) : Promise.resolve(refused);
     },
+    cancelMigration: (command) => cancelMigration({ ...deps, nodeName, commands, queue }, command),
     waits: queue.waits,
     check: commands.check,
     stop() {

@@ -26,6 +26,8 @@ export type Overruled = () => CommandResult | undefined;
 
 export interface CommandQueue {
   run(command: ServiceCommand): Promise<CommandResult>;
+  /** Cancels the service's `migrate` commands that it has not accepted yet. Returns false if there is no `migrate`. */
+  cancelMigrations(service: string, by: string): boolean;
   /** The unfinished commands, oldest first. */
   waits(): readonly Condition[];
   /** Stops starting commands because the view has ended. */
@@ -63,9 +65,9 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
   }
 
   /** Cancels the commands that precede a stop or disable, so that none takes effect after the operator's last one. */
-  function supersede(queue: readonly Item[], by: ServiceCommand): void {
+  function supersede(queue: readonly Item[], by: string): void {
     for (const item of queue) {
-      const message = `${commandText(item.command)} was canceled by a later command: ${commandText(by)}`;
+      const message = `${commandText(item.command)} was canceled by a later command: ${by}`;
       // A command that has been dequeued may still be waiting for a transition of the service.
       item.overruled ??= { code: 'FAIL', message, owner: null };
       if (item.state !== 'waiting') continue;
@@ -100,10 +102,15 @@ export function createCommandQueue(deps: CommandQueueDeps): CommandQueue {
       };
       queues.set(id, [...queue, item]);
       const interrupts = INTERRUPTS.has(command.verb);
-      if (interrupts) supersede(queue, command);
+      if (interrupts) supersede(queue, commandText(command));
       if (interrupts || queue.length === 0) void begin(item);
       else void Promise.all(queue.map((before) => before.promise)).then(() => begin(item));
       return promise;
+    },
+    cancelMigrations(id, by) {
+      const items = (queues.get(id) ?? []).filter(({ command }) => command.verb === 'migrate');
+      supersede(items, by);
+      return items.length > 0;
     },
     waits() {
       const all = [...queues].flatMap(([id, queue]) => queue.map((item) => describe(id, item, queue, deps)));
@@ -148,7 +155,7 @@ function endOf(id: string, verb: ServiceVerb): Advice {
     case 'relocate':
       return advise`${id} is running, or no node can run it; ${picket('disable', id)} interrupts the command`;
     case 'migrate':
-      return advise`${id} runs only on the target node, or stays on the source node; ${picket('stop', id)} interrupts the command`;
+      return advise`${id} runs only on the target node, or stays on the source node; ${picket('migrate', '--cancel', id)} interrupts the command`;
     case 'disable':
     case 'stop':
       return advise`${id} has stopped, or fails to stop`;

@@ -40,6 +40,8 @@ export interface ServiceCommands {
    * migrated to another node as soon as it arrives.
    */
   refusal(command: ServiceCommand): CommandResult | undefined;
+  /** Resolves with the first result of `poll`, which runs after each change, or with that of `late` after a timeout. */
+  wait(poll: () => CommandResult | undefined, late: () => CommandResult): Promise<CommandResult>;
   /** Must be called when an entry is committed, because a command may be waiting for it. */
   check(): void;
   /** Resolves all waiting commands because the view has ended. */
@@ -85,6 +87,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   function wait(poll: () => CommandResult | undefined, late: () => CommandResult): Promise<CommandResult> {
     const now = poll();
     if (now !== undefined) return Promise.resolve(now);
+    if (over.signal.aborted) return Promise.resolve({ code: 'AGAIN', message: VIEW_CHANGED, owner: null });
     const { promise, resolve } = Promise.withResolvers<CommandResult>();
     const waiter: Waiter = {
       poll,
@@ -348,6 +351,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
 
   return {
     run,
+    wait,
     refusal({ verb, service, node }) {
       const id = serviceId(service);
       const entry = services.entry(id);

@@ -25,6 +25,7 @@ const SERVICE: Fields<ServiceEntry> = {
   failedOn: true,
   clearedFailures: true,
   notTo: true,
+  canceled: true,
   evacuation: true,
   home: true,
   unsteady: true,

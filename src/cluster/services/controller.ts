@@ -336,8 +336,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     retry(id, target) {
       const service = index().find(id);
       for (const one of service === undefined ? [] : colocated(index(), service)) {
-        const { failedOn = [], notTo = [] } = index().entry(one.id) ?? {};
-        if ([...failedOn, ...notTo].some(({ worthATry }) => worthATry !== true))
+        const { failedOn = [], notTo = [], canceled } = index().entry(one.id) ?? {};
+        if (canceled !== undefined || [...failedOn, ...notTo].some(({ worthATry }) => worthATry !== true))
           apply(one.id, { type: 'retry', target });
       }
     },

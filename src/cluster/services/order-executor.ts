@@ -215,6 +215,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
           ? undefined
           : 'the service is not recorded as migrating from this node';
       case 'migrate':
+        if (entry?.migration?.canceled !== undefined) return 'the migration was canceled';
         return mine && entry.state === 'migrating' && entry.migration?.to === target
           ? undefined
           : 'the service is not recorded as migrating from this node to that target';
@@ -239,7 +240,7 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
     else adopted.delete(id);
     // A migration that the ledger no longer records is aborted, because its target is gone. libvirt may take minutes to
     // detect that, and the service is not monitored until then.
-    if (entry.state !== 'migrating') local.breakOff(id);
+    if (entry.state !== 'migrating' || entry.migration?.canceled !== undefined) local.breakOff(id);
     // A service that this node does not own is released. It is not monitored here, so a report could otherwise still
     // show it as running after it has stopped.
     if (!mayRunOn(entry).includes(self)) local.release(id);

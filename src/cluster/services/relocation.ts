@@ -13,6 +13,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil } from '#src/resources/flapping.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
+import { canceledMove, movesPausedUntil } from '#src/resources/rules/canceled-move.ts';
 import { dependencyStopReason, frozenAbove, stopWaves } from '#src/resources/rules/dependents.ts';
 import {
   type FailbackInput,
@@ -98,9 +99,11 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return entry?.state === 'started' && !entry.frozen && deps.members.has(entry.owner);
   }
 
-  /** Whether the service is running, and no frozen dependent would block its stop. */
+  /** Whether the service is running, no move was just canceled, and no frozen dependent would block its stop. */
   function canMove(service: ServiceConfig): boolean {
-    return runs(index().entry(service.id)) && frozenAbove(index(), service.id) === undefined;
+    const entry = index().entry(service.id);
+    if (!runs(entry) || movesPausedUntil(entry, deps.clock.wall()) !== undefined) return false;
+    return frozenAbove(index(), service.id) === undefined;
   }
 
   /** Withdraws the services whose dependency is stopping. It repeats, because they may have dependents of their own. */
@@ -265,13 +268,15 @@ export function createRelocation(deps: MovingDeps): Relocation {
   function reunite(): boolean {
     return index().services.some((service) => {
       const entry = index().entry(service.id);
-      if (!runs(entry) || entry.notTo === undefined) return false;
-      const why = `kept together with ${service.id}, which failed to migrate`;
+      if (!runs(entry)) return false;
+      const isCanceled = canceledMove(entry) !== undefined;
+      if (entry.notTo === undefined && !isCanceled) return false;
+      const why = `kept together with ${service.id}, ${isCanceled ? 'whose migration was canceled' : 'which failed to migrate'}`;
       return index()
         .together(service)
         .some((other) => {
           const node = index().entry(other.id)?.owner ?? 0;
-          const isAhead = node !== entry.owner && retryAt(entry, node) !== undefined;
+          const isAhead = node !== entry.owner && (isCanceled || retryAt(entry, node) !== undefined);
           return (
             isAhead && canMove(other) && canMigrate(other) && move(other.id, { target: entry.owner, why })
           );
@@ -401,7 +406,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
         const restart = wantsStart(entry)
           ? pausedUntil(entry, entry.unsteady?.node ?? 0, placedAt)
           : undefined;
+        const paused = movesPausedUntil(entry, placedAt);
         return [
+          ...(paused !== undefined ? [paused] : []),
           ...(restart !== undefined ? [restart] : []),
           ...(failback !== undefined && failback > now ? [failback] : []),
           ...(retry !== undefined ? [retry] : []),

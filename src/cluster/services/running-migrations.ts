@@ -74,6 +74,7 @@ export function migrationWait(
     from: nodeName(owner),
     to: nodeName(migration.to),
     progress: details.join(', '),
+    isCanceled: migration.canceled !== undefined,
     since,
     until: longest === undefined ? null : since + longest,
   });

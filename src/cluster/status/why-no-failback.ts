@@ -10,6 +10,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { cancelReturns } from '#src/conditions/remedies.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { abandonedReturn } from '#src/resources/rules/home.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -112,7 +113,9 @@ function whyNoFailback(
   if (domain.nofailback) return 'the domain has nofailback set';
   if (service.autoFailback === 'off') return 'auto_failback is off';
   if (entry.targetBy === 'operator' && memberSince <= entry.since)
-    return 'an operator moved it to its current node';
+    return canceledMove(entry) === undefined
+      ? 'an operator moved it to its current node'
+      : 'an operator canceled its migration';
   return service.autoFailback === 'live' && !isLive
     ? 'auto_failback="live" only moves services that can be live-migrated'
     : undefined;

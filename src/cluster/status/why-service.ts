@@ -19,6 +19,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
+import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
@@ -288,6 +289,8 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   const by = (who: string): string => (who === '' ? 'an operator' : who);
   const facts: Why['known'][number][] = [];
   if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${by(told.who)}` });
+  const canceled = canceledMove(entry);
+  if (canceled !== undefined) facts.push({ at: canceled.at, text: `migration canceled by ${by(canceled.who)}` });
   if (entry.forcedOff !== undefined) {
     const { node, at, reason } = entry.forcedOff;
     facts.push({ at, text: `forcibly powered off on ${nameOf(node, input)}: ${reason}` });

@@ -15,6 +15,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     alerts: parts.watches.alerts.receive,
     preview: parts.preview.answer,
     service: control.service,
+    'migration-cancel': control.cancelMigration,
     explain: ({ service }) => control.explain(service),
     fence: control.fence,
     'fence-test': control.fenceTest,
@@ -30,6 +31,10 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
     'check-migration': async () => ({ faults: (await parts.connections?.refresh()) ?? [] }),
+    async 'check-cancel'({ service }) {
+      const checked = await parts.local.control(service, 'check-cancel');
+      return { objection: checked.ok ? undefined : checked.reason };
+    },
     'disk-users': ({ maxAge }) => parts.disks.answer(maxAge),
     'drbd-claim': drbd.claimed,
     'drbd-use-data': drbd.decided,

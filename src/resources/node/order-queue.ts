@@ -78,7 +78,7 @@ export interface OrderQueue {
   /** Calls `make` to create a command, or returns the promise of an equal pending command. */
   add(kind: OrderKind, make: () => Order): Promise<OrderResult>;
   finished(): void;
-  /** Interrupts a migration that is in progress. */
+  /** Interrupts a migration that is in progress or queued. */
   breakOff(reason: string): void;
   drop(): void;
   /** Whether a running or queued command can change whether the service runs. */
@@ -136,7 +136,7 @@ export function createOrderQueue(turn: (order: Order) => void, dropped: (order: 
     },
     finished,
     breakOff: (reason) => {
-      if (current?.kind === 'migrate') current.cancel.abort(reason);
+      for (const order of [current, ...queue]) if (order?.kind === 'migrate') order.cancel.abort(reason);
     },
     // `recover` is kept because this node recovers its resources regardless of the coordinator.
     drop: () => {

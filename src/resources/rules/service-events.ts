@@ -3,6 +3,7 @@ import type { Step } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type {
+  Attribution,
   Choice,
   Evacuation,
   ForcedOff,
@@ -95,6 +96,8 @@ export type PlacementEvent =
     }
   /** An operator's command ends the retry delay after failures on `target`, or on all nodes if it is 0. */
   | { readonly type: 'retry'; readonly target: number }
+  /** An operator cancels the migration that is in progress or pending. */
+  | { readonly type: 'cancel-move'; readonly request: Attribution }
   /** The move off a node in standby begins, fails or ends. */
   | { readonly type: 'evacuation'; readonly evacuation: Evacuation | undefined }
   /** Sets or clears the node that the service returns to after a standby. */

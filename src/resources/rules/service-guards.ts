@@ -100,6 +100,7 @@ export const serviceSetup = setup({
       outcome('stayed')(moment) &&
       fallsBack(moment.event.by.service) &&
       moment.context.migration?.liveOnly !== true &&
+      moment.context.migration?.canceled === undefined &&
       !moment.context.frozen &&
       // The return after a standby is not worth a restart, unless the current node is being drained too.
       (moment.context.home?.node !== moment.context.migration?.to || moment.context.evacuation !== undefined),

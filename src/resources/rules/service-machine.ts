@@ -195,6 +195,7 @@ export const serviceMachine = serviceSetup.createMachine({
         disable: stopNow,
         restart: stopNow,
         relocate: stopNow,
+        'cancel-move': { actions: [set(update.moveCanceled)] },
         migrate: {
           guard: 'mayMigrate',
           target: 'migrating',
@@ -210,6 +211,7 @@ export const serviceMachine = serviceSetup.createMachine({
     /** Either the owner or the target may be running the service. Only probing both nodes shows which one is. */
     migrating: {
       on: {
+        'cancel-move': { actions: [set(update.migrationCanceled)] },
         migrated: [
           { guard: 'moved', target: 'started', actions: [set(update.moved)] },
           {
@@ -381,6 +383,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     frozenBy,
     told,
     forcedOff,
+    canceled,
     evacuation,
     home,
     resumes,
@@ -395,6 +398,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
     ...(frozenBy !== undefined && frozen && { frozenBy }),
     ...(told !== undefined && { told }),
     ...(forcedOff !== undefined && { forcedOff }),
+    ...(runs && canceled?.node === owner && { canceled }),
     ...(evacuation !== undefined && { evacuation }),
     ...(home !== undefined && state !== 'disabled' && !held && { home }),
     ...(resumes !== undefined && target !== 0 && !runs && { resumes }),

@@ -3,6 +3,7 @@
  * function takes the current entry and returns the fields that change.
  */
 
+import { by as byWhom } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
@@ -120,6 +121,19 @@ export function migrating(_: Context, event: EventOf<'migrate'>): Patch {
   return { migration: { to, by, since: event.by.now, why, ...(liveOnly && { liveOnly }) }, why };
 }
 
+/** The service is treated as placed by the operator, which prevents failback and the return after a standby. */
+export function moveCanceled(
+  { owner }: Context,
+  { request }: Pick<EventOf<'cancel-move'>, 'request'>,
+): Patch {
+  return { canceled: { ...request, node: owner }, targetBy: 'operator', home: undefined };
+}
+
+/** Nothing else changes until the outcome is known, because the migration may still complete. */
+export function migrationCanceled({ migration }: Context, { request }: EventOf<'cancel-move'>): Patch {
+  return { migration: migration && { ...migration, canceled: migration.canceled ?? request } };
+}
+
 export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
   return {
     ...worksOn(entry, event.to),
@@ -138,6 +152,13 @@ export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
 
 /** The service stays on its owner, and failback temporarily avoids the target of the failed migration. */
 export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
+  const canceled = entry.migration?.canceled;
+  if (canceled !== undefined)
+    return {
+      ...moveCanceled(entry, { request: { ...canceled, at: event.by.now } }),
+      migration: undefined,
+      why: `migration to ${name(event, event.to)} canceled${byWhom(canceled.who)}`,
+    };
   const text = `migration to ${name(event, event.to)} ${event.outcome === 'interrupted' ? 'aborted' : 'failed'}`;
   const notTo =
     event.outcome === 'interrupted'
@@ -250,7 +271,7 @@ function worthATry(failures: readonly Failure[], but: number): readonly Failure[
 export function retried({ failedOn, notTo }: Context, { target }: EventOf<'retry'>): Patch {
   const retry = (failure: Failure): Failure =>
     target === 0 || failure.node === target ? { ...failure, worthATry: true } : failure;
-  return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry) };
+  return { failedOn: failedOn.map(retry), notTo: notTo?.map(retry), canceled: undefined };
 }
 
 export function evacuating(_: Context, { evacuation }: EventOf<'evacuation'>): Patch {

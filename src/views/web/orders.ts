@@ -14,6 +14,7 @@ import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 export type Order =
   | { readonly kind: 'service'; readonly command: Omit<ServiceCommand, 'who'> }
   | { readonly kind: 'move'; readonly service: string; readonly node: string | undefined }
+  | { readonly kind: 'cancel-migration'; readonly service: string }
   | { readonly kind: 'restrict'; readonly command: Omit<RestrictCommand, 'who'> }
   | {
       readonly kind: 'fence';
@@ -54,8 +55,9 @@ function read(name: string, args: readonly string[], options: Set<string>): Orde
   if (service !== undefined) {
     const [verb, , takesNode] = service;
     if (first === undefined || (second !== undefined && !takesNode)) return undefined;
-    if (verb === 'migrate' && second === undefined) return undefined;
     const id = first.includes(':') ? first : `service:${first}`;
+    if (verb === 'migrate' && second === undefined)
+      return options.delete('--cancel') ? { kind: 'cancel-migration', service: id } : undefined;
     const arg = verb === 'disable' && options.delete('--although-unclear') ? { althoughUnclear: true } : {};
     return {
       kind: 'service',

@@ -144,7 +144,7 @@ describe('migrate', () => {
       const wait = status.waits.find(({ what }) => what.startsWith(`${ID} is migrating from node1 to node2`));
       expect(wait?.what).toContain('0 %');
       expect(wait?.until).toBeGreaterThan(shown.since);
-      expect(wait?.ends).toContain(`picket stop ${ID}`);
+      expect(wait?.ends).toContain(`picket migrate --cancel ${ID}`);
     }
     await asked(world, done);
     expect(serviceOn(world, 3, ID)).not.toHaveProperty('migration');

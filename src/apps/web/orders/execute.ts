@@ -70,6 +70,8 @@ function send(client: ControlClient, order: ResolvedOrder, who: string): Promise
   switch (order.kind) {
     case 'service':
       return client.service({ ...order.command, who });
+    case 'cancel-migration':
+      return client.cancelMigration({ service: order.service, who });
     case 'restrict':
       return client.restrict({ ...order.command, who });
     case 'fence':
@@ -96,6 +98,7 @@ function send(client: ControlClient, order: ResolvedOrder, who: string): Promise
 /** Returns the service or node that the command applies to; empty if it applies to the whole cluster. */
 export function subjectOf(order: ResolvedOrder): string {
   if (order.kind === 'service') return order.command.service;
+  if (order.kind === 'cancel-migration') return order.service;
   if ('command' in order) return order.command.node ?? '';
   return 'node' in order ? order.node : '';
 }

@@ -69,6 +69,7 @@ export async function questionFor(
       };
     }
     case 'fence-test':
+    case 'cancel-migration':
     case 'cancel-reboot':
     case 'cancel-shutdown':
       return undefined;

@@ -1,0 +1,132 @@
+/**
+ * Executes `picket migrate --cancel` on the coordinator. The cancellation is only a mark in the service's entry, on which
+ * the source aborts the transfer. The usual probes of both nodes then determine where the guest runs, so a cancellation
+ * that races with the completion or with a crash is as safe as a failed migration.
+ */
+
+import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
+import type { ResultCode } from '#src/api/types/result-code.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { inState } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { noSuchService, serviceId } from '#src/config/no-service.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { canceledMove } from '#src/resources/rules/canceled-move.ts';
+import { awayFrom } from '#src/resources/rules/home.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { type CommandQueue, VIEW_CHANGED } from './queue.ts';
+import type { ServiceCommands } from './service-commands.ts';
+
+export interface CancelMigrationDeps extends Pick<NodeContext, 'clock' | 'nodeName'> {
+  readonly coordinator: Coordinator;
+  readonly rpc: Pick<ClusterRpc, 'ask'>;
+  readonly leaving: () => ReadonlySet<NodeId>;
+  readonly commands: Pick<ServiceCommands, 'wait' | 'check'>;
+  readonly queue: Pick<CommandQueue, 'cancelMigrations'>;
+}
+
+export async function cancelMigration(
+  deps: CancelMigrationDeps,
+  { service: name, who = '' }: CancelMigrationCommand,
+): Promise<CommandResult> {
+  const { services } = deps.coordinator;
+  const id = serviceId(name);
+  const source = services.entry(id)?.state === 'migrating' ? services.entry(id)?.owner : undefined;
+  const refusal = source === undefined ? undefined : await askSource(deps, id, source);
+  if (refusal !== undefined) return refusal;
+  const [service, entry] = [services.index.find(id), services.entry(id)];
+  if (service === undefined || entry === undefined)
+    return result('NOSERVICE', noSuchService(id, services.index.services));
+  const from = source ?? entry.owner;
+  const hadCommand = deps.queue.cancelMigrations(id, `migrate --cancel ${id}${who === '' ? '' : ` (${who})`}`);
+  deps.commands.check();
+  if (entry.owner !== from) return tooLate(deps, id, entry);
+  if (entry.state !== 'migrating' && !isPending(deps, service, entry) && !(hadCommand && entry.state === 'started'))
+    return reply(deps, id, 'INVAL', `${id} is not migrating; it ${whereIs(deps, entry)}`);
+  const need = mustLeave(deps, from);
+  if (need !== undefined) return refuse(deps, id, 'FAIL', advise`${need}`);
+
+  const group = [service, ...services.index.together(service)].flatMap((one) =>
+    services.entry(one.id)?.owner === from ? one.id : [],
+  );
+  const request = { who, at: deps.clock.wall() };
+  for (const each of group) services.apply(each, { type: 'cancel-move', request });
+  services.evaluate();
+  const outcome = await deps.commands.wait(
+    () => (group.some((each) => isUnsettled(deps, each)) ? undefined : outcomeOf(deps, id, from)),
+    () => reply(deps, id, 'AGAIN', advise`${id}: the migration is still being canceled; see ${picket('status')}`),
+  );
+  // A command is done only when every member has stored its result (S8).
+  const committed = await Promise.all(group.map(services.committed));
+  return committed.includes(false) ? result('AGAIN', VIEW_CHANGED) : outcome;
+}
+
+/** Returns the refusal if the source cannot abort the migration. */
+async function askSource(
+  deps: CancelMigrationDeps,
+  id: string,
+  source: NodeId,
+): Promise<CommandResult | undefined> {
+  const answer = await deps.rpc.ask(source, 'check-cancel', { service: id });
+  if (!(answer instanceof Error))
+    return answer.objection === undefined ? undefined : refuse(deps, id, 'FAIL', advise`${answer.objection}`);
+  const name = deps.nodeName(source);
+  return answer.kind === 'too-old'
+    ? refuse(deps, id, 'FAIL', advise`${name} ${answer.clause}. Run virsh domjobabort for the guest on ${name}`)
+    : refuse(deps, id, 'AGAIN', advise`${name} ${answer.clause}`);
+}
+
+/** Whether a drain or the return after a standby is going to migrate the guest, or was until an earlier cancellation. */
+function isPending({ coordinator }: CancelMigrationDeps, service: ServiceConfig, entry: ServiceEntry): boolean {
+  if (entry.state !== 'started' || !coordinator.services.migratable(service).can) return false;
+  const isDrained = coordinator.directives.standby(entry.owner) !== undefined;
+  return isDrained || awayFrom(entry) !== undefined || canceledMove(entry) !== undefined;
+}
+
+/** Why the guest cannot keep running on the node. */
+function mustLeave({ coordinator, leaving, nodeName }: CancelMigrationDeps, node: NodeId): string | undefined {
+  if (leaving().has(node)) return `${nodeName(node)} is leaving the cluster, so the guest cannot stay there`;
+  const needsReset = coordinator.directives.standby(node)?.reboot?.reset !== undefined;
+  return needsReset ? `${nodeName(node)} must be reset, so the guest cannot stay there` : undefined;
+}
+
+/** A doubt remains until the target has released the guest's disks, so that only one node is Primary (S5). */
+function isUnsettled({ coordinator: { services } }: CancelMigrationDeps, id: string): boolean {
+  return services.entry(id)?.state === 'migrating' || services.inDoubt(id);
+}
+
+function outcomeOf(deps: CancelMigrationDeps, id: string, from: NodeId): CommandResult {
+  const { services, directives } = deps.coordinator;
+  const entry = services.entry(id);
+  if (entry === undefined) return result('NOSERVICE', noSuchService(id, services.index.services));
+  if (entry.state !== 'started')
+    return reply(deps, id, 'FAIL', `${id} ${whereIs(deps, entry)} after its migration: ${entry.why}`);
+  if (entry.owner !== from) return tooLate(deps, id, entry);
+  const name = deps.nodeName(from);
+  const done = `${id} keeps running on ${name}; its migration was canceled`;
+  const standby = directives.standby(from);
+  if (standby === undefined || standby.reboot !== undefined) return reply(deps, id, 'SUCCESS', done);
+  return reply(deps, id, 'SUCCESS', advise`${done}. ${name} remains in standby. To move the guest after all, run: ${picket('standby', name)}`);
+}
+
+function tooLate(deps: CancelMigrationDeps, id: string, entry: ServiceEntry): CommandResult {
+  return refuse(deps, id, 'FAIL', advise`it has already completed, and the guest ${whereIs(deps, entry)}`);
+}
+
+function whereIs({ nodeName }: CancelMigrationDeps, { state, owner }: ServiceEntry): string {
+  return `${inState(state === 'started' ? 'running' : state)}${owner === 0 ? '' : ` on ${nodeName(owner)}`}`;
+}
+
+function refuse(deps: CancelMigrationDeps, id: string, code: ResultCode, cause: Advice): CommandResult {
+  return reply(deps, id, code, advise`${id}: cannot cancel the migration: ${cause}`);
+}
+
+function reply(deps: CancelMigrationDeps, id: string, code: ResultCode, message: string | Advice): CommandResult {
+  const owner = deps.coordinator.services.entry(id)?.owner ?? 0;
+  return { ...result(code, message), owner: owner === 0 ? null : deps.nodeName(owner) };
+}
