@@ -383,8 +383,8 @@ export const WAITS = {
     severity: 'warning',
     area: 'services',
     meaning: 'Services are moving off a node in standby.',
-    render: ({ node, ids }: Named<'node'> & { ids: readonly string[] }) => ({
-      summary: `${node} is in standby; waiting for ${ids.join(', ')} to move`,
+    render: ({ node, ids, left }: Named<'node'> & { ids: readonly string[]; left?: string | undefined }) => ({
+      summary: `${node} is in standby; waiting for ${ids.join(', ')} to move${left === undefined ? '' : `; expected time left: ${left}`}`,
       ends: [
         advise`all its services run on other nodes. To cancel the standby, run: ${picket('online', node)}`,
       ],
@@ -659,7 +659,7 @@ export const WAITS = {
       return {
         summary: `${service} is migrating from ${from} to ${to}${progress === '' ? '' : `: ${progress}`}`,
         ends: [
-          advise`the guest runs on ${to}, or stays on ${from} if the migration fails. To keep it on ${from}, run: ${picket('migrate', '--cancel', service)}`,
+          advise`the guest runs on ${to}, or stays on ${from} if the migration fails. ${picket('migrate', '--cancel', service)} keeps it running on ${from}, and ${picket('stop', service)} stops it`,
         ],
       };
     },

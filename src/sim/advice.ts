@@ -119,6 +119,7 @@ function parseCommand(
   node: number,
   [subcommand = '', ...rest]: readonly string[],
 ): Typed | undefined {
+  if (rest.includes('--cancel')) return undefined;
   const [first = '', second] = rest.filter((one) => !one.startsWith('-'));
   const verb = SERVICE_VERBS.find((one) => one === subcommand);
   if (verb !== undefined)

@@ -1,4 +1,5 @@
 /** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
+import { estimateText } from '#src/api/estimate-text.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
 import { oneLine } from '#src/config/safe-text.ts';
@@ -7,9 +8,10 @@ export function rebootPlanText({ nodes, warnings }: PlanResult): string {
   return [...nodes.flatMap(nodeLines), ...warnings.map(oneLine)].join('\n');
 }
 
-function nodeLines({ node, migrate, restart, stop }: NodePlan): readonly string[] {
+function nodeLines({ node, migrate, restart, stop, estimate }: NodePlan): readonly string[] {
   const groups = {
     'Migrate live': migrate,
+    'Time to migrate': estimate === undefined ? [] : [estimateText(estimate)],
     'Restart on another node': restart,
     'Down until the node is back': stop,
   };

@@ -37,6 +37,22 @@ test('a dry run and a missing confirmation only show the plan', async () => {
   expect(powerLosses(world)).toEqual([0, 0]);
 });
 
+test('migrate --cancel aborts a reboot that is migrating the guest', async () => {
+  const world = await guestOnEachNode();
+  world.apply({ kind: 'behave', service: 'service:a', node: 1, operation: 'migrate', manner: 'hang' });
+  expect(await picket(world, 'migrate --cancel a node2')).toMatchObject({ code: 2 });
+  expect(await picket(world, 'migrate --cancel a')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('service:a is not migrating'),
+  });
+  await picket(world, 'reboot node1 --no-wait');
+  expect(await picket(world, 'migrate --cancel a')).toMatchObject({
+    code: 0,
+    stdout: 'service:a keeps running on node1; its migration was canceled\n',
+  });
+  expect(places(world)).toBe('1 2');
+});
+
 test.each([
   ['drill node1 --yes', /^node1 passed the drill: fence method power powered it off in [\d.]+ s/],
   ['reboot node1', /service:a is running on node1\n$/],

@@ -44,6 +44,7 @@ test('every response matches its schema', async () => {
 
   await check(200, '/v1/services/a/freeze', { who });
   await check(409, '/v1/services/a/restart', { who });
+  await check(409, '/v1/services/a/migration/cancel', { who });
   await check(200, '/v1/services/a/explain');
   await check(200, '/v1/why/a');
   await check(200, '/v1/lock', { who });

@@ -72,6 +72,24 @@ async function inProgress(name: string, to: string): Promise<void> {
   await until(`the copy on ${to}`, check, 40_000, undefined, 50);
 }
 
+test.skipIf(missing)('a canceled migration leaves the guest running on the only Primary', async () => {
+  await hosts.guest('g2').ticks();
+  const moving = migrate('g2', 'n2');
+  await inProgress('g2', 'n2');
+  const control = await hosts.control('n2');
+  expect(await control.cancelMigration({ service: 'service:g2', who: 'root' })).toMatchObject({ code: 'SUCCESS', owner: 'n1' });
+  expect((await moving).message).toContain('migration to n2 canceled by root');
+  await closed('g2', 'n1');
+  expect((await hosts.libvirt.virsh('n2', 'list', '--name')).stdout).not.toContain('g2');
+  await hosts.guest('g2').ticks();
+  expect(hosts.watch.places('g2')).toEqual(['n1']);
+  expect(await hosts.boots('g2')).toBe(1);
+  expect((await control.status()).services.find(({ id }) => id === 'service:g2')?.notTo).toBeUndefined();
+  const { nodes } = await control.reboots.plan({ node: 'n1' });
+  expect(nodes[0]?.estimate?.duration).toBeGreaterThanOrEqual(6_000);
+  await hosts.neverTwice();
+});
+
 test.skipIf(missing).each(['n1', 'n2'])(
   'the daemon on %s is killed during a migration from n1 to n2: one copy runs, and no node is fenced',
   async (node) => {

@@ -1,6 +1,7 @@
 /** Reboot plans, rolling reboots and fencing drills. */
 import { nodeName, operatorName, result, stay } from './commands.ts';
-import { count, type Fields, flag, type Infer, list, object, optional, text } from './schema.ts';
+import { count, described, type Fields, flag, type Infer, list, object, optional, text } from './schema.ts';
+import { MigrationEstimate } from './status.ts';
 
 const common = {
   who: optional(operatorName),
@@ -31,6 +32,7 @@ export const NodePlan = object({
   migrate: list(text(), 'Guests that migrate live'),
   restart: list(text(), 'Services that are stopped, and started on another node'),
   stop: list(text(), "Services that are down until the node is back, including the node's own instances"),
+  estimate: optional(described(MigrationEstimate, 'Absent if no guest of a known size migrates')),
 });
 
 export type PlanResult = Infer<typeof PlanResult>;

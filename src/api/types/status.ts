@@ -158,12 +158,21 @@ export const NodeHealth = object({
   why: text(),
 });
 
+export type MigrationEstimate = Infer<typeof MigrationEstimate>;
+export const MigrationEstimate = object({
+  duration: duration('Expected time to transfer the memory once'),
+  memoryMiB: number('Configured memory that has yet to be transferred'),
+  bandwidthMiBps: number('Average usable bandwidth in MiB/s'),
+  assumedLinkMbps: optional(number('Assumed speed of the link in Mbit/s; absent if the speed is known')),
+});
+
 const sizes = (description: string) => described(v.record(v.string(), number()), description);
 export const nodeMemory = object({
   capacityMiB: optional(number('Memory for managed guests, without huge pages; absent if unknown')),
   hugePagesMiB: optional(number('Huge pages for managed guests')),
   needs: sizes('MiB that each service with guests needs, by service ID; 0 if unknown'),
   hugePageNeeds: optional(sizes('The part of `needs` that is backed by huge pages')),
+  migrationMiBps: optional(number('Bandwidth for all migrations off the node in MiB/s; absent if unknown')),
 });
 
 export type NodeStatus = Infer<typeof NodeStatus>;
@@ -185,6 +194,7 @@ export const NodeStatus = object({
   memory: optional(described(nodeMemory, 'Last reported figures; only in a cluster with guests')),
   watchdog: optional(WatchdogStatus),
   standby: optional(described(Said, 'The node accepts no services and moves its own away')),
+  drainEstimate: optional(described(MigrationEstimate, 'The migrations that remain during a standby')),
   reboot: optional(RebootStatus),
   drill: optional(
     described(

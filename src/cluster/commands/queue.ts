@@ -155,7 +155,7 @@ function endOf(id: string, verb: ServiceVerb): Advice {
     case 'relocate':
       return advise`${id} is running, or no node can run it; ${picket('disable', id)} interrupts the command`;
     case 'migrate':
-      return advise`${id} runs only on the target node, or stays on the source node; ${picket('migrate', '--cancel', id)} interrupts the command`;
+      return advise`${id} runs only on the target node, or stays on the source node; ${picket('stop', id)} interrupts the command`;
     case 'disable':
     case 'stop':
       return advise`${id} has stopped, or fails to stop`;

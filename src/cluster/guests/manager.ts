@@ -16,7 +16,10 @@ import {
 } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
-import type { ResourceConfig } from '#src/config/model.ts';
+import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import type { NodeMemory } from '#src/resources/rules/memory.ts';
+import { createLinkBudget } from './link-budget.ts';
+import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
@@ -167,8 +170,16 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     sendReport: (report) => deps.rpc().sendReport(report),
     measure: async (active) =>
       node.measureMemory?.(active) ??
-      (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : meter(guestsOf(active))),
+      (state === undefined || guestsOf(active).size === 0 ? { needs: {} } : measure(active)),
   });
+  const linkBudget = createLinkBudget(node.ports);
+  async function measure(active: ClusterConfig): Promise<NodeMemory> {
+    const guests = guestsOf(active);
+    const targets = active.nodes.flatMap(({ id }) => (id === self.id ? [] : (migrationTarget(active, id, deps.membership().peer(id)) ?? [])));
+    const resources = [...guests.values()].map(({ resource }) => resource);
+    const [figures, migrationMiBps] = await Promise.all([meter(guests), linkBudget(resources, targets, JSON.stringify(epoch()))]);
+    return { ...figures, ...(migrationMiBps !== undefined && { migrationMiBps }) };
+  }
   const networks = createGuestNetworks({ ports, guests: kept, definitionOf });
   const warn = createGuestWarnings({ ...deps, standby });
   const synchronizer = createSynchronizer({

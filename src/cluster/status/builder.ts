@@ -3,7 +3,6 @@
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationKind } from '#src/api/types/in-progress.ts';
 import type {
-  MigrationProgressStatus,
   NodeHealth,
   NodeStatus,
   ServiceStatus,
@@ -46,6 +45,7 @@ import {
   restrictionWarnings,
   standbyField,
 } from './directives.ts';
+import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
 import { asLastKnown, lastChange } from './last-known.ts';
@@ -65,6 +65,7 @@ import { publishedByPeers } from './warnings.ts';
 
 export interface StatusInput
   extends StartUpInput,
+    Pick<DrainEstimateInput, 'progress' | 'canMigrate'>,
     Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'configFile'> {
   readonly version: string;
   readonly configDigest?: string;
@@ -76,8 +77,6 @@ export interface StatusInput
   readonly quorum: { readonly quorate: boolean; readonly reason: string };
   /** The links that this node cannot use yet, with the reasons. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** The progress of a migration that began at `since` (wall-clock ms); undefined while it is unknown. */
-  readonly progress?: (service: string, since: Millis) => MigrationProgressStatus | undefined;
   /** The migration timeout of a service; undefined if the service cannot migrate. */
   readonly longest?: (service: ServiceConfig) => Millis | undefined;
   /** The nodes that are restarting their daemon. Times are wall-clock ms. */
@@ -295,6 +294,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
       ...(!up && !half && !deaf && { silent: true as const }),
     };
   });
+  const estimate = drainEstimate(input, node.id);
   return {
     id: node.id,
     name: node.name,
@@ -305,6 +305,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     since: record.since === 0 ? now : record.since,
     ...offlineReason(node, input),
     ...standbyField(ledger, node.id),
+    ...(estimate && { drainEstimate: estimate }),
     ...finishingDrillField(ledger, node),
     ...drillField(ledger, node),
     ...healthField(input, node.id),

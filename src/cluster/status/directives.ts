@@ -1,5 +1,6 @@
 /** The directives in the status: who issued them and when, and what they are blocking. */
 
+import { estimateText } from '#src/api/estimate-text.ts';
 import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
   type DirectiveRecord,
@@ -13,22 +14,17 @@ import {
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
-import type { Left } from '#src/cluster/services/drain.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
+import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
 
-export interface DirectiveStatusInput {
-  readonly config: ClusterConfig;
-  readonly ledger: Ledger;
+export interface DirectiveStatusInput extends DrainEstimateInput {
   readonly self?: NodeId;
   /** The boot ID of this host. */
   readonly boot?: string;
-  /** The services that remain on a node in standby; undefined except on the coordinator. */
-  readonly left?: ((node: NodeId) => Left) | undefined;
 }
 
 /** Each field is absent unless its directive is active. */
@@ -124,15 +120,17 @@ function standbyWaits(
   node: NodeId,
   name: string,
   { since }: DirectiveRecord,
-  { config, ledger, left }: DirectiveStatusInput,
+  input: DirectiveStatusInput,
 ): readonly Condition[] {
+  const { config, ledger, left } = input;
+  const estimate = drainEstimate(input, node);
   // Only the coordinator can determine which services can move. Other members list all that remain.
   const remaining = config.services.filter(
     ({ id, only }) => only !== node && serviceEntry(ledger, id)?.owner === node,
   );
   const { moving, stays } = left?.(node) ?? { moving: remaining.map(({ id }) => id), stays: [] };
   return [
-    ...(moving.length === 0 ? [] : [condition('standby.draining', { node: name, ids: moving, since })]),
+    ...(moving.length === 0 ? [] : [condition('standby.draining', { node: name, ids: moving, since, left: estimate && estimateText(estimate) })]),
     ...stays.map(({ service, why, ends }) =>
       condition('standby.blocked', { node: name, id: service, cause: why, end: ends, since }),
     ),

@@ -67,6 +67,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     },
     stopWaits: state.coordinator?.services.stopWaits,
     left: state.coordinator?.drain.left,
+    canMigrate: (service) => migratable(service, node.agents).can,
     witness: parts.quorum.witness(),
     watchdog: parts.quorum.watchdog?.status(),
     ledger: agreement.ledger,

@@ -17,6 +17,8 @@ export interface NodeMemory {
   readonly needs: Readonly<Record<string, number>>;
   /** The part of each need that is backed by huge pages. */
   readonly hugePageNeeds?: Readonly<Record<string, number>>;
+  /** The MiB/s that all migrations off the node may use together, if the speed of their link is known. */
+  readonly migrationMiBps?: number;
 }
 
 export interface MemoryShortage {

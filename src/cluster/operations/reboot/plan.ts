@@ -3,10 +3,12 @@ import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
+import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import { firstOf, inState } from '#src/conditions/format.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -63,7 +65,8 @@ export function nodePlan(context: RebootContext, node: NodeId, stop = false): No
     return stop || fallsBack(service) ? 'restart' : 'stay';
   });
   const ids = (group: keyof typeof groups): readonly string[] => groups[group]?.map(({ id }) => id) ?? [];
-  return { node: nodeName(node), migrate: ids('migrate'), restart: ids('restart'), stop: ids('stop') };
+  const estimate = estimateMigrations(groups.migrate ?? [], memoryOf(context.ledger(), node));
+  return { node: nodeName(node), migrate: ids('migrate'), restart: ids('restart'), stop: ids('stop'), ...(estimate && { estimate }) };
 }
 
 /** Why `picket reboot` would refuse the node. */

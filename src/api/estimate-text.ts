@@ -1,0 +1,14 @@
+/** Formats the expected duration of migrations, for plans and for the status. */
+import { duration } from '#src/config/elapsed-time.ts';
+import { memoryText } from '#src/resources/rules/memory.ts';
+import type { MigrationEstimate } from './types/status.ts';
+
+/** `about 11 min (64 GiB at 101 MiB/s)`, with the assumption if there is one. */
+export function estimateText(estimate: MigrationEstimate): string {
+  const { memoryMiB, bandwidthMiBps, assumedLinkMbps } = estimate;
+  const assumption =
+    assumedLinkMbps === undefined
+      ? ''
+      : `; the link's speed is unknown, so ${assumedLinkMbps / 1_000} Gbit/s is assumed`;
+  return `about ${duration(estimate.duration)} (${memoryText(memoryMiB)} at ${bandwidthMiBps} MiB/s${assumption})`;
+}

@@ -1,0 +1,40 @@
+/** The time that the migrations off a node in standby still need, as every member shows it. */
+import type { MigrationEstimate, MigrationProgressStatus } from '#src/api/types/status.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Left } from '#src/cluster/services/drain.ts';
+import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { canceledMove } from '#src/resources/rules/canceled-move.ts';
+
+export interface DrainEstimateInput {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  /** The services that remain on a node in standby; undefined except on the coordinator. */
+  readonly left?: ((node: NodeId) => Left) | undefined;
+  /** The progress of a migration that began at `since` (wall-clock ms); undefined while it is unknown. */
+  readonly progress?: (service: string, since: Millis) => MigrationProgressStatus | undefined;
+  readonly canMigrate?: (service: ServiceConfig) => boolean;
+}
+
+export function drainEstimate(
+  { config, ledger, left, progress, canMigrate }: DrainEstimateInput,
+  node: NodeId,
+): MigrationEstimate | undefined {
+  const memory = standbyDirective(ledger, node) && memoryOf(ledger, node);
+  if (memory === undefined) return undefined;
+  const moving = left?.(node).moving;
+  const guests = config.services.filter((service) => {
+    const entry = serviceEntry(ledger, service.id);
+    if (entry?.owner !== node || canMigrate?.(service) !== true || moving?.includes(service.id) === false) return false;
+    if (entry.state === 'migrating') return entry.migration?.canceled === undefined;
+    return entry.state === 'started' && !entry.frozen && canceledMove(entry) === undefined;
+  });
+  return estimateMigrations(guests, memory, (id) => {
+    const migration = serviceEntry(ledger, id)?.migration;
+    return (migration && progress?.(id, migration.since)?.percent) ?? 0;
+  });
+}
