@@ -14,7 +14,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'libvirt/': ['host/ports.ts', 'host/changed-host-key.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
   'wire/': [...BASE, 'config/'],
-  'agents/': [...BASE, 'config/', 'libvirt/'],
+  'agents/': [...BASE, 'host/link-speed.ts', 'config/', 'libvirt/'],
   'membership/': CORE,
   'fencing/': CORE,
   'fencing/agents/': [...CORE, 'fencing/drivers/'],

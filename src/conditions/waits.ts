@@ -650,7 +650,13 @@ export const WAITS = {
     severity: 'info',
     area: 'services',
     meaning: 'A live migration is in progress.',
-    render({ service, from, to, progress, isCanceled }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean }) {
+    render({
+      service,
+      from,
+      to,
+      progress,
+      isCanceled,
+    }: Named<'service' | 'from' | 'to' | 'progress'> & { isCanceled: boolean }) {
       if (isCanceled)
         return {
           summary: `the migration of ${service} from ${from} to ${to} is being canceled`,

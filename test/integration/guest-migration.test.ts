@@ -125,6 +125,9 @@ thoroughTest(
       await fixture.agent('n2').monitor(await operation('n2'), 10),
     ];
     expect(results.map(({ status }) => status)).toEqual(['unknown', 'degraded']);
+    const checkCancel = async () =>
+      fixture.agent('n1').migration.control(await operation('n1'), 'check-cancel');
+    expect(await checkCancel()).toMatchObject({ ok: false, reason: expect.stringContaining('post-copy') });
     expect(await fixture.agent('n1').start(await operation('n1'))).toMatchObject({ ok: false });
     expect(await fixture.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
     expect(await end).toEqual({ ok: true });
@@ -132,6 +135,7 @@ thoroughTest(
       expect.stringMatching(/^running on the target/),
     );
     expect([await state('n1'), await state('n2')]).toEqual(['shut off (migrated)', 'running (migrated)']);
+    expect(await checkCancel()).toMatchObject({ ok: false, reason: expect.stringContaining('already left') });
     await guest.ticks();
     expect((await guest.console()).filter(({ word }) => word === 'UP')).toHaveLength(1);
   },

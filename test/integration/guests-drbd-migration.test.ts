@@ -77,7 +77,10 @@ test.skipIf(missing)('a canceled migration leaves the guest running on the only 
   const moving = migrate('g2', 'n2');
   await inProgress('g2', 'n2');
   const control = await hosts.control('n2');
-  expect(await control.cancelMigration({ service: 'service:g2', who: 'root' })).toMatchObject({ code: 'SUCCESS', owner: 'n1' });
+  expect(await control.cancelMigration({ service: 'service:g2', who: 'root' })).toMatchObject({
+    code: 'SUCCESS',
+    owner: 'n1',
+  });
   expect((await moving).message).toContain('migration to n2 canceled by root');
   await closed('g2', 'n1');
   expect((await hosts.libvirt.virsh('n2', 'list', '--name')).stdout).not.toContain('g2');

@@ -159,6 +159,14 @@ test("a command runs in the background under the link owner's name, and its resu
   ]);
 });
 
+test('a migration is canceled without a confirmation', async () => {
+  const site = await openPage();
+  const cookie = await site.cookie('command');
+  await site.post('/orders', { words: ['picket', 'migrate', '--cancel', 'vm:guest1'] }, cookie);
+  await site.live(cookie, (live) => live.orders[0]?.state === 'done');
+  expect(site.cluster.received).toEqual([{ kind: 'cancel-migration', service: 'vm:guest1', who: 'erika' }]);
+});
+
 test('a selection requires a confirmation, migrates guests, and reports each failure', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');

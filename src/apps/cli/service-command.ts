@@ -63,11 +63,13 @@ export async function serviceCommand(
   const override = althoughUnclear === true ? { althoughUnclear } : {};
   const place = command.node === undefined ? {} : { node: await nodeAsNamed(client, command.node) };
   const request = (service: string): Promise<CommandResult> =>
-    cancel === true ? client.cancelMigration({ service, who: user() }) : execute(
-      client,
-      { ...command, ...place, ...override, service, who: user() },
-      json === true || quiet === true,
-    );
+    cancel === true
+      ? client.cancelMigration({ service, who: user() })
+      : execute(
+          client,
+          { ...command, ...place, ...override, service, who: user() },
+          json === true || quiet === true,
+        );
   const { service: name, verb } = command;
   const id = name.includes(':') ? name : `service:${name}`;
   const result = await request(id);

@@ -43,10 +43,17 @@ export async function cancelMigration(
   if (service === undefined || entry === undefined)
     return result('NOSERVICE', noSuchService(id, services.index.services));
   const from = source ?? entry.owner;
-  const hadCommand = deps.queue.cancelMigrations(id, `migrate --cancel ${id}${who === '' ? '' : ` (${who})`}`);
+  const hadCommand = deps.queue.cancelMigrations(
+    id,
+    `migrate --cancel ${id}${who === '' ? '' : ` (${who})`}`,
+  );
   deps.commands.check();
   if (entry.owner !== from) return tooLate(deps, id, entry);
-  if (entry.state !== 'migrating' && !isPending(deps, service, entry) && !(hadCommand && entry.state === 'started'))
+  if (
+    entry.state !== 'migrating' &&
+    !isPending(deps, service, entry) &&
+    !(hadCommand && entry.state === 'started')
+  )
     return reply(deps, id, 'INVAL', `${id} is not migrating; it ${whereIs(deps, entry)}`);
   const need = mustLeave(deps, from);
   if (need !== undefined) return refuse(deps, id, 'FAIL', advise`${need}`);
@@ -59,7 +66,8 @@ export async function cancelMigration(
   services.evaluate();
   const outcome = await deps.commands.wait(
     () => (group.some((each) => isUnsettled(deps, each)) ? undefined : outcomeOf(deps, id, from)),
-    () => reply(deps, id, 'AGAIN', advise`${id}: the migration is still being canceled; see ${picket('status')}`),
+    () =>
+      reply(deps, id, 'AGAIN', advise`${id}: the migration is still being canceled; see ${picket('status')}`),
   );
   // A command is done only when every member has stored its result (S8).
   const committed = await Promise.all(group.map(services.committed));
@@ -77,19 +85,31 @@ async function askSource(
     return answer.objection === undefined ? undefined : refuse(deps, id, 'FAIL', advise`${answer.objection}`);
   const name = deps.nodeName(source);
   return answer.kind === 'too-old'
-    ? refuse(deps, id, 'FAIL', advise`${name} ${answer.clause}. Run virsh domjobabort for the guest on ${name}`)
+    ? refuse(
+        deps,
+        id,
+        'FAIL',
+        advise`${name} ${answer.clause}. Run virsh domjobabort for the guest on ${name}`,
+      )
     : refuse(deps, id, 'AGAIN', advise`${name} ${answer.clause}`);
 }
 
 /** Whether a drain or the return after a standby is going to migrate the guest, or was until an earlier cancellation. */
-function isPending({ coordinator }: CancelMigrationDeps, service: ServiceConfig, entry: ServiceEntry): boolean {
+function isPending(
+  { coordinator }: CancelMigrationDeps,
+  service: ServiceConfig,
+  entry: ServiceEntry,
+): boolean {
   if (entry.state !== 'started' || !coordinator.services.migratable(service).can) return false;
   const isDrained = coordinator.directives.standby(entry.owner) !== undefined;
   return isDrained || awayFrom(entry) !== undefined || canceledMove(entry) !== undefined;
 }
 
 /** Why the guest cannot keep running on the node. */
-function mustLeave({ coordinator, leaving, nodeName }: CancelMigrationDeps, node: NodeId): string | undefined {
+function mustLeave(
+  { coordinator, leaving, nodeName }: CancelMigrationDeps,
+  node: NodeId,
+): string | undefined {
   if (leaving().has(node)) return `${nodeName(node)} is leaving the cluster, so the guest cannot stay there`;
   const needsReset = coordinator.directives.standby(node)?.reboot?.reset !== undefined;
   return needsReset ? `${nodeName(node)} must be reset, so the guest cannot stay there` : undefined;
@@ -111,7 +131,12 @@ function outcomeOf(deps: CancelMigrationDeps, id: string, from: NodeId): Command
   const done = `${id} keeps running on ${name}; its migration was canceled`;
   const standby = directives.standby(from);
   if (standby === undefined || standby.reboot !== undefined) return reply(deps, id, 'SUCCESS', done);
-  return reply(deps, id, 'SUCCESS', advise`${done}. ${name} remains in standby. To move the guest after all, run: ${picket('standby', name)}`);
+  return reply(
+    deps,
+    id,
+    'SUCCESS',
+    advise`${done}. ${name} remains in standby. To move the guest later, run: ${picket('standby', name)}`,
+  );
 }
 
 function tooLate(deps: CancelMigrationDeps, id: string, entry: ServiceEntry): CommandResult {
@@ -126,7 +151,12 @@ function refuse(deps: CancelMigrationDeps, id: string, code: ResultCode, cause: 
   return reply(deps, id, code, advise`${id}: cannot cancel the migration: ${cause}`);
 }
 
-function reply(deps: CancelMigrationDeps, id: string, code: ResultCode, message: string | Advice): CommandResult {
+function reply(
+  deps: CancelMigrationDeps,
+  id: string,
+  code: ResultCode,
+  message: string | Advice,
+): CommandResult {
   const owner = deps.coordinator.services.entry(id)?.owner ?? 0;
   return { ...result(code, message), owner: owner === 0 ? null : deps.nodeName(owner) };
 }

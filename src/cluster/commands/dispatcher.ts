@@ -7,12 +7,16 @@ import { withPreferred } from './directive-check.ts';
 import { type CommandQueue, createCommandQueue } from './queue.ts';
 import { createServiceCommands, type ServiceCommands, type ServiceCommandsDeps } from './service-commands.ts';
 
-export interface CommandDispatcher extends Pick<ServiceCommands, 'check' | 'stop'>, Pick<CommandQueue, 'run' | 'waits'> {
+export interface CommandDispatcher
+  extends Pick<ServiceCommands, 'check' | 'stop'>,
+    Pick<CommandQueue, 'run' | 'waits'> {
   /** Bypasses the queue, in which the migration's own command may be waiting. */
   cancelMigration(command: CancelMigrationCommand): Promise<CommandResult>;
 }
 
-export function createCommandDispatcher(deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving'>): CommandDispatcher {
+export function createCommandDispatcher(
+  deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving'>,
+): CommandDispatcher {
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);
   const nodeName = (id: number): string => nameOfNode(deps.nodes(), id);

@@ -15,10 +15,8 @@ import {
   type UsageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
-import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
-import type { NodeMemory } from '#src/resources/rules/memory.ts';
-import { createLinkBudget } from './link-budget.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -30,6 +28,7 @@ import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
+import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
@@ -37,6 +36,7 @@ import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-comm
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
+import { createLinkBudget } from './link-budget.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
@@ -175,9 +175,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const linkBudget = createLinkBudget(node.ports);
   async function measure(active: ClusterConfig): Promise<NodeMemory> {
     const guests = guestsOf(active);
-    const targets = active.nodes.flatMap(({ id }) => (id === self.id ? [] : (migrationTarget(active, id, deps.membership().peer(id)) ?? [])));
+    const targets = active.nodes.flatMap(({ id }) =>
+      id === self.id ? [] : (migrationTarget(active, id, deps.membership().peer(id)) ?? []),
+    );
     const resources = [...guests.values()].map(({ resource }) => resource);
-    const [figures, migrationMiBps] = await Promise.all([meter(guests), linkBudget(resources, targets, JSON.stringify(epoch()))]);
+    const [figures, migrationMiBps] = await Promise.all([
+      meter(guests),
+      linkBudget(resources, targets, JSON.stringify(epoch())),
+    ]);
     return { ...figures, ...(migrationMiBps !== undefined && { migrationMiBps }) };
   }
   const networks = createGuestNetworks({ ports, guests: kept, definitionOf });

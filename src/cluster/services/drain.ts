@@ -148,7 +148,7 @@ export function createDrain(deps: DrainDeps): Drain {
       if (canceled === undefined) continue;
       const why = `${id === service.id ? 'its migration' : `the migration of ${id}`} was canceled${by(canceled.who)}`;
       const again = picket(standby.reboot === undefined ? 'standby' : 'reboot', nameOf(node));
-      return stays(why, { ...advise`to move it after all, run: ${again}`, manual: true });
+      return stays(why, { ...advise`to move it, run: ${again}`, manual: true });
     }
     return undefined;
   }

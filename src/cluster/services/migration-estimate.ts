@@ -4,15 +4,16 @@
  */
 import { budgetOf } from '#src/agents/vm/bandwidth.ts';
 import type { MigrationEstimate } from '#src/api/types/status.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
+import { concurrentMigrations } from '#src/config/migration-limits.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 
 const ASSUMED_LINK_MBPS = 1_000;
-const AT_ONCE = 2;
 
 /** `memory` has the figures of the source. `percentDone` returns the progress of a migration that has begun. */
 export function estimateMigrations(
+  { maxParallel }: Pick<ClusterConfig, 'maxParallel'>,
   guests: readonly ServiceConfig[],
   memory: NodeMemory | undefined,
   percentDone: (service: string) => number = () => 0,
@@ -25,7 +26,7 @@ export function estimateMigrations(
   if (total <= 0) return undefined;
   const onLink = total / (memory?.migrationMiBps ?? budgetOf(ASSUMED_LINK_MBPS));
   const limited = transfers.map(({ mib, limit }) => mib / limit);
-  const seconds = Math.max(onLink, ...limited, sum(limited) / AT_ONCE);
+  const seconds = Math.max(onLink, ...limited, sum(limited) / concurrentMigrations(maxParallel));
   return {
     duration: Math.ceil(seconds) * 1_000,
     memoryMiB: Math.ceil(total),

@@ -130,7 +130,16 @@ function standbyWaits(
   );
   const { moving, stays } = left?.(node) ?? { moving: remaining.map(({ id }) => id), stays: [] };
   return [
-    ...(moving.length === 0 ? [] : [condition('standby.draining', { node: name, ids: moving, since, left: estimate && estimateText(estimate) })]),
+    ...(moving.length === 0
+      ? []
+      : [
+          condition('standby.draining', {
+            node: name,
+            ids: moving,
+            since,
+            left: estimate && estimateText(estimate),
+          }),
+        ]),
     ...stays.map(({ service, why, ends }) =>
       condition('standby.blocked', { node: name, id: service, cause: why, end: ends, since }),
     ),

@@ -29,11 +29,12 @@ export function drainEstimate(
   const moving = left?.(node).moving;
   const guests = config.services.filter((service) => {
     const entry = serviceEntry(ledger, service.id);
-    if (entry?.owner !== node || canMigrate?.(service) !== true || moving?.includes(service.id) === false) return false;
+    if (entry?.owner !== node || canMigrate?.(service) !== true || moving?.includes(service.id) === false)
+      return false;
     if (entry.state === 'migrating') return entry.migration?.canceled === undefined;
     return entry.state === 'started' && !entry.frozen && canceledMove(entry) === undefined;
   });
-  return estimateMigrations(guests, memory, (id) => {
+  return estimateMigrations(config, guests, memory, (id) => {
     const migration = serviceEntry(ledger, id)?.migration;
     return (migration && progress?.(id, migration.since)?.percent) ?? 0;
   });

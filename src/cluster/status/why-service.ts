@@ -290,7 +290,8 @@ function serviceFacts(entry: ServiceEntry, input: WhyInput): Facts {
   const facts: Why['known'][number][] = [];
   if (told !== undefined) facts.push({ at: told.at, text: `${told.verb} requested by ${by(told.who)}` });
   const canceled = canceledMove(entry);
-  if (canceled !== undefined) facts.push({ at: canceled.at, text: `migration canceled by ${by(canceled.who)}` });
+  if (canceled !== undefined)
+    facts.push({ at: canceled.at, text: `migration canceled by ${by(canceled.who)}` });
   if (entry.forcedOff !== undefined) {
     const { node, at, reason } = entry.forcedOff;
     facts.push({ at, text: `forcibly powered off on ${nameOf(node, input)}: ${reason}` });

@@ -120,7 +120,13 @@ export function coordinate(
   const nodes = (): ClusterConfig['nodes'] => config().nodes;
   return {
     coordinator,
-    serviceCommands: createCommandDispatcher({ coordinator, nodes, rpc, leaving: () => parts.departure.leavers(), clock: ports.clock }),
+    serviceCommands: createCommandDispatcher({
+      coordinator,
+      nodes,
+      rpc,
+      leaving: () => parts.departure.leavers(),
+      clock: ports.clock,
+    }),
   };
 }
 

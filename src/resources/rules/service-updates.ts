@@ -7,7 +7,7 @@ import { by as byWhom } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { anotherFailure } from '#src/resources/flapping.ts';
 import { chooseRecovery } from '#src/resources/restart-history.ts';
-import type { Failure, ServiceEntry } from '#src/resources/service-entry.ts';
+import type { Attribution, Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 import { diskConflict, failureReason, unrefutedFailures } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
 import { byOperator, causeOf, pausedOn } from './service-record.ts';
@@ -122,11 +122,12 @@ export function migrating(_: Context, event: EventOf<'migrate'>): Patch {
 }
 
 /** The service is treated as placed by the operator, which prevents failback and the return after a standby. */
-export function moveCanceled(
-  { owner }: Context,
-  { request }: Pick<EventOf<'cancel-move'>, 'request'>,
-): Patch {
+function kept({ owner }: Context, request: Attribution): Patch {
   return { canceled: { ...request, node: owner }, targetBy: 'operator', home: undefined };
+}
+
+export function moveCanceled(entry: Context, { request }: EventOf<'cancel-move'>): Patch {
+  return kept(entry, request);
 }
 
 /** Nothing else changes until the outcome is known, because the migration may still complete. */
@@ -155,7 +156,7 @@ export function stayed(entry: Context, event: EventOf<'migrated'>): Patch {
   const canceled = entry.migration?.canceled;
   if (canceled !== undefined)
     return {
-      ...moveCanceled(entry, { request: { ...canceled, at: event.by.now } }),
+      ...kept(entry, { ...canceled, at: event.by.now }),
       migration: undefined,
       why: `migration to ${name(event, event.to)} canceled${byWhom(canceled.who)}`,
     };

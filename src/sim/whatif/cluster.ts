@@ -189,6 +189,7 @@ const DURATIONS: Readonly<Record<Change, Duration | undefined>> = {
   prepare: undefined,
   pause: undefined,
   resume: undefined,
+  'check-cancel': undefined,
   abort: undefined,
 };
 

@@ -78,7 +78,9 @@ test('a drain leaves the guest, also under a new coordinator, until the standby 
   await restrict(world, 'standby');
   await inTransfer(world);
   expect((await cancel(world)).message).toContain('run: picket standby node1');
-  expect(waitsOn(world, 1)).toContain(`${A} cannot move off node1, which is in standby: its migration was canceled by root`);
+  expect(waitsOn(world, 1)).toContain(
+    `${A} cannot move off node1, which is in standby: its migration was canceled by root`,
+  );
   world.host(1).restartDaemon();
   await staysAt(world, '1');
   expect((await restrict(world, 'standby', true)).code).toBe('SUCCESS');
@@ -151,7 +153,10 @@ describe('is refused', () => {
 
   test('without a migration', async () => {
     const world = await runningCluster(PAIR);
-    expect(await cancel(world)).toMatchObject({ code: 'INVAL', message: `${A} is not migrating; it is running on node1` });
+    expect(await cancel(world)).toMatchObject({
+      code: 'INVAL',
+      message: `${A} is not migrating; it is running on node1`,
+    });
     expect((await cancel(world, 2, 'z')).code).toBe('NOSERVICE');
   });
 });
@@ -175,7 +180,12 @@ describe.each([
     while (rehearsal.where(A).includes(from)) await rehearsal.run(5);
     const end = rehearsal.now - began;
     const outcomes = new Set<string>();
-    for (const delay of [20, 100, 250, ...[-200, -80, -40, -20, -10, -5, 0, 20].map((offset) => end + offset)]) {
+    for (const delay of [
+      20,
+      100,
+      250,
+      ...[-200, -80, -40, -20, -10, -5, 0, 20].map((offset) => end + offset),
+    ]) {
       const world = await begin('ok');
       await world.run(delay);
       const { code, message } = await cancel(world);

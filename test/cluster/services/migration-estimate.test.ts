@@ -16,13 +16,24 @@ test.each([
   ['a known link', 1_000, ['', ''], 0, 'about 20 s (19.5 GiB at 1000 MiB/s)'],
   ['an unknown link', undefined, ['', ''], 0, `about 3 min (19.5 GiB at 101 MiB/s${ASSUMED})`],
   ['one limited guest', 1_000, ['100', ''], 0, 'about 100 s (19.5 GiB at 200 MiB/s)'],
-  ['limited guests that take turns', 1_000, ['200', '200', '200', '200'], 0, 'about 100 s (39.1 GiB at 400 MiB/s)'],
+  [
+    'limited guests that take turns',
+    1_000,
+    ['200', '200', '200', '200'],
+    0,
+    'about 100 s (39.1 GiB at 400 MiB/s)',
+  ],
   ['migrations in progress', 1_000, ['', ''], 75, 'about 5 s (4.9 GiB at 1000 MiB/s)'],
 ])('the estimate for %s', (_, migrationMiBps, limits, percent, text) => {
   const planned = limits.map((limit, index) => guest(`g${index}`, { migrate_bandwidth: limit }));
   const { services } = createWorld(1, { nodes: 2, services: planned }).config;
   const needs = Object.fromEntries(services.map(({ id }) => [id, 10_000]));
-  const estimate = estimateMigrations(services, { needs, ...(migrationMiBps && { migrationMiBps }) }, () => percent);
+  const estimate = estimateMigrations(
+    { maxParallel: 8 },
+    services,
+    { needs, ...(migrationMiBps && { migrationMiBps }) },
+    () => percent,
+  );
   expect(estimate && estimateText(estimate)).toBe(text);
 });
 
@@ -46,7 +57,11 @@ test('plans and the status of a drain show the duration on every node', async ()
   await world.run(2_000);
   for (const node of [1, 2]) {
     expect(waitsOn(world, node)).toContain(`expected time left: ${text}`);
-    expect(statusOf(world, node).nodes[0]?.drainEstimate).toEqual({ duration: 649_000, memoryMiB: 65_536, bandwidthMiBps: 101 });
+    expect(statusOf(world, node).nodes[0]?.drainEstimate).toEqual({
+      duration: 649_000,
+      memoryMiB: 65_536,
+      bandwidthMiBps: 101,
+    });
   }
   await world.run(60_000);
   expect(statusOf(world, 2).nodes[0]?.drainEstimate).toBeUndefined();
@@ -63,7 +78,10 @@ test('a node reports its slowest first route, and reads the speeds once per view
         return { kind: 'exited', code: 0, stdout: JSON.stringify([{ dev }]), stderr: '' };
       },
     },
-    files: { list: async () => [], read: async (path) => Buffer.from(speeds[path.split('/')[4] ?? ''] ?? '') },
+    files: {
+      list: async () => [],
+      read: async (path) => Buffer.from(speeds[path.split('/')[4] ?? ''] ?? ''),
+    },
   };
   const budget = createLinkBudget(ports);
   const vm = (attributes = {}) => ({ ...RESOURCE_DEFAULTS, type: 'vm', name: 'g', id: 'vm:g', attributes });

@@ -65,8 +65,18 @@ export function nodePlan(context: RebootContext, node: NodeId, stop = false): No
     return stop || fallsBack(service) ? 'restart' : 'stay';
   });
   const ids = (group: keyof typeof groups): readonly string[] => groups[group]?.map(({ id }) => id) ?? [];
-  const estimate = estimateMigrations(groups.migrate ?? [], memoryOf(context.ledger(), node));
-  return { node: nodeName(node), migrate: ids('migrate'), restart: ids('restart'), stop: ids('stop'), ...(estimate && { estimate }) };
+  const estimate = estimateMigrations(
+    context.config(),
+    groups.migrate ?? [],
+    memoryOf(context.ledger(), node),
+  );
+  return {
+    node: nodeName(node),
+    migrate: ids('migrate'),
+    restart: ids('restart'),
+    stop: ids('stop'),
+    ...(estimate && { estimate }),
+  };
 }
 
 /** Why `picket reboot` would refuse the node. */
