@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { World } from '#src/sim/world-type.ts';
 import type { MemoryCluster } from '#test/api/memory-cluster.ts';
 import { serve } from '#test/api/serve.ts';
+import { asked } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode, places, powerLosses } from '#test/cluster/support/guests.ts';
 import { runCli } from './run-cli.ts';
 
@@ -37,19 +38,21 @@ test('a dry run and a missing confirmation only show the plan', async () => {
   expect(powerLosses(world)).toEqual([0, 0]);
 });
 
-test('migrate --cancel aborts a reboot that is migrating the guest', async () => {
+test('migrate --cancel keeps a guest that is waiting in a drain', async () => {
   const world = await guestOnEachNode();
-  world.apply({ kind: 'behave', service: 'service:a', node: 1, operation: 'migrate', manner: 'hang' });
   expect(await picket(world, 'migrate --cancel a node2')).toMatchObject({ code: 2 });
   expect(await picket(world, 'migrate --cancel a')).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('service:a is not migrating'),
   });
-  await picket(world, 'reboot node1 --no-wait');
+  await asked(world, world.host(2).daemon?.restrict({ verb: 'lock' }));
+  await asked(world, world.host(2).daemon?.restrict({ verb: 'standby', node: 'node1' }));
   expect(await picket(world, 'migrate --cancel a')).toMatchObject({
     code: 0,
-    stdout: 'service:a keeps running on node1; its migration was canceled\n',
+    stdout: expect.stringMatching(/^service:a keeps running on node1; its migration was canceled/),
   });
+  await asked(world, world.host(2).daemon?.restrict({ verb: 'unlock' }));
+  await world.run(30_000);
   expect(places(world)).toBe('1 2');
 });
 

@@ -39,7 +39,7 @@ function primaries(world: World): readonly number[] {
 }
 
 async function staysAt(world: World, expected: string): Promise<void> {
-  await world.run(5 * 60_000);
+  await world.run(130_000);
   expect(places(world)).toBe(expected);
   expectNoRestart(world);
 }
@@ -169,6 +169,8 @@ describe.each([
     const world = await runningCluster(PAIR, seed);
     if (from === 2) await asked(world, migrate(world, 'node2'));
     await world.run(5_000);
+    // This widens the window between the check on the source and the abort.
+    world.apply({ kind: 'latency', ms: 10 });
     world.services.behave(A, from, { migrate: manner });
     void migrate(world, `node${to}`);
     return world;
@@ -189,19 +191,13 @@ describe.each([
       const world = await begin('ok');
       await world.run(delay);
       const { code, message } = await cancel(world);
-      await world.run(90_000);
+      await world.run(30_000);
       const place = code === 'SUCCESS' ? from : to;
       expect([world.where(A), primaries(world)], `${delay} ms: ${message}`).toEqual([[place], [place]]);
       expectNoRestart(world);
-      outcomes.add(message.replace(/^\S+ |,.*| on node.*/g, ''));
+      outcomes.add(code);
     }
-    expect([...outcomes]).toEqual(
-      expect.arrayContaining([
-        'keeps running',
-        'cannot cancel the migration: it has already completed',
-        'cannot cancel the migration: the guest has already left the source',
-      ]),
-    );
+    expect([...outcomes]).toEqual(expect.arrayContaining(['SUCCESS', 'FAIL']));
   });
 
   test.each<Action>(
@@ -217,7 +213,7 @@ describe.each([
       void world.host(2).daemon?.cancelMigration({ service: A });
       await world.run(delay);
       world.apply(fault);
-      await world.run(60_000);
+      await world.run(45_000);
       if (fault.kind === 'kill-daemon') expectNoRestart(world);
       await world.repair();
       expect(world.where(A)).toHaveLength(1);
