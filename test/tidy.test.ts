@@ -20,7 +20,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'fencing/agents/': [...CORE, 'fencing/drivers/'],
   'fencing/drivers/': CORE,
   'resources/': CORE,
-  'preflight/': [...BASE, 'host/own-storage.ts', 'agents/', 'config/', 'fencing/', 'libvirt/', 'resources/'],
+  'preflight/': [
+    ...BASE,
+    'host/link-speed.ts',
+    'host/own-storage.ts',
+    'agents/',
+    'config/',
+    'fencing/',
+    'libvirt/',
+    'resources/',
+  ],
   'api/': [
     ...BASE,
     'config/',

@@ -36,3 +36,8 @@ const STATE_PHRASES: Readonly<Record<string, string>> = {
 export function inState(state: string): string {
   return STATE_PHRASES[state] ?? `is ${state}`;
 }
+
+/** Formats a size as `512 MiB`, `1.5 GiB` or `22 GiB`. */
+export function memoryText(mib: number): string {
+  return mib < 1024 ? `${mib} MiB` : `${Number((mib / 1024).toFixed(1))} GiB`;
+}

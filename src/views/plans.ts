@@ -1,7 +1,8 @@
 /** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
-import { estimateText } from '#src/api/estimate-text.ts';
+
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
+import { estimateText } from '#src/conditions/estimate-text.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 
 export function rebootPlanText({ nodes, warnings }: PlanResult): string {

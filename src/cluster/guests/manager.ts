@@ -29,6 +29,7 @@ import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
+import { createLinkBudget } from '../../preflight/guests/link-budget.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
 import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
@@ -36,7 +37,6 @@ import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-comm
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
-import { createLinkBudget } from './link-budget.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';

@@ -1,10 +1,10 @@
 /** Finds what would prevent a guest from starting only because it shares this host with the other guests. */
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { memoryText } from '#src/conditions/format.ts';
 import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
-import { memoryText } from '#src/resources/rules/memory.ts';
 import type { SyncContext } from './sync-context.ts';
 
 /** `running` has the live XML of the guests on this host, including those that Picket does not manage. */

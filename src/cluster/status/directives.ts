@@ -1,6 +1,5 @@
 /** The directives in the status: who issued them and when, and what they are blocking. */
 
-import { estimateText } from '#src/api/estimate-text.ts';
 import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
   type DirectiveRecord,
@@ -16,6 +15,7 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { estimateText } from '#src/conditions/estimate-text.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';

@@ -2,6 +2,7 @@
  * Decides whether a node has enough memory for the guests of a service. The rule uses the configured sizes instead of
  * the free memory, because a guest that has just started has touched only a fraction of its memory.
  */
+import { memoryText } from '#src/conditions/format.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceIndex } from './service-index.ts';
@@ -85,9 +86,4 @@ export function shortageText({ neededMiB, freeMiB }: MemoryShortage): string {
   const [needed, free] = [memoryText(neededMiB), memoryText(Math.max(0, freeMiB))];
   const sizes = needed === free ? [`${neededMiB} MiB`, `${freeMiB} MiB`] : [needed, free];
   return `not enough memory (${sizes[0]} needed, ${sizes[1]} available)`;
-}
-
-/** Formats a size as `512 MiB`, `1.5 GiB` or `22 GiB`. */
-export function memoryText(mib: number): string {
-  return mib < 1024 ? `${mib} MiB` : `${Number((mib / 1024).toFixed(1))} GiB`;
 }

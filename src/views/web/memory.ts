@@ -1,7 +1,7 @@
 /** The memory that the guests on a node need now, and after the failure of another node. */
 
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { memoryText } from '#src/resources/rules/memory.ts';
+import { memoryText } from '#src/conditions/format.ts';
 import type { MemoryView } from './model.ts';
 
 /** In MiB; 0 if unknown. Until a guest has run, only the node on which it was defined knows its size. */

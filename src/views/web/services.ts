@@ -3,11 +3,11 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
+import { memoryText } from '#src/conditions/format.ts';
 import { ADDRESS_AGENTS } from '#src/config/address.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import { memoryText } from '#src/resources/rules/memory.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { guestMemory } from './memory.ts';
 import type { ReplicaView, ResourceView, ServiceView } from './model.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import { memoryShortage, memoryText, type NodeMemory } from '#src/resources/rules/memory.ts';
+import { memoryText } from '#src/conditions/format.ts';
+import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

@@ -1,10 +1,16 @@
 /** Formats the expected duration of migrations, for plans and for the status. */
 import { duration } from '#src/config/elapsed-time.ts';
-import { memoryText } from '#src/resources/rules/memory.ts';
-import type { MigrationEstimate } from './types/status.ts';
+import { memoryText } from './format.ts';
+
+interface Estimate {
+  readonly duration: number;
+  readonly memoryMiB: number;
+  readonly bandwidthMiBps: number;
+  readonly assumedLinkMbps?: number | undefined;
+}
 
 /** `about 11 min (64 GiB at 101 MiB/s)`, with the assumption if there is one. */
-export function estimateText(estimate: MigrationEstimate): string {
+export function estimateText(estimate: Estimate): string {
   const { memoryMiB, bandwidthMiBps, assumedLinkMbps } = estimate;
   const assumption =
     assumedLinkMbps === undefined

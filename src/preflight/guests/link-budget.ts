@@ -1,12 +1,15 @@
 /** Determines the bandwidth that migrations off this node get, so that every member can estimate their duration. */
 import type { MigrationTarget } from '#src/agents/agent.ts';
-import { migrationBudget } from '#src/agents/vm/bandwidth.ts';
+import { budgetOf, migrationBudget } from '#src/agents/vm/bandwidth.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
 import { migrationSettings } from '#src/agents/vm/settings.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { LinkSpeedPorts } from '#src/host/link-speed.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+
+/** The link that an estimate assumes if the speed is unknown. */
+export const ASSUMED_LINK = { megabits: 1_000, budget: budgetOf(1_000) };
 
 /**
  * Returns the MiB/s on the slowest route that a guest would try first, or undefined if a speed is unknown. Reading a
