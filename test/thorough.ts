@@ -40,6 +40,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-network',
   'replace-host',
   'witness-add',
+  'guest-changes',
   'guest-host-key',
   'guest-stalls',
   'guest-storage-hangs',

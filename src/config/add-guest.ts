@@ -29,14 +29,21 @@ export function addToRm(text: string, lines: readonly string[]): EditedText | { 
   });
 }
 
-function element({ name, domain, drbd, volumes = [], attributes = {} }: NewGuest): readonly string[] {
-  const disks = [
-    ...drbd.map((one) => `  <drbd name="${escaped(one)}" resource="${escaped(one)}"/>`),
+export function diskElements(
+  drbd: readonly string[] = [],
+  volumes: readonly string[] = [],
+): readonly string[] {
+  return [
+    ...drbd.map((one) => `<drbd name="${escaped(one)}" resource="${escaped(one)}"/>`),
     ...volumes.map((one) => {
       const [group, volume] = escaped(one).split('/');
-      return `  <clvm name="${volume}" vg_name="${group}" lv_name="${volume}" activation_mode="exclusive"/>`;
+      return `<clvm name="${volume}" vg_name="${group}" lv_name="${volume}" activation_mode="exclusive"/>`;
     }),
   ];
+}
+
+function element({ name, domain, drbd, volumes, attributes = {} }: NewGuest): readonly string[] {
+  const disks = diskElements(drbd, volumes).map((line) => `  ${line}`);
   const all = [...Object.entries(domain === undefined ? {} : { domain }), ...Object.entries(attributes)];
   const text = (entries: typeof all = []): string =>
     [['name', name], ...entries].map(([key, value = '']) => `${key}="${escaped(value)}"`).join(' ');

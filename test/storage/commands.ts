@@ -1,11 +1,13 @@
 /** The storage commands with the arguments that most tests use. */
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
+import { planDiskAttach } from '#src/apps/storage/disk-attach.ts';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
 import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
 import { planDiskInit } from '#src/apps/storage/disk-init.ts';
 import { planDiskRemove } from '#src/apps/storage/disk-remove.ts';
 import { planDiskVerify } from '#src/apps/storage/disk-verify.ts';
+import { type CdromRequest, planGuestCdrom } from '#src/apps/storage/guest-cdrom.ts';
 import { type GuestRequest, planGuestCreate } from '#src/apps/storage/guest-create.ts';
 import { planGuestRemove } from '#src/apps/storage/guest-remove.ts';
 import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
@@ -25,6 +27,18 @@ export function diskInit(design: DesignName, device = '/dev/sdb'): Planner {
 export function diskCreate(name: string, size = '2G', link?: string): Planner {
   return (cluster) =>
     planDiskCreate(cluster, name, { size: parseSize(size), ...(link !== undefined && { link }) });
+}
+
+/** With `size`, this is `disk create --attach`. */
+export function diskAttach(name: string, guest: string, size?: string, pool?: string): Planner {
+  const creation =
+    size === undefined ? undefined : { size: parseSize(size), ...(pool !== undefined && { pool }) };
+  return (cluster) => planDiskAttach(cluster, name, guest, creation);
+}
+
+/** Without `image`, the CD is ejected. */
+export function guestCdrom(name: string, image?: string, request: CdromRequest = {}): Planner {
+  return (cluster) => planGuestCdrom(cluster, name, image, request);
 }
 
 export function diskGrow(name: string, size: string): Planner {

@@ -5,12 +5,14 @@ import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
 import {
   CDROMS,
+  diskAttach,
   diskCreate,
   diskGrow,
   diskInit,
   diskRemove,
   drbdResolve,
   drbdSetLink,
+  guestCdrom,
   guestCreate,
   guestRemove,
   IMAGE,
@@ -79,6 +81,12 @@ function casesOf(design: DesignName): readonly Case[] {
       contents: { spare: copies('data of spare') },
       running: ['db', 'web', 'new'],
     },
+    {
+      name: 'disk create --attach',
+      design,
+      command: diskAttach('new', 'web', '1G'),
+      contents: { new: copies('zeros'), web },
+    },
     { name: 'disk grow 3G', design, command: diskGrow('web', '3G'), contents: { web } },
     // Once the guest has the new size, another +1G is a new request.
     {
@@ -140,6 +148,14 @@ const CASES: readonly Case[] = [
     contents: { 'new-disk2': ['zeros', 'zeros'] },
     running: ['db', 'web', 'new'],
   },
+  {
+    name: 'disk attach',
+    design: 'drbd',
+    command: diskAttach('spare', 'web'),
+    contents: { spare: ['data of spare', 'data of spare'] },
+  },
+  { name: 'guest cdrom', design: 'drbd', command: guestCdrom('web', '/root/installer.iso'), contents: {} },
+  { name: 'guest cdrom --eject', design: 'drbd', command: guestCdrom('web'), contents: {} },
   {
     name: 'drbd set-link',
     design: 'drbd',

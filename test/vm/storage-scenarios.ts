@@ -74,6 +74,12 @@ export function defineStorageScenarios(
 
   const { run, ownerOf, capacityOf, boots, inSync } = fixture;
 
+  async function expectChanges(): Promise<void> {
+    const drives = await run('virsh domblklist web0', await ownerOf('web0', 'n2'));
+    expect(drives).toMatch(/vdb +\S*(drbd\d+|second)/);
+    expect(drives).toContain('cdrom-rescue');
+  }
+
   test('four commands take two bare hosts to a guest that migrates', async () => {
     await initCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
@@ -97,6 +103,16 @@ export function defineStorageScenarios(
     expect(await boots('web0')).toBe(1);
   });
 
+  test('the running guest gets a second disk and a CD, and migrates with both', async () => {
+    await execute(lab, 'picket disk create second --size 8M --attach web0 --yes');
+    await run('xorrisofs -o /run/rescue.iso /etc/hostname; picket guest cdrom web0 /run/rescue.iso --yes');
+    await inSync();
+    await run('picket migrate web0');
+    await nextTick(lab, 'web0');
+    await expectChanges();
+    expect(await boots('web0')).toBe(1);
+  });
+
   test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
     if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
     await reinstall(lab);
@@ -112,6 +128,7 @@ export function defineStorageScenarios(
     await together(lab);
     expect(await ownerOf('web0', 'n2')).toBe('n2');
     expect(await boots('web0')).toBe(2);
+    await expectChanges();
     await statusWhen(lab, 'n1', 'the storage', ({ services }) =>
       services.every(({ state }) => state === 'started'),
     );
@@ -120,7 +137,7 @@ export function defineStorageScenarios(
 
   test('a removed guest keeps its data until its disk is deleted by name', async () => {
     const count = await nextTick(lab, 'web0');
-    await run('picket guest remove web0 --yes');
+    await run('picket guest remove web0 --delete-disk second --yes');
     await run(guestCreate('web0', '--use-disk web0'));
     expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
     await execute(lab, 'picket guest remove web0 --delete-disk web0 --yes');

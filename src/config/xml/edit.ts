@@ -85,9 +85,20 @@ export function insertion(
 
 /** Adds lines after an element, with its indentation. */
 export function insertionAfter(text: string, { start, after }: ElementPlace, lines: readonly string[]): Edit {
-  const indent = indentAt(text, start);
-  const gap = indent === undefined ? '' : `${text.includes('\r\n') ? '\r\n' : '\n'}${indent}`;
+  const gap = gapAt(text, start);
   return { at: afterComments(text, after), remove: 0, insert: lines.map((line) => gap + line).join('') };
+}
+
+/** Adds lines before an element, with its indentation. */
+export function insertionBefore(text: string, { start }: ElementPlace, lines: readonly string[]): Edit {
+  const gap = gapAt(text, start);
+  return { at: start, remove: 0, insert: lines.map((line) => line + gap).join('') };
+}
+
+/** The text that separates the element at `index` from a new sibling. */
+function gapAt(text: string, index: number): string {
+  const indent = indentAt(text, index);
+  return indent === undefined ? '' : `${text.includes('\r\n') ? '\r\n' : '\n'}${indent}`;
 }
 
 /** Removes an element, along with its lines if they contain nothing else. */

@@ -1,8 +1,9 @@
 /** A stand-in for picketd and its API. Services start immediately, and guests run on the first node. */
-import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import type { GuestAddCommand, GuestEditCommand } from '#src/api/types/guest-commands.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { addGuest } from '#src/config/add-guest.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
@@ -10,7 +11,7 @@ import { adjust, demote, promote } from './drbd.ts';
 import { volumeAt } from './lvm.ts';
 import { Refusal, refuse } from './program.ts';
 import { replicate } from './replication.ts';
-import { diskPathOf, GIB, type Host, peerOf, type World } from './state.ts';
+import { diskPathOf, GIB, type Host, liveXmlOf, peerOf, type World } from './state.ts';
 import { openDisk } from './system.ts';
 
 const OK = { ok: true, code: 'SUCCESS', message: '', problems: [], objections: [] };
@@ -49,7 +50,10 @@ function setActive(
     const xml = host.definitions.get(name) ?? refuse('failed to get domain');
     host.running.set(name, openDisk(world, host, diskPathOf(xml)).size);
     peerOf(world, host).definitions.set(name, xml);
-  } else if (type === 'vm') host.running.delete(name);
+  } else if (type === 'vm') {
+    host.running.delete(name);
+    host.live.delete(name);
+  }
 }
 
 export function reconcile(world: World): void {
@@ -67,9 +71,10 @@ export function reconcile(world: World): void {
 }
 
 export function reboot(world: World): void {
-  for (const { resources, running, files } of world.hosts) {
+  for (const { resources, running, live, files } of world.hosts) {
     resources.clear();
     running.clear();
+    live.clear();
     for (const path of files.keys()) if (path.startsWith('/run/')) files.delete(path);
   }
   for (const volume of world.sharedGroup?.volumes.values() ?? []) volume.activeOn = [];
@@ -77,11 +82,25 @@ export function reboot(world: World): void {
   reconcile(world);
 }
 
+/** Starts the resources that a new cluster.xml adds to the running services. */
+function startAdded(world: World, before: string): void {
+  const known = configOf(before)
+    .services.flatMap(startOrder)
+    .map(({ id }) => id);
+  for (const service of configOf(world.clusterXml).services) {
+    const host = world.hosts.find(({ name }) => name === world.owners.get(service.id));
+    for (const resource of startOrder(service))
+      if (host !== undefined && !known.includes(resource.id)) setActive(world, host, resource, true);
+  }
+}
+
 /** `beforeChange` rejects if the request is to fail. */
 export function createClient(world: World, beforeChange: (text: string) => Promise<void>): Cluster['client'] {
   async function change(text: string, update: Partial<World>): Promise<object> {
     await beforeChange(text);
-    reconcile(Object.assign(world, update));
+    const before = world.clusterXml;
+    startAdded(Object.assign(world, update), before);
+    reconcile(world);
     return OK;
   }
   const client = {
@@ -112,6 +131,21 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
       push: ({ text }: { text: string }) => change('picket config push', { clusterXml: text }),
     },
     guests: {
+      async definition(name: string) {
+        if (!guestsOf(configOf(world.clusterXml)).has(name))
+          return { ok: false, message: `there is no guest ${name} in cluster.xml` };
+        return { ...OK, definition: world.hosts[0].definitions.get(name), digest: '' };
+      },
+      async edit({ name, text, dryRun }: GuestEditCommand) {
+        if (dryRun) return { ...OK, definition: text };
+        await beforeChange('picket guest edit');
+        for (const host of world.hosts) {
+          const live = liveXmlOf(host, name);
+          if (live !== undefined) host.live.set(name, live);
+          if (host.definitions.has(name)) host.definitions.set(name, text);
+        }
+        return OK;
+      },
       async add(command: GuestAddCommand) {
         const edited = addGuest(world.clusterXml, { domain: undefined, ...command });
         if ('problem' in edited) throw new Error(edited.problem);

@@ -1,5 +1,7 @@
 /** Models virsh, virt-install and qemu-img. An image file contains its own `qemu-img info`. */
+import { volumeAt } from './lvm.ts';
 import { type Programs, refuse } from './program.ts';
+import { diskPathOf, liveXmlOf } from './state.ts';
 import { fileAt, openDisk } from './system.ts';
 
 /** A host with this file supports UEFI. */
@@ -11,8 +13,10 @@ const featuresXml = (names: readonly string[]): string =>
 export const LIBVIRT_QUERIES: Programs = {
   'virsh uri': () => 'qemu:///system\n',
   'virsh list': ({ host, has }) => [...(has('--all') ? host.definitions : host.running).keys()].join('\n'),
-  'virsh dumpxml': ({ host, value }) =>
-    host.definitions.get(value('--domain')) ?? refuse('failed to get domain'),
+  'virsh dumpxml': ({ host, value, has }) =>
+    (has('--inactive') ? undefined : liveXmlOf(host, value('--domain'))) ??
+    host.definitions.get(value('--domain')) ??
+    refuse('failed to get domain'),
   'virsh domblkinfo': ({ host, value }) => `Capacity: ${host.running.get(value('--domain'))}\n`,
   'virsh domcapabilities'({ host }) {
     const { type, machine, features } = host.hypervisor;
@@ -49,6 +53,29 @@ export const LIBVIRT_CHANGES: Programs = {
   },
   'virsh undefine': ({ host, value }) =>
     host.definitions.delete(value('--domain')) || refuse('failed to get domain'),
+  'virsh attach-device'(call) {
+    const { world, host, value } = call;
+    const xml = liveXmlOf(host, value('--domain')) ?? refuse('domain is not running');
+    const { content } = fileAt(call, value('--file'));
+    const path = diskPathOf(content.replaceAll("'", '"'));
+    if (/bus=.(sata|ide)/.test(content)) refuse('disk bus cannot be hotplugged');
+    if (path.startsWith('/dev/shared/') && !volumeAt(world, host, path).activeOn.includes(host.name))
+      refuse(`Cannot access storage file '${path}'`);
+    openDisk(world, host, path);
+    host.live.set(value('--domain'), xml.replace('</devices>', `${content}</devices>`));
+  },
+  'virsh change-media'(call) {
+    const { host, value, has } = call;
+    const xml = liveXmlOf(host, value('--domain')) ?? refuse('domain is not running');
+    const drive =
+      xml.match(/<disk\s.*?<\/disk>/gs)?.find((disk) => new RegExp(`dev=.${value('--path')}. `).test(disk)) ??
+      refuse('No disk found');
+    if (host.open.includes(value('--path')) && !has('--force')) refuse('timed out waiting to open tray');
+    if (!has('--eject')) fileAt(call, value('--source'));
+    const source = has('--eject') ? '' : `<source file="${value('--source')}"/>`;
+    const changed = drive.replace(/<source .*?(\/>|<\/source>)/, '').replace('<target', `${source}<target`);
+    host.live.set(value('--domain'), xml.replace(drive, changed));
+  },
   'virsh blockresize'({ host, value }) {
     if (!host.running.has(value('--domain'))) refuse('domain is not running');
     host.running.set(value('--domain'), Number.parseInt(value('--size'), 10));

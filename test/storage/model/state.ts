@@ -49,6 +49,8 @@ export interface Host {
   resources: Map<string, Resource>;
   files: Map<string, Medium & { mode: number }>;
   definitions: Map<string, string>;
+  /** The definitions of the running guests, once they have been changed or may differ from `definitions`. */
+  live: Map<string, string>;
   /** The disk size that each running guest sees. */
   running: Map<string, number>;
   /** Devices that are open in a program other than a guest. */
@@ -83,6 +85,7 @@ export function bareHost(name: string): Host {
     resources: new Map(),
     files: new Map(),
     definitions: new Map(),
+    live: new Map(),
     running: new Map(),
     open: [],
     enabledUnits: ['libvirt-guests.service'],
@@ -104,6 +107,10 @@ export function filesFor(world: World, host: Host, path: string): Host['files'] 
   return path.startsWith('/images') && world.owners.has(`service:storage@${host.name}`)
     ? world.sharedFiles
     : host.files;
+}
+
+export function liveXmlOf({ running, live, definitions }: Host, guest: string): string | undefined {
+  return running.has(guest) ? (live.get(guest) ?? definitions.get(guest)) : undefined;
 }
 
 export function diskPathOf(xml = ''): string {

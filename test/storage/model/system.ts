@@ -1,5 +1,6 @@
 /** Models the programs for files, block devices, systemd units and SSH keys. */
 import { normalize } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { volumeAt } from './lvm.ts';
 import { type Call, type Programs, refuse } from './program.ts';
 import { replicaOf } from './replication.ts';
@@ -50,6 +51,7 @@ export const SYSTEM_QUERIES: Programs = {
   'ip route': () => '[{"dst":"default","dev":"br0"}]',
   ping: ({ world, value }) =>
     Number(value('-s')) <= (world.longestPing ?? Infinity) || refuse('100% packet loss'),
+  cksum: (call) => `${crc32(fileAt(call, call.last).content)} 0 ${call.last}\n`,
   dmesg: ({ host }) => host.kernelLog.join('\n'),
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
   realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,

@@ -1,9 +1,10 @@
-/** Declares `picket disk`, `picket guest create|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
+/** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { NewSize } from '#src/apps/storage/disk-grow.ts';
 import type { InitRequest } from '#src/apps/storage/disk-init.ts';
+import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
 import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
 import { parseName, parseSize } from '#src/apps/storage/values.ts';
@@ -72,7 +73,7 @@ export function declareStorage(program: Command, end: End): void {
   declareDisk(
     program
       .command('disk')
-      .description('set up storage, and create, grow, verify or remove disks')
+      .description('set up storage, and create, attach, grow, verify or remove disks')
       .addHelpText('after', '\nExample:\n  picket disk list'),
     run,
     end,
@@ -132,6 +133,8 @@ export function declareStorage(program: Command, end: End): void {
     });
 }
 
+type DiskOptions = Placement & { readonly size: number; readonly attach?: string };
+
 function declareDisk(disk: Command, run: Run, end: End): void {
   planned(disk, 'init', 'set up an empty disk of each node as storage for guests', 'disk init /dev/sdb')
     .argument(
@@ -173,10 +176,31 @@ function declareDisk(disk: Command, run: Run, end: End): void {
   withPlacement(planned(disk, 'create', 'create an empty replicated disk', 'disk create data0 --size 100G'))
     .argument('<name>', 'name of the new disk', newName)
     .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
-    .action(async (name: string, options: Placement & { readonly size: number }, command: Command) => {
+    .addOption(
+      new Option('--attach <guest>', 'attach the disk to this guest, even while it is running').conflicts(
+        'domain',
+      ),
+    )
+    .action(async (name: string, options: DiskOptions, command: Command) => {
+      const { attach } = options;
       const { planDiskCreate } = await import('#src/apps/storage/disk-create.ts');
-      await run(command, (cluster) => planDiskCreate(cluster, name, options));
+      const { planDiskAttach } = await import('#src/apps/storage/disk-attach.ts');
+      await run(command, (cluster) =>
+        attach === undefined
+          ? planDiskCreate(cluster, name, options)
+          : planDiskAttach(cluster, name, attach, options),
+      );
     });
+
+  planned(
+    disk,
+    'attach <disk> <guest>',
+    'attach an existing disk to a guest, even while it is running',
+    'disk attach data0 web0',
+  ).action(async (name: string, guest: string, _options: unknown, command: Command) => {
+    const { planDiskAttach } = await import('#src/apps/storage/disk-attach.ts');
+    await run(command, (cluster) => planDiskAttach(cluster, name, guest));
+  });
 
   planned(disk, 'grow <disk>', 'grow a disk, even while its guest is running', 'disk grow web0 +10G')
     .argument(
@@ -297,6 +321,31 @@ function declareGuest(guest: Command, run: Run): void {
       const { planGuestCreate } = await import('#src/apps/storage/guest-create.ts');
       await run(command, (cluster) => planGuestCreate(cluster, name, request));
     });
+
+  planned(
+    guest,
+    'cdrom <name>',
+    'insert or eject a CD, even while the guest is running',
+    'guest cdrom web0 rescue.iso',
+  )
+    .argument('[file]', 'ISO image, which is copied to each node', file)
+    .option('--eject', "eject the CD, and delete Picket's copies of its image")
+    .option('--drive <target>', 'CD drive, such as sdb (default: the first empty one, or the only one)')
+    .option('--force', 'change the CD even if the guest has locked the drive')
+    .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
+    .action(
+      async (
+        name: string,
+        image: string | undefined,
+        options: CdromRequest & { readonly eject?: boolean },
+        command: Command,
+      ) => {
+        if ((image === undefined) !== (options.eject === true))
+          throw new CliError('specify either an ISO image or --eject', 2);
+        const { planGuestCdrom } = await import('#src/apps/storage/guest-cdrom.ts');
+        await run(command, (cluster) => planGuestCdrom(cluster, name, image, options));
+      },
+    );
 
   planned(
     guest,
