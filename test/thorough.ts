@@ -41,6 +41,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'replace-host',
   'witness-add',
   'guest-changes',
+  'guest-encryption',
   'guest-host-key',
   'guest-stalls',
   'guest-storage-hangs',

@@ -173,6 +173,16 @@ export interface MigrationTarget {
   readonly nodeName: string;
   /** Addresses of the node in cluster.xml, in order of preference. */
   readonly addresses: readonly string[];
+  /** Called before each attempt that sends the memory unencrypted. Never rejects. */
+  readonly beforeUnencrypted?: (service: string, stream: PlainStream) => Promise<void>;
+}
+
+/** The unencrypted memory stream of a migration. */
+export interface PlainStream {
+  /** The address or host name that receives it. */
+  readonly host: string;
+  /** The attributes that would encrypt it, with their values. */
+  readonly attributes: readonly string[];
 }
 
 export interface MigrationProgress {

@@ -29,6 +29,6 @@ export async function withForcedOff(
   }
 }
 
-function hasMessage(result: unknown): result is { readonly message: string } {
+export function hasMessage(result: unknown): result is { readonly message: string } {
   return typeof result === 'object' && result !== null && 'message' in result;
 }

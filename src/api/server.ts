@@ -16,6 +16,7 @@ import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
 import { type Problem, ProblemError, problem, refuse } from './problem.ts';
 import { match, parseRequest, readBody } from './request.ts';
+import { withUnencrypted } from './unencrypted.ts';
 
 export type ControlOptions = Served & ServerOptions;
 
@@ -165,7 +166,8 @@ async function dispatch(
       return sendJson(response, openApi);
     default: {
       const { name } = route;
-      const run = (): unknown => invoke(control, name, route.toArgs(fields));
+      const call = (): unknown => invoke(control, name, route.toArgs(fields));
+      const run = name === 'service' || name === 'restrict' ? () => withUnencrypted(control, call) : call;
       const result = await (method === 'GET' ? run() : withForcedOff(control, run));
       return sendJson(response, route.reply.encode(result, fields));
     }

@@ -19,6 +19,7 @@ export const FINDINGS = {
   'key.unusable': 'The key file is missing, invalid, or differs from the key in use.',
   'link.late': 'Heartbeats arrive too late for the configured deadtime.',
   'link.port-blocked': 'A TCP port of DRBD, the lock manager or live migration is blocked.',
+  'migration.unencrypted': 'A live migration would send guest memory unencrypted over a shared network.',
   'service.disabled': 'A service has been disabled for more than a day.',
   'service.stray': 'A service is active on a node that does not own it.',
   'volume.size-differs': 'A shared volume is smaller on one node than on another.',

@@ -6,6 +6,8 @@ export interface LinkUse {
   /** The bridge that has the address, or that uses the same network card. Guests connect to a bridge. */
   readonly bridge?: string;
   readonly hasDefaultRoute?: true;
+  /** A running guest is attached directly to the interface. */
+  readonly hasMacvtap?: true;
   /** In Mbit/s. */
   readonly speed?: number;
 }
@@ -37,6 +39,7 @@ export function parseLinkUses(addresses: string, routes = '', speeds = ''): Link
   const routed = objectsIn<Route>(parseJson(routes)).flatMap((route) =>
     [route, ...objectsIn<Route>(route.nexthops)].map(({ dev }) => dev),
   );
+  const tapped = devices.filter(({ linkinfo }) => linkinfo?.info_kind === 'macvtap').map(({ link }) => link);
   const speedOf = new Map(
     [...speeds.matchAll(/([^/]+)\/speed:(\d+)$/gm)].map(([, name, speed]) => [name, Number(speed)]),
   );
@@ -54,6 +57,7 @@ export function parseLinkUses(addresses: string, routes = '', speeds = ''): Link
       const use: LinkUse = {
         ...(bridge !== undefined && { bridge }),
         ...(routed.includes(device.ifname) && { hasDefaultRoute: true }),
+        ...(tapped.includes(device.ifname) && { hasMacvtap: true }),
         ...(speed !== undefined && { speed }),
       };
       return objectsIn<{ readonly local?: unknown }>(device.addr_info).map(

@@ -5,7 +5,8 @@ import { attribute, doubtful, ignored, isOn, needless, wrong } from '../mapped/a
 import { type DriverAttribute, driverOf } from './driver.ts';
 import { reviewLiveness } from './liveness-check.ts';
 import { reviewMigrateOptions } from './migrate-options.ts';
-import { hypervisorUri } from './settings.ts';
+import { isEncrypted } from './plain-stream.ts';
+import { hypervisorUri, isTunneled } from './settings.ts';
 
 const LIVE = { reconfigurable: true } as const;
 
@@ -57,7 +58,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'migration_mapping',
-    "Host name or address to use for migrations to each node, as `node:host,node:host`. Defaults to the node's first cluster address.",
+    "Host name or address to use for migrations to each node, as `node:host,node:host`. Defaults to the node's cluster addresses, starting with the replication link.",
     LIVE,
   ),
   attribute(
@@ -76,7 +77,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'tunnelled',
-    'Send the guest memory through the `migrate_transport` connection too. This is slower, but protects it on an untrusted network.',
+    'Send the guest memory through the `migrate_transport` connection too, which encrypts it with `ssh` or `tls`. This is slower, and excludes `postcopy`.',
     {
       type: 'boolean',
       default: 'no',
@@ -161,7 +162,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'migrate_options',
-    'Options that rgmanager passed to `virsh migrate`. `--unsafe` and `--tunnelled` map to `migrate_unsafe` and `tunnelled`. For other options, the configuration check suggests an attribute.',
+    'Options that rgmanager passed to `virsh migrate`. `--unsafe` maps to `migrate_unsafe`, and `--tunnelled` and `--tls` map to `tunnelled`. For other options, the configuration check suggests an attribute.',
     LIVE,
   ),
   needless('use_virsh', 'Picket always uses libvirt, and rejects `0` (xm)'),
@@ -220,20 +221,42 @@ export function reviewGuest(attributes: Readonly<Record<string, string>>): reado
         'e.g. n01:10.0.1.1,n02:10.0.1.2',
       ),
     );
-  if (isOn(text('tunnelled'), false) && isOn(text('postcopy'), false))
-    findings.push(
-      wrong('postcopy', 'postcopy cannot be combined with tunnelled', 'remove one of the two attributes'),
-    );
   if (Number(text('migrate_bandwidth')) < 0)
     findings.push(wrong('migrate_bandwidth', 'migrate_bandwidth must be a positive number of MiB/s'));
   const libvirt = hypervisorUri(attributes);
   const idle = libvirt === undefined ? [] : unsupportedAttributes(attributes, libvirt);
   return [
     ...findings,
+    ...reviewTunnel(attributes),
     ...reviewMigrateOptions(attributes),
     ...reviewLiveness(attributes, libvirt === undefined || driverOf(libvirt).hasMonitor),
     ...idle.map(({ name, why }) => doubtful(name, `${name} has no effect: ${why}`, 'remove the attribute')),
   ];
+}
+
+function reviewTunnel(attributes: Readonly<Record<string, string>>): readonly AttributeFinding[] {
+  if (!isTunneled(attributes)) return [];
+  const findings: AttributeFinding[] = [];
+  // Released versions accept post-copy together with a tunnel from migrate_options.
+  const conflict = isOn(attributes['tunnelled'], false) ? wrong : doubtful;
+  if (isOn(attributes['postcopy'], false))
+    findings.push(
+      conflict(
+        'postcopy',
+        'postcopy cannot be combined with tunnelled',
+        'remove postcopy, or set tunnelled="no" on this guest, whose memory is then not encrypted',
+      ),
+    );
+  const uri = attributes['migration_uri']?.trim() || 'auto';
+  if (uri === 'auto' ? attributes['migrate_transport']?.trim() === 'tcp' : !isEncrypted(uri))
+    findings.push(
+      doubtful(
+        uri === 'auto' ? 'migrate_transport' : 'migration_uri',
+        'tunnelled does not encrypt the memory, because the connection to libvirt is not encrypted',
+        'use ssh or tls as the transport',
+      ),
+    );
+  return findings;
 }
 
 /** Returns the configured attributes that the URI's driver does not support, with the reasons. */

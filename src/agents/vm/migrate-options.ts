@@ -17,7 +17,7 @@ const ATTRIBUTES: Readonly<Record<string, string>> = {
 };
 /** Options that Picket honors or sets for every migration. */
 const HONORED: Options = new Set([
-  ...['--unsafe', '--tunnelled'],
+  ...['--unsafe', '--tunnelled', '--tls'],
   ...['--live', '--p2p', '--persistent', '--auto-converge', '--verbose', '--change-protection'],
 ]);
 

@@ -19,6 +19,7 @@ import { type Guest, isHere, openGuest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { type Route, routesTo } from './migrate-command.ts';
 import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts';
+import { plainStream } from './plain-stream.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
 
@@ -74,6 +75,8 @@ async function transfer(
   const precopy = { ...settings, postcopy: false, timeout: settings.timeout / (postcopy ? 2 : 1) };
   const routes = routesTo(target, settings, guest.driver);
   for (const [index, route] of routes.entries()) {
+    const stream = plainStream(route, settings, target.nodeName);
+    if (stream && target.beforeUnencrypted) await target.beforeUnencrypted(guest.operation.service, stream);
     const end = await runMigration(guest, route, precopy, progress);
     if (postcopy && end.tooSlow && (await mayRetry(guest, route)))
       return resultOf(await runMigration(guest, route, settings, progress));

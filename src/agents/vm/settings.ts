@@ -58,14 +58,19 @@ export function migrationSettings(attributes: Attributes, { lacks }: Driver): Mi
     ),
     uri: unlessAuto(attributes, 'migration_uri'),
     transport: text(attributes, 'migrate_transport') ?? 'ssh',
-    tunnelled: isOn(attributes['tunnelled'], asksFor(attributes, '--tunnelled')),
+    tunnelled: isTunneled(attributes),
     bandwidthMiB: 'migrate_bandwidth' in lacks ? undefined : positive(attributes, 'migrate_bandwidth'),
     timeout: migrateTimeout(attributes),
     autoConverge: !('auto_converge' in lacks) && isOn(attributes['auto_converge'], true),
-    postcopy: !('postcopy' in lacks) && isOn(attributes['postcopy'], false),
+    postcopy: !('postcopy' in lacks) && isOn(attributes['postcopy'], false) && !isTunneled(attributes),
     unsafe:
       !('migrate_unsafe' in lacks) && isOn(attributes['migrate_unsafe'], asksFor(attributes, '--unsafe')),
   };
+}
+
+/** A guest whose `migrate_options` ask for QEMU's own TLS gets the tunnel, so that its memory is not sent unencrypted. */
+export function isTunneled(attributes: Attributes): boolean {
+  return isOn(attributes['tunnelled'], asksFor(attributes, '--tunnelled') || asksFor(attributes, '--tls'));
 }
 
 export function migrateTimeout(attributes: Attributes): Millis {

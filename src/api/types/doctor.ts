@@ -116,6 +116,16 @@ export const KeyFacts = object({
 });
 
 /** A member's report about itself. */
+/** Guests whose migration would send their memory unencrypted over a shared network. */
+export type UnencryptedMigration = Infer<typeof UnencryptedMigration>;
+export const UnencryptedMigration = object({
+  services: list(text()),
+  from: text(),
+  to: text(),
+  network: text('The network, and why it is considered shared'),
+  remedy: text(),
+});
+
 export type MemberLook = Infer<typeof MemberLook>;
 export const MemberLook = object({
   came: time("When the request arrived, by the member's clock"),
@@ -127,6 +137,7 @@ export const MemberLook = object({
   drbd: optional(union(list(drbdResource), drbdProblem)),
   problems: list(configProblem, 'Requirements of the active cluster.xml that the host does not meet'),
   strays: optional(list(StrayCopy, 'Services that are active on this member but not owned by it')),
+  unencrypted: optional(list(UnencryptedMigration, 'Migrations from this member that would cause a warning')),
 });
 
 export type ClockDifference = Infer<typeof ClockDifference>;

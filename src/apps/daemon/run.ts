@@ -23,6 +23,7 @@ import { nextIncarnation } from '#src/membership/incarnation.ts';
 import { createLedgerStore } from '#src/membership/ledger-store.ts';
 import { inspectHost } from '#src/preflight/inspect-host.ts';
 import { neededPorts } from '#src/preflight/needed-ports.ts';
+import { sharedNetwork } from '#src/preflight/shared-network.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { openConfiguration } from './config-source.ts';
 import { createHostCheck, createRequirementsCheck } from './host-check.ts';
@@ -140,6 +141,7 @@ export async function runDaemon(
       return { ...(await inspectHost(host, options.state, services)), ...(slowest && { slowest }) };
     },
     neededPorts: (active) => neededPorts({ commands, drbd, agents, config: active, self }),
+    sharedNetwork: (peer) => sharedNetwork({ commands }, peer),
     gatherReport: createReportGatherer(host, self.name, options),
     ...(process.env['PICKET_GUARD_UNITS'] === '1' && {
       guardUnits: createUnitGuard({ runDirectory: options.run, ports: host, log }),

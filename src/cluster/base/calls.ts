@@ -4,7 +4,7 @@
  */
 import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
-import { drbdResource, MemberLook } from '#src/api/types/doctor.ts';
+import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
 import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
 import * as reboots from '#src/api/types/reboots.ts';
@@ -173,7 +173,11 @@ export const CALLS = {
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
   /** Tests the member's migration connections now. Each address of a node may take 10 s. */
-  'check-migration': member(none, object({ faults: list(schemas.MigrationFault) }), 45_000),
+  'check-migration': member(
+    none,
+    object({ faults: list(schemas.MigrationFault), unencrypted: optional(list(UnencryptedMigration)) }),
+    45_000,
+  ),
   /** Returns why the member cannot abort its migration of the service, if it cannot. libvirt may take 15 s. */
   'check-cancel': member(object({ service: text() }), object({ objection: v.optional(text()) }), 20_000),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),

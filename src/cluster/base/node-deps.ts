@@ -80,6 +80,8 @@ export interface NodeDeps
   readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
   /** Lists the TCP ports that the resources need on this host; absent if unsupported. Never rejects. */
   readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
+  /** Describes the network to that host, unless it is private; absent if unsupported. Never rejects or hangs. */
+  readonly sharedNetwork?: (host: string) => Promise<string | undefined>;
   /** Collects this host's part of `picket report`; absent if unsupported. */
   readonly gatherReport?: GatherReport;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */

@@ -11,6 +11,7 @@ import type {
   KeyFacts,
   MemberLook,
   StrayCopy,
+  UnencryptedMigration,
 } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
@@ -41,6 +42,7 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly refreshDevices: DeviceWatch['refresh'];
   /** Tests the migration connections now. Absent on a node without libvirt. */
   readonly refreshConnections?: (() => Promise<unknown>) | undefined;
+  readonly predictUnencrypted: () => Promise<readonly UnencryptedMigration[]>;
 }
 
 export interface NodeDoctor extends HandlersOf<'doctor'> {
@@ -65,12 +67,13 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const came = clock.wall();
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
-    const [host, key, drbd, problems = [], strays] = await Promise.all([
+    const [host, key, drbd, problems = [], strays, unencrypted] = await Promise.all([
       node.inspectHost?.(deps.config().services) ?? NO_FACTS,
       keyHere(),
       node.drbd?.query(),
       configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
       deps.findStrays(STRAY_SCAN_MS),
+      deps.predictUnencrypted(),
     ]);
     const started = clock.wall() - (clock.now() - began);
     const isSilent = clock.wall() - came >= HOST_CHECK_MS;
@@ -84,6 +87,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
       problems,
       ...(hasDrbd && { drbd }),
       ...(strays.length > 0 && { strays }),
+      ...(unencrypted.length > 0 && { unencrypted }),
     };
     return { came, started, ...mapTexts(facts, configManager.redact), left: clock.wall() };
   }

@@ -7,6 +7,7 @@ import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -34,6 +35,8 @@ export interface MigrationWatch
   extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>> {
   /** Tests the connections to all members now. Never rejects. */
   refresh(): Promise<readonly MigrationFault[]>;
+  /** The guests that may migrate to each member. */
+  candidates(): readonly Candidate[];
 }
 
 const TICK_MS: Millis = 5_000;
@@ -56,6 +59,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   const peers = new Map<NodeId, Peer>();
   /** The nodes that had a warning when they left. It must return before the alerts treat it as resolved. */
   const suspects = new Set<NodeId>();
+  const failedUris = new Set<string>();
   let migrating: readonly string[] = [];
   const loop = createLoop(clock, round);
 
@@ -74,7 +78,9 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         const attempt = tests.get(uri) ?? deps.connect(uri);
         tests.set(uri, attempt);
         const result = await attempt;
+        failedUris.delete(uri);
         if (result.why === '') return undefined;
+        failedUris.add(uri);
         failures.push(result);
       }
       return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
@@ -153,6 +159,12 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         if (peer.failures > 0) peer.failures = Math.max(peer.failures, FAILURES_TO_WARN);
       return all.flatMap(([, { faults }]) => faults);
     },
+    candidates: () =>
+      config()
+        .nodes.filter(({ id }) => id !== self && deps.members().includes(id))
+        .flatMap(({ id: to }) =>
+          migrants(config(), to).map(({ service, resource }) => ({ service, resource, to, failedUris })),
+        ),
     warnings: (): readonly Condition[] =>
       [...peers.values()]
         .flatMap(({ failures, faults }) => (failures >= FAILURES_TO_WARN ? faults : []))

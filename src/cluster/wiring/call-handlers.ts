@@ -30,7 +30,10 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
-    'check-migration': async () => ({ faults: (await parts.connections?.refresh()) ?? [] }),
+    'check-migration': async () => ({
+      faults: (await parts.connections?.refresh()) ?? [],
+      unencrypted: await parts.unencrypted.predict(),
+    }),
     async 'check-cancel'({ service }) {
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };

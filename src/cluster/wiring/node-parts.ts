@@ -52,7 +52,7 @@ import { createPreview } from '../readiness/preview.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
-import { wireMigrationWatch } from './migration.ts';
+import { wireMigrationWatch, wireUnencryptedMigrations } from './migration.ts';
 import { createWatches } from './monitors.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -175,6 +175,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     handlers: hooks.handlers,
     fence: (from, order) => fences.answer(from, order),
     onProgress: (service, progress) => migrations.onReport(service, progress),
+    onUnencrypted: (service, from, message) => unencrypted.onReport(service, from, message),
     onGuestReport: (key, report) => guests.onReport(key, report),
     onLockspacesReport: () => lockspaces.onReport(),
     deadtime: () => config().heartbeat.deadtime,
@@ -202,7 +203,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     local,
     agreement: () => membership.agreement,
     services: () => config().services.map((service) => service.id),
-    target: (nodeId) => migrationTarget(config(), nodeId, membership.peer(nodeId)),
+    target(nodeId) {
+      const target = migrationTarget(config(), nodeId, membership.peer(nodeId));
+      return target && node.sharedNetwork
+        ? { ...target, beforeUnencrypted: unencrypted.announcer(nodeId) }
+        : target;
+    },
     confirmed: () => membership.stallCheck.confirmed(),
     restarting: () => membership.state === 'restarting',
     forbidsStart: () =>
@@ -267,6 +273,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     checked: (guest, findings) => watches.fitness.guestChecked(guest, findings),
   });
   const connections = wireMigrationWatch(context, node, configManager.redact);
+  const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const doctor = createNodeDoctor({
     ...shared,
@@ -274,6 +281,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager,
     findStrays: strays.scan,
     refreshConnections: connections?.refresh,
+    predictUnencrypted: unencrypted.predict,
     refreshDevices: (limit) => watches.devices.refresh(limit),
   });
   const replication = createReplication(shared, node.drbd);
@@ -340,6 +348,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     changes,
     configManager,
     connections,
+    unencrypted,
     local,
     membership,
     rpc,

@@ -3,6 +3,7 @@
 import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
+import type { UnencryptedMigrations } from '#src/cluster/services/unencrypted-migrations.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { Changes } from '../base/changes.ts';
@@ -63,6 +64,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly guests: GuestManager;
   /** Absent on a node without libvirt. */
   readonly connections: MigrationWatch | undefined;
+  readonly unencrypted: UnencryptedMigrations;
   readonly doctor: NodeDoctor;
   readonly replication: Replication;
   readonly notifyTest: NotifyTest;

@@ -420,6 +420,12 @@ const CATALOG = {
     stopped: clusterEvent('info', 'the service is not running on any node', 'service'),
     stopping: clusterEvent('info', 'the service is stopping', 'service', 'node', 'rgmanager'),
     thawed: clusterEvent('info', '`picket thaw`: the service is managed again', 'service'),
+    unencrypted: clusterEvent(
+      'warning',
+      'a live migration sends the memory of a guest unencrypted over a shared network',
+      'service',
+      'node',
+    ),
     uninitialized: clusterEvent('info', 'the service has no recorded state yet', 'service', 'node'),
     unknown: clusterEvent(
       'warning',

@@ -1,6 +1,8 @@
 /** Tests the connection that a migration opens to the target's libvirt, and suggests how to repair it. */
+import type { MigrationTarget, PlainStream } from '#src/agents/agent.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
 import { routesTo } from '#src/agents/vm/migrate-command.ts';
+import { plainStream } from '#src/agents/vm/plain-stream.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { run } from '#src/conditions/step.ts';
@@ -18,9 +20,22 @@ export function migrationUris(
   attributes: Readonly<Record<string, string>>,
   to: NodeConfig,
 ): readonly string[] {
-  const driver = driverOf(hypervisorUri(attributes) ?? here);
   const target = { nodeName: to.name, addresses: migrationAddresses(config, to) };
-  return routesTo(target, migrationSettings(attributes, driver), driver).map(({ uri }) => uri);
+  return migrationRoutes(here, attributes, target).map(({ uri }) => uri);
+}
+
+/** Like `migrationUris`, with the memory stream of each route if it is unencrypted. */
+export function migrationRoutes(
+  here: string,
+  attributes: Readonly<Record<string, string>>,
+  target: MigrationTarget,
+): readonly { readonly uri: string; readonly stream: PlainStream | undefined }[] {
+  const driver = driverOf(hypervisorUri(attributes) ?? here);
+  const settings = migrationSettings(attributes, driver);
+  return routesTo(target, settings, driver).map((route) => ({
+    uri: route.uri,
+    stream: plainStream(route, settings, target.nodeName),
+  }));
 }
 
 /** Never rejects. */

@@ -1,9 +1,11 @@
 /** Checks the managed guests using the libvirt data from all nodes. */
 
+import type { MemberLook } from '#src/api/types/doctor.ts';
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { asStep, type Finding, type HealthyArea, type Note, withRemedy } from './finding.ts';
 
@@ -57,6 +59,17 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
     ];
   };
   return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
+}
+
+export function unencryptedFindings({ unencrypted = [] }: MemberLook): readonly Finding[] {
+  return unencrypted.map((one) => ({
+    code: 'migration.unencrypted',
+    area: 'guests',
+    severity: 'warning',
+    nodes: [one.from],
+    text: unencryptedText(one),
+    steps: [picket('config', 'edit')],
+  }));
 }
 
 export function uplinkNotes({ guests }: GuestsResult): readonly Note[] {

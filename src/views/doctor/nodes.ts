@@ -12,6 +12,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { clockTime } from '../../conditions/times.ts';
 import { asStep, bytes, type Finding, type HealthyArea, withRemedy } from './finding.ts';
+import { unencryptedFindings } from './guests.ts';
 import { strayFindings } from './services.ts';
 import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings } from './storage.ts';
 
@@ -45,6 +46,7 @@ export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Fin
       ...sectorFindings(one, nodes),
       ...sizeFindings(one, nodes),
       ...strayFindings(node, diagnostics),
+      ...unencryptedFindings(diagnostics),
       ...diagnostics.problems.map((problem) => {
         const fallback = problem.area === undefined && legacyProblem(problem.message, problem.hint);
         return problemFinding(node, { ...problem, ...fallback }, asStep('picket check --all-nodes'));

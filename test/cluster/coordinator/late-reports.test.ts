@@ -31,6 +31,7 @@ function coordinatorOf(number: number) {
     coordinator: () => coordinator,
     handlers: never,
     onProgress: never,
+    onUnencrypted: never,
     onGuestReport: never,
     onLockspacesReport: never,
     log: silentLog,

@@ -14,7 +14,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';
 
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection } from './plan.ts';
+import { nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 export async function beginDrill(
@@ -55,6 +55,7 @@ export async function beginDrill(
       (device) =>
         `Cannot verify that ${device} belongs to ${name}. If its address or outlet is wrong, another host loses power.`,
     ),
+    ...unencryptedRisks(context, nodes),
     ...soleNodeRisk(context),
   ];
   if (dryRun === true)

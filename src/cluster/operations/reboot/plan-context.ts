@@ -1,4 +1,5 @@
 /** What rolling reboots and drills need from the node. */
+import type { UnencryptedMigration } from '#src/api/types/doctor.ts';
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -21,6 +22,8 @@ export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'n
   readonly testFencing: FenceTests['run'];
   /** The results of testing the migration connections, by their source. Absent if they were not tested. */
   readonly migrationFaults?: ReadonlyMap<NodeId, readonly MigrationFault[]>;
+  /** The migrations that would be unencrypted on a shared network. Absent if the connections were not tested. */
+  readonly unencrypted?: readonly UnencryptedMigration[];
   /** The time since this function was first called with that step in this view. */
   readonly elapsed: (step: string) => number;
 }

@@ -10,6 +10,7 @@ import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import { firstOf, inState } from '#src/conditions/format.ts';
+import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -21,16 +22,18 @@ export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
 export function planReboot(context: RebootContext, { id, name }: NodeConfig, stop: boolean): PlanResult {
   const objection = context.operations.objection('reboot') ?? rebootObjection(context, id, stop);
+  const nodes = [nodePlan(context, id, stop)];
   return {
     ...(objection === undefined
       ? result('SUCCESS', `Would reboot ${name}`)
       : result('FAIL', `Cannot reboot ${name}: ${objection}`)),
-    nodes: [nodePlan(context, id, stop)],
+    nodes,
     warnings: [
       ...(objection === undefined
         ? migrationProblems(context, id, context.coordinator.services.index.on(id))
         : []),
       ...targetFaults(context, id),
+      ...unencryptedRisks(context, nodes),
       ...soleNodeRisk(context),
     ],
   };
@@ -42,6 +45,18 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
   return [
     'There is no witness. If the remaining node hangs while its peer is down, all services stay down until an operator runs picket fence.',
   ];
+}
+
+/** A guest that the plan moves at all may leave each tested node, as it does in a rolling reboot. */
+export function unencryptedRisks(
+  { unencrypted = [] }: RebootContext,
+  nodes: readonly NodePlan[],
+): readonly string[] {
+  const moved = nodes.flatMap(({ migrate }) => migrate);
+  return unencrypted.flatMap((one) => {
+    const services = one.services.filter((id) => moved.includes(id));
+    return services.length === 0 ? [] : `${unencryptedText({ ...one, services })}.`;
+  });
 }
 
 /** A service whose move would fail and leave it on the node is in no group, because it prevents the reboot. */

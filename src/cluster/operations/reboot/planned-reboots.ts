@@ -92,11 +92,16 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     context: RebootContext,
     nodes: readonly NodeConfig[],
   ): Promise<RebootContext> {
-    const replies = nodes.map(async ({ id }) => {
+    const requests = nodes.map(async ({ id }) => {
       const reply = await deps.rpc().ask(id, 'check-migration', {});
-      return [id, reply instanceof Error ? [] : reply.faults] as const;
+      return reply instanceof Error ? [] : [{ id, ...reply }];
     });
-    return { ...context, migrationFaults: new Map(await Promise.all(replies)) };
+    const replies = (await Promise.all(requests)).flat();
+    return {
+      ...context,
+      migrationFaults: new Map(replies.map(({ id, faults }) => [id, faults])),
+      unencrypted: replies.flatMap(({ unencrypted = [] }) => unencrypted),
+    };
   }
 
   const hasGuests = (): boolean => deps.hasLibvirt && guestsOf(config()).size > 0;

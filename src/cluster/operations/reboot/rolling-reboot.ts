@@ -16,7 +16,14 @@ import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { migrationObjection, nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection } from './plan.ts';
+import {
+  migrationObjection,
+  nodePlan,
+  STEP_TIMEOUT_MS,
+  soleNodeRisk,
+  strictObjection,
+  unencryptedRisks,
+} from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -40,6 +47,7 @@ export async function beginRollingReboot(
       ...(restarts
         ? ['A service that cannot migrate live restarts whenever its current node is drained.']
         : []),
+      ...unencryptedRisks(context, nodes),
       ...soleNodeRisk(context),
     ],
   };
