@@ -42,6 +42,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'witness-add',
   'guest-changes',
   'guest-encryption',
+  'guest-cloud-image',
   'guest-host-key',
   'guest-stalls',
   'guest-storage-hangs',

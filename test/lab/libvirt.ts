@@ -3,7 +3,7 @@
  * device for each image, so QEMU's image lock cannot hide a guest that runs twice. Additionally requires Debian's
  * libvirt-daemon, libvirt-daemon-driver-qemu, libvirt-clients, qemu-system-x86 and binutils.
  */
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, symlink, truncate, writeFile } from 'node:fs/promises';
 import {
   assembleGuest,
   type ConsoleLine,
@@ -123,9 +123,15 @@ export async function installLibvirt(lab: Lab): Promise<LibvirtHosts> {
 const home = (lab: Lab, node: string): string => `${lab.directory}/nodes/${node}/libvirt`;
 
 /** Gives each host a loop device for one image, available as /run/luns/NAME. The lab's guard detaches them at the end. */
-export async function addDisk(lab: Lab, name: string, contents: Buffer): Promise<void> {
+export async function addDisk(
+  lab: Lab,
+  name: string,
+  contents: Buffer,
+  size = contents.length,
+): Promise<void> {
   const image = `${lab.shared}/${name}.raw`;
   await writeFile(image, contents);
+  await truncate(image, size);
   for (const node of lab.nodes) {
     const device = await must(['losetup', '--find', '--show', '--direct-io=on', image]);
     await symlink(device.trim(), `${home(lab, node)}/luns/${name}`);

@@ -10,6 +10,8 @@ export interface SshPlace {
   readonly address: string;
   /** The private key. */
   readonly identity: string;
+  /** The default is root. */
+  readonly user?: string;
 }
 
 const CONNECT_SECONDS = 30;
@@ -19,6 +21,7 @@ const quoted = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
 
 function ssh(place: SshPlace, args: readonly string[]): readonly string[] {
   const options = {
+    User: place.user ?? 'root',
     IdentityFile: place.identity,
     IdentitiesOnly: 'yes',
     StrictHostKeyChecking: 'no',
@@ -39,7 +42,7 @@ function ssh(place: SshPlace, args: readonly string[]): readonly string[] {
 /** A command line for an interactive shell on the host. */
 export function shellOf(place: SshPlace): string {
   const plain = /^[\w./:=@-]+$/;
-  const args = ssh(place, ['-t', `root@${place.address}`]);
+  const args = ssh(place, ['-t', place.address]);
   return args.map((word) => (plain.test(word) ? word : quoted(word))).join(' ');
 }
 
@@ -52,7 +55,7 @@ export async function connect(
   forward: { readonly from: string; readonly to: string },
 ): Promise<boolean> {
   await disconnect(place);
-  const args = ['-MfN', '-L', `${forward.to}:${forward.from}`, `root@${place.address}`];
+  const args = ['-MfN', '-L', `${forward.to}:${forward.from}`, place.address];
   // In the background it would keep our pipes open.
   const command = ['sh', '-c', 'exec "$@" >/dev/null 2>&1', 'ssh', ...ssh(place, args)];
   const { code } = await run(command, { timeout: 60_000 }).catch(() => ({ code: -1 }));
@@ -61,8 +64,13 @@ export async function connect(
 
 /** Closes the connection, if there is one. */
 export async function disconnect(place: SshPlace): Promise<void> {
-  await run(ssh(place, ['-O', 'exit', `root@${place.address}`])).catch(() => {});
+  await run(ssh(place, ['-O', 'exit', place.address])).catch(() => {});
   await rm(`${place.directory}/ssh`, { force: true });
+}
+
+/** The local command that runs `command` on the host. */
+export function remoteCommand(place: SshPlace, command: readonly string[]): readonly string[] {
+  return ssh(place, ['-T', place.address, command.map(quoted).join(' ')]);
 }
 
 /** Runs a command over the connection. Code 255 means that the host was unreachable or died during the command. */
@@ -71,6 +79,5 @@ export function remote(
   command: readonly string[],
   options: RunOptions = {},
 ): Promise<RunResult> {
-  const args = [`root@${place.address}`, command.map(quoted).join(' ')];
-  return run(ssh(place, ['-T', ...args]), { timeout: COMMAND_MS, ...options });
+  return run(remoteCommand(place, command), { timeout: COMMAND_MS, ...options });
 }

@@ -2,23 +2,18 @@
  * The reference pair on namespace hosts, with real systemd and libvirt, and the lab's simulated DRBD. These hosts have no LVM,
  * so the guests are defined manually and added with `picket guest add`.
  */
-import { readFile, writeFile } from 'node:fs/promises';
-import { BMC_USER } from '../bmc.ts';
+import { writeFile } from 'node:fs/promises';
 import { installDrbd, type LabDrbd, picketHandlers } from '../drbd.ts';
 import { guestUuid } from '../guest/guest.ts';
 import type { Lab } from '../lab.ts';
-import { addDisk, installLibvirt } from '../libvirt.ts';
-import { installLibvirtUnits, obtainLibvirtUnits } from '../libvirt-units.ts';
-import { PASSWORD } from '../picket.ts';
-import { openSsh } from '../ssh.ts';
+import { addDisk } from '../libvirt.ts';
 import { createSystemdHosts, type SystemdHosts } from '../systemd-hosts.ts';
 import { GUEST_DISK_MIB, GUEST_MEMORY_MIB, GUESTS, installGuest, kernelCommandLine } from './guest.ts';
+import { initCluster, installLibvirtAndSsh, prefixOf, wireHosts } from './namespace-hosts.ts';
 import { HOSTS, type Pair } from './pair.ts';
-import { hostLines, ipBatch, wireSwitch } from './wiring.ts';
+import { ipBatch } from './wiring.ts';
 
 const DEADLINE_MS = 150_000;
-
-const prefixOf = (lab: Lab): Promise<string> => readFile(`${lab.directory}/prefix`, 'utf8');
 
 const definition = (name: string, shared: string): string => `<domain type='qemu'>
   <name>${name}</name>
@@ -46,15 +41,7 @@ const definition = (name: string, shared: string): string => `<domain type='qemu
 
 /** Runs before the first boot. */
 async function prepareHardware(lab: Lab): Promise<void> {
-  const prefix = await prefixOf(lab);
-  await wireSwitch(prefix, HOSTS);
-  await installLibvirt(lab);
-  for (const [index, host] of HOSTS.entries()) {
-    // The network namespace outlives a power cut, so the interfaces need to be configured only once.
-    await writeFile(`${lab.directory}/nodes/${host}/interfaces`, '');
-    const cleared = ['eth0', 'eth1', 'eth2'].map((name) => `addr flush dev ${name} scope global`);
-    await ipBatch(prefix + host, [...cleared, 'link set eth2 down', ...hostLines(index)]);
-  }
+  await wireHosts(lab);
   await installGuest(lab.shared);
   for (const name of Object.keys(GUESTS)) {
     await addDisk(lab, name, Buffer.alloc(GUEST_DISK_MIB << 20));
@@ -67,31 +54,17 @@ async function installSoftware(hosts: SystemdHosts): Promise<void> {
   for (const host of HOSTS) {
     await hosts.shell(
       host,
-      `sed -i /^migration_/d ${directory}/nodes/${host}/libvirt/etc/qemu.conf
-       cp --remove-destination ${directory}/drbd-tools/* /usr/sbin
+      `cp --remove-destination ${directory}/drbd-tools/* /usr/sbin
        echo 'L /run/drbd.sock - - - - ${directory}/nodes/${host}/drbd.sock' >/etc/tmpfiles.d/drbd.conf
        systemd-tmpfiles --create drbd.conf`,
     );
   }
-  await installLibvirtUnits(hosts, await obtainLibvirtUnits());
-  await openSsh(hosts);
-  // `picket disk init` would exchange the host keys for the direct cable.
-  const cable = HOSTS.map((host) => hosts.lab.address(host, 'lan1')).join(' ');
-  for (const host of HOSTS) {
-    await hosts.shell(
-      host,
-      `ssh-keyscan -t ed25519 ${cable} >>/root/.ssh/known_hosts; systemctl enable ssh; systemctl disable libvirt-guests`,
-    );
-  }
+  await installLibvirtAndSsh(hosts);
 }
 
-async function createCluster({ lab, write }: SystemdHosts, pair: Pair): Promise<void> {
-  const bmcs = HOSTS.map((host) => `${host}=${lab.bmcAddress(host)}`).join(' ');
-  await write('n1', '/root/bmc', PASSWORD, 0o600);
-  await pair.shell(
-    'n1',
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --start --yes`,
-  );
+async function createCluster(hosts: SystemdHosts, pair: Pair): Promise<void> {
+  const { lab } = hosts;
+  await initCluster(hosts);
   // Without --force, the command would refuse the disks, because the simulated DRBD uses loop devices.
   for (const name of Object.keys(GUESTS)) {
     await pair.shell(
