@@ -1,6 +1,7 @@
 /** `disk attach`, `disk create --attach` and `guest cdrom` on the model. crashes.test.ts interrupts them. */
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import { serialOf } from '#src/apps/storage/disk-attach.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { addDisk } from '#src/config/add-disk.ts';
@@ -223,4 +224,11 @@ describe('guest cdrom', () => {
     editDefinition(world, 'web', (xml) => xml.replace('</devices>', `${drive}</devices>`));
     await expectRefusal(world, guestCdrom('web'), 'Select a drive with --drive');
   });
+});
+
+test('disks whose long names begin alike get different serial numbers', () => {
+  const serials = ['customer-database-01-data', 'customer-database-01-logs'].map(serialOf);
+  expect(new Set(serials).size).toBe(2);
+  expect(serials.map(({ length }) => length)).toEqual([20, 20]);
+  expect(serialOf('data0')).toBe('data0');
 });

@@ -4,7 +4,7 @@
  */
 import { find, readTree, renderTree } from '#src/config/xml/tree.ts';
 import { errorMessage } from '#src/host/ports.ts';
-import { checksum } from '#src/wire/checksum.ts';
+import { checksum, checksum } from '#src/wire/checksum.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
@@ -37,6 +37,12 @@ type Creation = Omit<Placement, 'domain'> & { readonly size: number };
 
 const DEVICE_FILE = '/run/picket-storage.device';
 
+/** The serial number identifies the disk in the guest's /dev/disk/by-id. virtio limits it to 20 characters. */
+export function serialOf(name: string): string {
+  if (/^[\w.-]{1,20}$/.test(name)) return name;
+  return `${name.replaceAll(/[^\w.-]/g, '_').slice(0, 13)}-${checksum(name).slice(0, 6)}`;
+}
+
 /** With `creation`, the disk is created first. */
 export async function planDiskAttach(
   cluster: Cluster,
@@ -62,8 +68,7 @@ export async function planDiskAttach(
           all.find(({ device }) => device === 'disk')?.bus ?? 'virtio',
         )
       : { dev: known.target, bus: known.bus };
-  // The guest's own device names depend on the order of detection. The serial number appears in /dev/disk/by-id.
-  const serial = (existing?.name ?? name).replaceAll(/[^\w.-]/g, '_').slice(0, 20);
+  const serial = serialOf(existing?.name ?? name);
   const element = diskXml(disk.path, target).replace('</disk>', `<serial>${serial}</serial></disk>`);
   const edit = (xml: string): string => (driveIn(xml) === undefined ? withDevice(xml, element) : xml);
   const isStored = driveIn(guest.stored) !== undefined;
