@@ -3,7 +3,7 @@ import { loadavg } from 'node:os';
 import { createGuestHosts, type GuestHosts, type GuestPlan } from '#test/lab/guest-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { options } from './lib/args.ts';
-import { type DeathTimes, death, drain, picketMigration, virshMigration } from './lib/guests.ts';
+import { type DeathTimes, death, drain, limitLinks, picketMigration, virshMigration } from './lib/guests.ts';
 import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:guests -- [options]
@@ -14,29 +14,32 @@ Requires root and the test packages.
   --runs N     number of guest crashes, and of migrations by Picket and by virsh (10)
   --guests K   number of guests on the drained host (8)
   --drains N   number of drains by Picket and by virsh (3)
+  --fill M     MiB of additional memory that each drained guest fills with data (16)
+  --rate R     Mbit/s of the link during the drains (50)
 
 death: time from SIGKILL of the guest's QEMU until Picket detects it, calls the agent's start, and finishes the start.
 Target: called under 300.
 migration: duration of picket migrate, alternating with virsh migrate of another guest with the same options.
 overheadMs is the difference within each pair. Target: under 300.
-drain: duration of picket standby --wait, compared with concurrent virsh migrations of the same number of guests.
-Target: no slower. live means that no guest was stopped.
+drain: duration of picket standby --wait, compared with serial virsh migrations of as many equal guests over the same
+limited link. drainPercent is Picket's time in percent of virsh's, within each pair. Target: at most 115.
+live means that no guest was stopped.
 
 Both hosts are polled throughout, and the benchmark fails if a guest ever runs on both. All times are in ms.`;
 
-const { numbers } = options(HELP, { runs: 10, guests: 8, drains: 3 });
+const { numbers } = options(HELP, { runs: 10, guests: 8, drains: 3, fill: 16, rate: 50 });
 const missing = await libvirtMissing();
 if (missing !== undefined) throw new Error(`bench:guests ${missing}`);
 
 const drained = Array.from({ length: numbers.guests }, (_, index) => `d${index + 1}`);
 const plans: Record<string, GuestPlan> = { g1: { home: 'n1' }, g2: { home: 'n1' } };
-for (const name of drained) plans[name] = { home: 'n1' };
+for (const name of drained) plans[name] = { home: 'n1', fill: numbers.fill };
 
 /** Starts unmanaged guests on n1. */
-async function ownGuests(hosts: GuestHosts, names: readonly string[]): Promise<readonly Guest[]> {
+async function ownGuests(hosts: GuestHosts, names: readonly string[], fill = 0): Promise<readonly Guest[]> {
   return await Promise.all(
     names.map(async (name) => {
-      const guest = await hosts.libvirt.addGuest(name);
+      const guest = await hosts.libvirt.addGuest(name, { fill });
       await guest.define('n1');
       const { code, stderr } = await hosts.libvirt.virsh('n1', 'start', name);
       if (code !== 0) throw new Error(stderr);
@@ -71,13 +74,16 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
   const others = await ownGuests(
     hosts,
     drained.map((name) => `v${name}`),
+    numbers.fill,
   );
+  for (const name of drained) await hosts.guest(name).ticks();
+  await limitLinks(hosts, numbers.rate);
   const [drainedByPicket, drainedByVirsh]: [number[], number[]] = [[], []];
   for (let run = 0; run < numbers.drains; run++) {
     const [from, to] = run % 2 === 0 ? (['n1', 'n2'] as const) : (['n2', 'n1'] as const);
     const byVirshNow = async (): Promise<void> => {
       const begin = performance.now();
-      await Promise.all(others.map((guest) => virshMigration(hosts, guest, from, to)));
+      for (const guest of others) await virshMigration(hosts, guest, from, to);
       drainedByVirsh.push(performance.now() - begin);
     };
     // Alternate the order, because the second drain runs while the hosts are still cleaning up after the first.
@@ -101,13 +107,17 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
     overheadMs: spread(byPicket.map((ms, index) => ms - (byVirsh[index] ?? Number.NaN))),
     drainMs: spread(drainedByPicket),
     virshDrainMs: spread(drainedByVirsh),
+    drainPercent: spread(
+      drainedByPicket.map((ms, index) => (100 * ms) / (drainedByVirsh[index] ?? Number.NaN)),
+    ),
     live: boots.every((count) => count === 1),
     twice: 0,
     load: loadavg()[0],
   };
 }
 
-const hosts = await createGuestHosts(plans);
+// No host fails here, and the drains saturate the links of the heartbeats.
+const hosts = await createGuestHosts(plans, { deadtime: '15s' });
 try {
   report(await measure(hosts));
 } catch (error) {

@@ -49,6 +49,8 @@ test('the tree contains the required files at the expected paths', () => {
         'usr/lib/picket/packaging/libvirt/picket',
         'usr/lib/picket/packaging/selinux/picket.cil',
         'usr/lib/firewalld/services/picket.xml',
+        'usr/lib/systemd/system/poweroff.target.d/picket.conf',
+        'usr/lib/systemd/system/reboot.target.d/picket.conf',
       ],
       ...['picket', 'picket-shutdown', 'picket-witness'].map(
         (name) => `usr/lib/systemd/system/${name}.service`,

@@ -62,6 +62,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'pacemaker-guest',
   'power-loss',
   'guests-behind',
+  'guests-drain',
   'guests-migration-links',
   'guests-reboot',
   'guests-recovery',

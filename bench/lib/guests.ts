@@ -77,3 +77,13 @@ export async function drain(hosts: GuestHosts, node: string, names: readonly str
   await control.restrict({ verb: 'online', node, stay: true });
   return took;
 }
+
+/** Limits what each host sends on each of its links, in Mbit/s. */
+export async function limitLinks({ lab }: GuestHosts, rate: number): Promise<void> {
+  const limit = ['root', 'tbf', 'rate', `${rate}mbit`, 'burst', '64k', 'latency', '30ms'];
+  for (const node of lab.nodes)
+    for (const device of ['eth0', 'eth1']) {
+      const { code, stderr } = await lab.exec(node, ['tc', 'qdisc', 'add', 'dev', device, ...limit]);
+      if (code !== 0) throw new Error(`tc: ${stderr}`);
+    }
+}

@@ -190,6 +190,8 @@ export interface MigrationProgress {
   readonly percent: number | undefined;
   /** Human-readable progress, such as the remaining data and the transfer rate. */
   readonly words: string;
+  /** When the migration will be canceled, wall-clock ms. Absent if it has no time limit. */
+  readonly until?: Millis;
 }
 
 export interface AttributeSpec {

@@ -35,7 +35,7 @@ export const DEFAULT_SOCKET = '/run/picket/control.sock';
 
 /** Queries are served from memory, so a daemon that takes longer than this is hung. */
 const QUERY_TIMEOUT: Millis = 10_000;
-/** A last resort. An operation may take as long as its agents' timeouts, but the daemon aborts it before this limit. */
+/** A last resort. The daemon aborts an operation before this limit, unless the operation declares its own. */
 const OPERATION_TIMEOUT: Millis = 3_600_000;
 /** The event stream times out after three missed keepalive comments. */
 const STREAM_TIMEOUT: Millis = 45_000;

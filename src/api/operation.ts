@@ -26,8 +26,8 @@ interface Declaration<Request, Args extends readonly unknown[], Result, Seen, A 
   toRequest?(...args: NoInfer<Args>): object;
   /** Selects this route if the operation has several. */
   accepts?(...args: NoInfer<Args>): boolean;
-  /** How long the client waits for the response. */
-  timeout?(...args: NoInfer<Args>): Millis;
+  /** How long the client waits for the response. Undefined selects the default. */
+  timeout?(...args: NoInfer<Args>): Millis | undefined;
 }
 
 export interface Operation<

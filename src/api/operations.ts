@@ -3,6 +3,7 @@
  * docs/openapi.json all derive from this table. Handlers report failures in their results and never reject.
  */
 import * as v from 'valibot';
+import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import { LONGEST_CONFIG, TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { flatten, type Handlers, type Operation, operation } from './operation.ts';
 import { refuse } from './problem.ts';
@@ -67,6 +68,7 @@ function restriction(
     toRequest: ({ verb, ...rest }) =>
       name === 'maintenance' ? { ...rest, on: verb === 'maintenance-on' } : rest,
     accepts: ({ verb }) => verb.startsWith(name),
+    timeout: ({ wait }) => (wait === true ? LONGEST_MIGRATION_MS : undefined),
   });
 }
 
@@ -126,6 +128,7 @@ const TABLE = {
     description: BLOCKS,
     request: commands.serviceFields,
     reply: commandReply,
+    timeout: ({ verb }) => (verb === 'migrate' ? LONGEST_MIGRATION_MS : undefined),
     check({ verb, node, prefer, althoughUnclear }) {
       if (node !== undefined && verb !== 'enable' && verb !== 'relocate' && verb !== 'migrate')
         refuse(400, `${verb} does not accept a node; only enable, relocate and migrate do`);
@@ -187,7 +190,9 @@ const TABLE = {
       {
         ...drainFields,
         stay: commands.stay,
-        timeout: optional(count('Time to move the services, in ms; default 15 min', 86_400_000)),
+        timeout: optional(
+          count('Time to move the services, without migrations, in ms; default 15 min', 86_400_000),
+        ),
       },
       {
         summary: 'Move all services off a node and reboot it',

@@ -1,4 +1,11 @@
 /** The built-in limits of live migrations. */
+import type { Millis } from '#src/host/ports.ts';
+
+/**
+ * A last resort for the requests and operations that last as long as a migration or a drain. A migration normally ends
+ * earlier, because it is canceled when it stops making progress.
+ */
+export const LONGEST_MIGRATION_MS: Millis = 7 * 86_400_000;
 
 /**
  * The number of concurrent migrations from one host, and to one host. More would only share the link and converge

@@ -71,6 +71,7 @@ export function createNotify(options: NotifyOptions): Notify {
       });
     },
     stopping: () => inOrder('STOPPING=1'),
+    extendTimeout: (duration) => inOrder(`EXTEND_TIMEOUT_USEC=${Math.round(duration * 1000)}`),
     // Type=notify-reload requires the timestamp, and Type=notify ignores it.
     reloading: () => inOrder('RELOADING=1', `MONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`),
     watchdogInterval: watchdogInterval(env, pid),

@@ -426,6 +426,8 @@ export interface Notify {
   /** To be called at least every `watchdogInterval`. */
   watchdog(): void;
   stopping(): void;
+  /** Asks systemd to wait at least this long from now for the daemon to exit. */
+  extendTimeout(duration: Millis): void;
   reloading(): void;
   /** Milliseconds between calls to `watchdog`. Undefined if systemd's watchdog is disabled. */
   readonly watchdogInterval: Millis | undefined;

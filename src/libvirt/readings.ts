@@ -19,6 +19,8 @@ export interface JobInfo {
   readonly bandwidth: number | undefined;
   /** Passes over the memory. */
   readonly iteration: number | undefined;
+  /** The percentage of CPU time that auto-converge takes from the guest. Absent until it throttles the guest. */
+  readonly throttle?: number;
 }
 
 /** The result of `domstate` or `domjobinfo`. Empty for other commands and for unrecognized output. */
@@ -63,6 +65,7 @@ export function parseJobInfo(text: string): JobInfo {
     return match === null ? undefined : Number(match[1]) * (UNITS[match[2] ?? ''] ?? 1);
   };
   const iteration = Number.parseInt(values.get('Iteration') ?? '', 10);
+  const throttle = Number(values.get('Auto converge throttle'));
   return {
     type: values.get('Job type') ?? 'None',
     operation: values.get('Operation') ?? '',
@@ -71,5 +74,6 @@ export function parseJobInfo(text: string): JobInfo {
     total: size('Data total') ?? 0,
     bandwidth: size('Memory bandwidth'),
     iteration: Number.isNaN(iteration) ? undefined : iteration,
+    ...(throttle > 0 && { throttle }),
   };
 }

@@ -279,6 +279,7 @@ function readJob(reply: XdrReader): Reading {
     return found === undefined ? undefined : Number(found);
   };
   const operation = value('operation');
+  const throttle = value('auto_converge_throttle') ?? 0;
   return {
     job: {
       type: JOB_TYPES[type] ?? 'None',
@@ -288,6 +289,7 @@ function readJob(reply: XdrReader): Reading {
       total: value('data_total') ?? 0,
       bandwidth: value('memory_bps'),
       iteration: value('memory_iteration'),
+      ...(throttle > 0 && { throttle }),
     },
   };
 }

@@ -1,5 +1,5 @@
 /**
- * Determines from its agents whether a service can migrate live, and how long the migration may take.
+ * Determines from its agents whether a service can migrate live.
  *
  * The service must consist of one guest and of storage that both nodes can use temporarily (replicated disks or shared
  * volumes). With two guests, one could migrate while the other stays behind.
@@ -7,11 +7,9 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Millis } from '#src/host/ports.ts';
 
 export type Migratable =
-  /** `longest` is the sum of the timeouts for preparing the target and for the migration. */
-  | { readonly can: true; readonly longest: Millis }
+  | { readonly can: true }
   /** A one-line reason for the operator. */
   | { readonly can: false; readonly why: string };
 
@@ -19,15 +17,8 @@ export function migratable(service: ServiceConfig, registry: AgentRegistry): Mig
   if (service.instanceOf !== undefined) return { can: false, why: 'it runs on every node' };
   if (migrateSettings(service).includes('never'))
     return { can: false, why: 'migrate="never" in cluster.xml' };
-  const migrant = migrantOf(service, registry);
-  if (migrant === undefined) return { can: false, why: whyNot(service, registry) };
-  const { type, attributes, actions } = migrant.guest;
-  const agent = registry.find(type);
-  const override = actions.find(({ name }) => name === 'migrate');
-  const migration = override?.timeout ?? agent?.migration?.timeout(attributes) ?? 0;
-  const shares = migrant.underlying.map((disk) => registry.find(disk.type)?.timing.startTimeout ?? 0);
-  const preparation = shares.reduce((sum, timeout) => sum + timeout, agent?.timing.startTimeout ?? 0);
-  return { can: true, longest: preparation + migration };
+  if (migrantOf(service, registry) === undefined) return { can: false, why: whyNot(service, registry) };
+  return { can: true };
 }
 
 /** A service that can migrate: its guest and the underlying resources, in start order. */

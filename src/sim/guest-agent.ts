@@ -14,8 +14,8 @@ export const guestAgent: Agent = {
   migration: {
     prepare: (operation) => change(operation, 'prepare'),
     async migrate(operation, { nodeName }, progress) {
-      progress({ percent: 0, words: 'starting' });
       const timeout = operation.timeout - 2 * ABORT_MS;
+      progress({ percent: 0, words: 'starting', until: Math.round(operation.ports.clock.wall() + timeout) });
       const moved = await change({ ...operation, timeout }, 'migrate-paused', nodeName);
       // The migration continues between the hosts even after its caller gives up, so it must be aborted.
       if (!moved.ok && (moved.timedOut || operation.cancel.aborted))

@@ -14,6 +14,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'accepts-disks-down',
   'optional-witness',
   'bmc-timer',
+  'extends-stop-timeout',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -26,6 +27,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'accepts-disks-down',
   'optional-witness',
   'bmc-timer',
+  'extends-stop-timeout',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

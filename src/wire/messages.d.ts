@@ -1103,7 +1103,10 @@ export namespace picket {
         OPTIONAL_WITNESS = 9,
 
         /** BMC_TIMER value */
-        BMC_TIMER = 10
+        BMC_TIMER = 10,
+
+        /** EXTENDS_STOP_TIMEOUT value */
+        EXTENDS_STOP_TIMEOUT = 11
     }
 
     /**

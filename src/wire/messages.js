@@ -2936,6 +2936,7 @@ export const picket = $root.picket = (() => {
      * @property {number} ACCEPTS_DISKS_DOWN=8 ACCEPTS_DISKS_DOWN value
      * @property {number} OPTIONAL_WITNESS=9 OPTIONAL_WITNESS value
      * @property {number} BMC_TIMER=10 BMC_TIMER value
+     * @property {number} EXTENDS_STOP_TIMEOUT=11 EXTENDS_STOP_TIMEOUT value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2949,6 +2950,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[8] = "ACCEPTS_DISKS_DOWN"] = 8;
         values[valuesById[9] = "OPTIONAL_WITNESS"] = 9;
         values[valuesById[10] = "BMC_TIMER"] = 10;
+        values[valuesById[11] = "EXTENDS_STOP_TIMEOUT"] = 11;
         return values;
     })();
 

@@ -91,7 +91,8 @@ export type Ability =
   | 'planned-reboots'
   | 'accepts-disks-down'
   | 'optional-witness'
-  | 'bmc-timer';
+  | 'bmc-timer'
+  | 'extends-stop-timeout';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

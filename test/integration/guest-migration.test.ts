@@ -86,7 +86,7 @@ thoroughTest('reports progress, and a canceled migration can be retried immediat
   cancel.abort();
   expect(await end).toEqual({ ok: false, timedOut: false, reason: 'the migration was canceled' });
   expect(await state('n1')).toMatch(/^running/);
-  expect(reports[0]).toEqual({ percent: undefined, words: 'starting' });
+  expect(reports[0]).toMatchObject({ percent: undefined, words: 'starting' });
   expect(reports.at(-1)).toMatchObject({
     percent: expect.any(Number),
     words: expect.stringMatching(/^\d+ of \d+ MiB left/),

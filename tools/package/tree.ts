@@ -51,6 +51,8 @@ export function layOutTree(tree: string, { version, epoch, arch = process.arch }
   rmSync(tree, { recursive: true, force: true });
   for (const [from, to] of Object.entries(PLACES))
     cpSync(`${ROOT}/${from}`, `${tree}/${to}`, { recursive: true });
+  for (const target of ['poweroff', 'reboot'])
+    cpSync(`${ROOT}/packaging/shutdown-timeout.conf`, `${tree}/usr/lib/systemd/system/${target}.target.d/picket.conf`);
   const bundle = `${tree}/${HOME}/dist`;
   if (dist === undefined) {
     execFileSync(process.execPath, [`${ROOT}/tools/bundle.ts`, bundle], { stdio: 'pipe' });

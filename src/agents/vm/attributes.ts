@@ -84,13 +84,16 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
       ...LIVE,
     },
   ),
-  attribute('migrate_bandwidth', 'Maximum migration bandwidth in MiB/s.', { type: 'integer', ...LIVE }),
+  attribute(
+    'migrate_bandwidth',
+    "Maximum migration bandwidth of this guest in MiB/s. By default, a host's migrations share 85 % of the link's speed, if that is known.",
+    { type: 'integer', ...LIVE },
+  ),
   attribute(
     'migrate_timeout',
-    'Time after which a migration is canceled. The guest keeps running on the source.',
+    'Time after which a migration is canceled. By default, it is canceled only when it stops making progress. The guest keeps running on the source.',
     {
       type: 'duration',
-      default: '10m',
       ...LIVE,
     },
   ),
@@ -105,7 +108,7 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
   ),
   attribute(
     'postcopy',
-    'If the migration has not finished after half of `migrate_timeout`, repeat it in post-copy mode, in which the guest runs on the target while its memory is transferred. A post-copy migration cannot be canceled, and the guest must reboot if either host or the network fails during it.',
+    'If the migration does not converge, or has not finished after half of `migrate_timeout`, repeat it in post-copy mode, in which the guest runs on the target while its memory is transferred. A post-copy migration cannot be canceled, and the guest must reboot if either host or the network fails during it.',
     { type: 'boolean', default: 'no', ...LIVE },
   ),
   attribute(

@@ -14,3 +14,27 @@ export async function migrationBudget(ports: LinkSpeedPorts, address: string): P
   const megabits = await linkSpeedTo(ports, address);
   return megabits === undefined ? undefined : budgetOf(megabits);
 }
+
+export interface BandwidthShare {
+  /** The current limit in MiB/s, which changes when another migration begins or ends. */
+  readonly limit: () => number | undefined;
+  release(): void;
+}
+
+/** Divides the budget equally among this host's outgoing migrations. `uri` is the destination of the memory. */
+export type ShareBandwidth = (ports: LinkSpeedPorts, uri: string) => Promise<BandwidthShare>;
+
+export function createBandwidthShares(): ShareBandwidth {
+  let migrations = 0;
+  return async (ports, uri) => {
+    migrations += 1;
+    const host = URL.parse(uri)?.hostname.replace(/^\[(.*)]$/, '$1');
+    const budget = host ? await migrationBudget(ports, host) : undefined;
+    return {
+      limit: () => (budget === undefined ? undefined : Math.max(1, Math.floor(budget / migrations))),
+      release() {
+        migrations -= 1;
+      },
+    };
+  };
+}

@@ -7,18 +7,19 @@
  */
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
-import type { MigrationProgress, MigrationTarget, Operation, OperationResult } from '../agent.ts';
+import type { MigrationTarget, Operation, OperationResult } from '../agent.ts';
 import { busyWith } from './busy.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
 import { type Guest, isHere, openGuest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { type Route, routesTo } from './migrate-command.ts';
-import { ABORT_MS, answers, type JobEnd, runMigration } from './migration-job.ts';
+import { ABORT_MS, answers, type JobContext, type JobEnd, runMigration } from './migration-job.ts';
 import { plainStream } from './plain-stream.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
@@ -28,13 +29,14 @@ const CLEANUP_MS: Millis = 20_000;
 const POLL_MS: Millis = 500;
 
 export function migrationTimeout(attributes: Readonly<Record<string, string>>): Millis {
-  return migrateTimeout(attributes) + ABORT_MS;
+  const timeout = migrateTimeout(attributes);
+  return timeout === undefined ? LONGEST_MIGRATION_MS : timeout + ABORT_MS;
 }
 
 export async function migrateGuest(
   operation: Operation,
   target: MigrationTarget,
-  progress: (progress: MigrationProgress) => void,
+  context: JobContext,
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
   const observation = await guest.observe();
@@ -45,7 +47,7 @@ export async function migrateGuest(
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
   const state = kindOf(observation.domain) === 'running' ? 'running' : 'paused';
   await writeHandoverNote(operation, { role: 'source', guest: state });
-  const result = await transfer(guest, target, state === 'running', progress);
+  const result = await transfer(guest, target, state === 'running', context);
   if (!result.ok) {
     if (!result.timedOut) await clearStalePause(guest);
     return result;
@@ -68,18 +70,19 @@ async function transfer(
   guest: Guest,
   target: MigrationTarget,
   isRunning: boolean,
-  progress: (progress: MigrationProgress) => void,
+  context: JobContext,
 ): Promise<OperationResult> {
   const settings = migrationSettings(guest.operation.resource.attributes, guest.driver);
   const postcopy = settings.postcopy && !settings.pause && isRunning;
-  const precopy = { ...settings, postcopy: false, timeout: settings.timeout / (postcopy ? 2 : 1) };
+  const timeout = settings.timeout && settings.timeout / (postcopy ? 2 : 1);
+  const precopy = { ...settings, postcopy: false, timeout };
   const routes = routesTo(target, settings, guest.driver);
   for (const [index, route] of routes.entries()) {
     const stream = plainStream(route, settings, target.nodeName);
     if (stream && target.beforeUnencrypted) await target.beforeUnencrypted(guest.operation.service, stream);
-    const end = await runMigration(guest, route, precopy, progress);
+    const end = await runMigration(guest, route, precopy, context);
     if (postcopy && end.tooSlow && (await mayRetry(guest, route)))
-      return resultOf(await runMigration(guest, route, settings, progress));
+      return resultOf(await runMigration(guest, route, settings, context));
     const next = routes[index + 1];
     if (next === undefined || !(await isUnreachable(guest, route, end)) || !(await mayRetry(guest, next)))
       return resultOf(end);

@@ -1,16 +1,22 @@
-/** Runs `virsh migrate`. Reports progress, switches to post-copy, and aborts the job on timeout or cancellation. */
+/** Runs `virsh migrate`. Reports progress, switches to post-copy, and aborts a job that is canceled, late or stalled. */
 import { durationText } from '#src/config/elapsed-time.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { type Answer, callVirsh } from '#src/libvirt/virsh.ts';
 import type { MigrationProgress } from '../agent.ts';
+import type { BandwidthShare, ShareBandwidth } from './bandwidth.ts';
 import { endMigration, isInPostCopy, type MigrationEnd, uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { jobText, percentOf } from './job-info.ts';
 import { migrateArguments, type Route } from './migrate-command.ts';
+import { createStallDetector, type Stall } from './migration-stall.ts';
 import type { MigrationSettings } from './settings.ts';
 
 /** Time reserved at the end of the operation for canceling the migration. */
 export const ABORT_MS: Millis = 60_000;
+/** A deadline that is further away than this is only the operation's last resort, and is not reported. */
+const DISTANT_MS: Millis = 86_400_000;
+/** How long to retry a cancellation that libvirt refuses. */
+const CANCEL_MS: Millis = 10 * 60_000;
 const REPORT_MS: Millis = 2_000;
 /** If no memory has been sent after this time, the target is checked for reachability. */
 const QUIET_MS: Millis = 10_000;
@@ -30,8 +36,13 @@ export interface JobEnd {
   readonly goesOn: string | undefined;
   /** Whether any memory was sent to the target. */
   readonly hasSent: boolean;
-  /** The migration was canceled because it reached its time limit. */
+  /** The migration was canceled because it reached its time limit or does not converge. */
   readonly tooSlow?: boolean;
+}
+
+export interface JobContext {
+  readonly progress: (progress: MigrationProgress) => void;
+  readonly shareBandwidth: ShareBandwidth;
 }
 
 /** With `settings.postcopy`, switches to post-copy as early as possible. */
@@ -39,24 +50,48 @@ export async function runMigration(
   guest: Guest,
   route: Route,
   settings: MigrationSettings,
-  progress: (progress: MigrationProgress) => void,
+  { progress, shareBandwidth }: JobContext,
+): Promise<JobEnd> {
+  // In post-copy, the guest waits for each missing page, so only an explicit limit applies.
+  const isShared =
+    settings.bandwidthMiB === undefined && !settings.postcopy && !('migrate_bandwidth' in guest.driver.lacks);
+  const share = isShared ? await shareBandwidth(guest.operation.ports, route.data ?? route.uri) : undefined;
+  try {
+    return await runJob(guest, route, settings, progress, share);
+  } finally {
+    share?.release();
+  }
+}
+
+async function runJob(
+  guest: Guest,
+  route: Route,
+  settings: MigrationSettings,
+  progress: JobContext['progress'],
+  share: BandwidthShare | undefined,
 ): Promise<JobEnd> {
   const { cancel, ports } = guest.operation;
   const { clock } = ports;
   const begun = clock.now();
   const limit = Math.min(
-    settings.postcopy ? SWITCH_MS : settings.timeout,
+    settings.postcopy ? SWITCH_MS : (settings.timeout ?? Infinity),
     Math.max(guest.left() - ABORT_MS, guest.left() / 2),
   );
+  const hasDeadline = guest.driver.cancels && (settings.timeout !== undefined || limit < DISTANT_MS);
+  const until = Math.round(clock.wall() + limit);
+  let bandwidthMiB = settings.bandwidthMiB ?? share?.limit();
   const steady = await uncancelled(guest);
   const giveUp = new AbortController();
   const over = new AbortController();
-  const args = migrateArguments(guest.name, route, settings);
+  const args = migrateArguments(guest.name, route, { ...settings, bandwidthMiB });
   const job = callVirsh(steady.operation, guest.uri, args, guest.left(), giveUp.signal);
   void job.then(() => over.abort());
   const watch = watchJob(steady, route, over.signal);
   /** The guest runs on the target, so the migration cannot be undone. */
   let switched = false;
+
+  /** An explicit timeout replaces the detection of a stall. */
+  const stall = (): Stall | undefined => (settings.timeout === undefined ? watch.stall() : undefined);
 
   function reasonToEnd(): string | undefined {
     // With such a driver, only the exit of virsh or the operation's deadline ends the wait.
@@ -64,29 +99,56 @@ export async function runMigration(
     if (cancel.aborted) return 'the migration was canceled';
     if (switched) return undefined;
     if (watch.silence() !== undefined) return watch.silence();
+    const stalled = stall();
+    if (stalled?.kind === 'transfer')
+      return `${stalled.message}. Check the network and libvirt on both hosts (${route.data ?? route.uri})`;
+    if (stalled !== undefined) return `${stalled.message}. ${remedies(settings, bandwidthMiB)}`;
     if (clock.now() - begun < limit) return undefined;
     if (settings.postcopy) return `the migration did not switch to post-copy within ${durationText(limit)}`;
-    return `the migration timed out after ${durationText(limit)}; the guest may be changing its memory faster than it can be transferred`;
+    return `the migration timed out after ${durationText(limit)} (${watch.progress().words}). Increase or remove the timeout. ${remedies(settings, bandwidthMiB)}`;
   }
 
+  /** This runs alongside the main loop, because a slow call must not delay the handover. */
+  async function followShare({ limit: current }: BandwidthShare): Promise<void> {
+    for (; !over.signal.aborted; await pause(clock, REPORT_MS, over.signal)) {
+      const wanted = current();
+      // libvirt replaces a limit that is set before the transfer has begun.
+      if (wanted === bandwidthMiB || !watch.hasSent()) continue;
+      const request = ['migrate-setspeed', guest.name, '--bandwidth', String(wanted)];
+      const answer = await callVirsh(steady.operation, guest.uri, request, ANSWER_MS, over.signal);
+      if (answer.kind === 'done') bandwidthMiB = wanted;
+    }
+  }
+
+  if (share !== undefined) void followShare(share);
   while (!over.signal.aborted) {
     if (settings.postcopy && !switched && !cancel.aborted) switched = await switchOver(steady);
     const ended = over.signal.aborted ? undefined : reasonToEnd();
     if (ended !== undefined) {
-      const how: MigrationEnd = switched ? 'post-copy' : await endMigration(steady);
+      const tooSlow = !cancel.aborted && watch.silence() === undefined && stall()?.kind !== 'transfer';
+      const left = (): Millis => Math.min(guest.left(), CANCEL_MS);
+      const how: MigrationEnd = switched
+        ? 'post-copy'
+        : await endMigration(await uncancelled({ ...guest, left }));
       // An operator or another program may have switched the migration to post-copy.
       switched = how === 'post-copy';
       if (!switched || cancel.aborted) {
         if (how === 'none') await pause(clock, EXIT_WAIT_MS, over.signal);
         giveUp.abort();
-        const tooSlow = !cancel.aborted && watch.silence() === undefined;
-        return { answer: await job, ended, goesOn: describeEnd(how), hasSent: watch.hasSent(), tooSlow };
+        return {
+          answer: await job,
+          ended,
+          goesOn: describeEnd(how),
+          hasSent: watch.hasSent(),
+          tooSlow: tooSlow && !cancel.aborted,
+        };
       }
     }
     const { percent, words: message } = watch.progress();
     progress({
       percent,
       words: switched ? `running on the target, transferring memory: ${message}` : message,
+      ...(hasDeadline && !switched && { until }),
     });
     // A cancellation that cannot take effect must not turn this into a busy loop.
     const wakes = guest.driver.cancels ? [over.signal, cancel] : [over.signal];
@@ -96,6 +158,20 @@ export async function runMigration(
   const follows = switched && answer.kind === 'silent';
   const goesOn = follows ? describeEnd('post-copy') : undefined;
   return { answer, ended: undefined, goesOn, hasSent: watch.hasSent() };
+}
+
+/** The settings that help a guest that changes its memory faster than it can be transferred. */
+function remedies(
+  { pause: isPaused, autoConverge }: MigrationSettings,
+  bandwidthMiB: number | undefined,
+): string {
+  const faster =
+    bandwidthMiB === undefined
+      ? 'use a faster link'
+      : `raise migrate_bandwidth (the limit was ${bandwidthMiB} MiB/s)`;
+  if (isPaused) return `To shorten the migration, ${faster}`;
+  const throttle = autoConverge ? '' : 'auto_converge="yes", ';
+  return `To migrate a busy guest, set ${throttle}postcopy="yes" or migrate="pause" in its <vm>, or ${faster}`;
 }
 
 /**
@@ -123,6 +199,7 @@ interface JobWatch {
   /** Progress as last reported by libvirt. */
   progress(): MigrationProgress;
   hasSent(): boolean;
+  stall(): Stall | undefined;
   /** Why the target is considered lost, or undefined. A hung libvirt still accepts connections. */
   silence(): string | undefined;
 }
@@ -130,6 +207,7 @@ interface JobWatch {
 function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   const { clock } = guest.operation.ports;
   let progress: MigrationProgress = { percent: undefined, words: 'starting' };
+  const detector = createStallDetector(clock.now());
   let sent = 0;
   let silence: string | undefined;
 
@@ -140,6 +218,7 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
       if (answer.kind !== 'done' || answer.job === undefined) continue;
       const info = answer.job;
       sent = Math.max(sent, info.processed);
+      detector.sample(info, clock.now());
       if (info.type !== 'None') progress = { percent: percentOf(info), words: jobText(info) };
     }
   }
@@ -158,6 +237,7 @@ function watchJob(guest: Guest, route: Route, over: AbortSignal): JobWatch {
   return {
     progress: () => progress,
     hasSent: () => sent > 0,
+    stall: () => detector.stall(clock.now()),
     silence: () => (sent === 0 ? silence : undefined),
   };
 }

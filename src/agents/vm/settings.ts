@@ -9,7 +9,6 @@ import { asksFor } from './migrate-options.ts';
 type Attributes = Readonly<Record<string, string>>;
 
 export const SHUTDOWN_TIMEOUT_MS = 120_000;
-export const MIGRATE_TIMEOUT_MS = 600_000;
 
 export interface GuestSettings {
   readonly xmlfile: string | undefined;
@@ -41,7 +40,8 @@ export interface MigrationSettings {
   readonly transport: string;
   readonly tunnelled: boolean;
   readonly bandwidthMiB: number | undefined;
-  readonly timeout: Millis;
+  /** Undefined if the migration may continue for as long as it makes progress. */
+  readonly timeout: Millis | undefined;
   readonly autoConverge: boolean;
   readonly postcopy: boolean;
   readonly unsafe: boolean;
@@ -73,8 +73,9 @@ export function isTunneled(attributes: Attributes): boolean {
   return isOn(attributes['tunnelled'], asksFor(attributes, '--tunnelled') || asksFor(attributes, '--tls'));
 }
 
-export function migrateTimeout(attributes: Attributes): Millis {
-  return durationOf(attributes, 'migrate_timeout', MIGRATE_TIMEOUT_MS);
+export function migrateTimeout(attributes: Attributes): Millis | undefined {
+  const timeout = durationOf(attributes, 'migrate_timeout', Infinity);
+  return timeout === Infinity ? undefined : timeout;
 }
 
 /** URI of the configured hypervisor; undefined for the host's own. */

@@ -7,6 +7,7 @@ import type { Cancel } from '#src/host/ports.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
+import { createBandwidthShares } from './bandwidth.ts';
 import { checkCancel } from './check-cancel.ts';
 import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
@@ -41,6 +42,7 @@ export function createVmAgent(): Agent {
   const residents = createResidents();
   const fullDisks = createFullDisks();
   const liveness = createLiveness();
+  const shareBandwidth = createBandwidthShares();
   return {
     type: 'vm',
     aliases: [],
@@ -83,7 +85,7 @@ export function createVmAgent(): Agent {
       async migrate(operation, target, progress) {
         liveness.forget(operation);
         await residents.forget(operation);
-        return catchHostError(() => migrateGuest(operation, target, progress));
+        return catchHostError(() => migrateGuest(operation, target, { progress, shareBandwidth }));
       },
       async control(operation, action) {
         if (action === 'check-cancel') return catchHostError(() => checkCancel(operation));

@@ -219,6 +219,9 @@ export const NodeStatus = object({
 export const progressFields = {
   percent: nullable(number('0 to 100; null while unknown')),
   words: text('Remaining data and speed; empty while unknown'),
+  until: optional(
+    number('When the migration will be canceled, in ms since 1970; absent without a time limit'),
+  ),
 };
 export type MigrationProgressStatus = Fields<typeof progressFields>;
 

@@ -99,6 +99,7 @@ export async function drillCommand(
     before.node === node
       ? ['This host loses power, which ends this session. Check the result afterward with: picket doctor']
       : [];
+  let migratedAt = 0;
   return execute(client, options, {
     async send(request) {
       const plan = await client.reboots.drill({
@@ -116,7 +117,9 @@ export async function drillCommand(
         const message = drillText(node, drill);
         if (drill.failed !== null)
           return { code: 'FAIL', message: `${message}. For details, run: picket status`, drill };
-        if (isReturning(status, now) && status.at - drill.at < timeout) return undefined;
+        if (status.services.some(({ state }) => state === 'migrating')) migratedAt = status.at;
+        if (isReturning(status, now) && status.at - Math.max(drill.at, migratedAt) < timeout)
+          return undefined;
         const away = status.services.flatMap(({ id, displacedFrom }) => (displacedFrom === node ? id : []));
         const rest = away.length === 0 ? '' : `. Not returned yet: ${away.join(', ')}; see picket status`;
         return { code: 'SUCCESS', message: message + rest, drill };

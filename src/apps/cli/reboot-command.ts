@@ -36,7 +36,7 @@ interface RebootReport extends CommandResult {
   readonly services: readonly Place[];
 }
 
-/** The default overall timeout. Servers with a lot of memory can take ten minutes to boot. */
+/** The default timeout, which restarts after each migration. Servers with a lot of memory can take ten minutes to boot. */
 const WAIT_MS: Millis = 30 * 60_000;
 export const POLL_MS: Millis = 1_000;
 
@@ -51,7 +51,7 @@ export async function rebootCommand(
 ): Promise<number> {
   const timeoutMs = timeoutOf({ timeout });
   const clock = createClock();
-  const deadline = clock.now() + timeoutMs;
+  let deadline = clock.now() + timeoutMs;
   const before = await client.status();
   const node = findNode(before.nodes, wanted)?.name ?? wanted;
   const had = before.services.filter(({ owner }) => owner === node).map(({ id }) => id);
@@ -69,9 +69,12 @@ export async function rebootCommand(
     const result = await client.restrict(request);
     if (result.code !== 'SUCCESS' || !wait) return { ...result, services: [] };
     progress(result.message);
-    const context = { client, before, node, had, left: () => deadline - clock.now() };
+    const context = { before, node, had, left: () => deadline - clock.now() };
     for (;;) {
-      const outcome = await poll(context);
+      const status = await statusIfUp(client);
+      if (status?.services.some(({ id, state }) => state === 'migrating' && had.includes(id)) === true)
+        deadline = clock.now() + timeoutMs;
+      const outcome = poll(status, context);
       if (outcome !== undefined) return outcome;
       await pause(clock, POLL_MS);
     }
@@ -99,7 +102,6 @@ export function statusIfUp(client: ControlClient): Promise<StatusDocument | unde
 }
 
 interface PollContext {
-  readonly client: ControlClient;
   readonly before: StatusDocument;
   readonly node: string;
   /** Services that ran on the node. */
@@ -109,8 +111,10 @@ interface PollContext {
 }
 
 /** Returns the outcome of the reboot, or undefined while it is in progress. */
-async function poll({ client, before, node, had, left }: PollContext): Promise<RebootReport | undefined> {
-  const status = await statusIfUp(client);
+function poll(
+  status: StatusDocument | undefined,
+  { before, node, had, left }: PollContext,
+): RebootReport | undefined {
   const local = before.node === node;
   if (status === undefined && local)
     return outcome(

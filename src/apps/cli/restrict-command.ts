@@ -43,7 +43,10 @@ export function declareRestrict(program: Command, end: End): void {
     .option('--no-wait', 'return immediately while the reboot continues')
     .option('--stop', 'stop services that no other node can run or start (otherwise they prevent the reboot)')
     .option('--stay', STAY)
-    .option('--timeout <time>', 'time limit, such as 45min; for each step with --all (default: 30min)')
+    .option(
+      '--timeout <time>',
+      'time limit without migrations, such as 45min; for each step with --all (default: 30min)',
+    )
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string | undefined, options: PlannedOptions, command: Command) => {
       const { anyReboot } = await import('./planned-reboots.ts');
@@ -61,7 +64,7 @@ export function declareRestrict(program: Command, end: End): void {
     .option('--allow-restart', 'restart services that cannot migrate live on another node')
     .option('--stay', STAY)
     .option('--no-wait', 'return immediately while the drill continues')
-    .option('--timeout <time>', 'time limit for each step, such as 45min (default: 30min)')
+    .option('--timeout <time>', 'time limit for each step without migrations, such as 45min (default: 30min)')
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string, options: PlannedOptions, command: Command) => {
       const { drillCommand } = await import('./planned-reboots.ts');

@@ -68,6 +68,8 @@ interface RequestHandlers {
 /** The time allowed for cleanup during a restart. */
 const END_MS = 5_000;
 const STATUS_MS = 5_000;
+/** The time for stopping the remaining services after the last migration. It equals TimeoutStopSec in picket.service. */
+const STOP_TIMEOUT_MS = 15 * 60_000;
 /** The number of systemd restarts that indicates a persistent problem. */
 const OFTEN = 3;
 const STEADY_MS = 10 * 60_000;
@@ -242,9 +244,11 @@ export async function runDaemon(
     async leave() {
       notify.stopping();
       log.info({ node: self.name }, "leaving the cluster; moving or stopping this node's services");
+      const stopExtending = extendStopTimeout(host, node);
       await node.leaveWhenPossible((reason) =>
         log.error({ reason }, 'this node cannot leave yet; it will leave as soon as the problem is fixed'),
       );
+      stopExtending();
       await end();
       log.info({ node: self.name }, 'left the cluster; picketd is exiting');
     },
@@ -273,6 +277,18 @@ function startHousekeeping({ clock, notify }: Host, node: Node): void {
     if (line !== last) notify.status(line);
     last = line;
   });
+}
+
+/** Keeps systemd from killing the daemon while guests migrate off this node. A stalled migration is canceled. */
+function extendStopTimeout({ clock, notify }: Host, node: Node): () => void {
+  const extend = (): void => {
+    const { services, node: name } = node.status();
+    if (services.some(({ owner, state, frozen }) => owner === name && state === 'migrating' && !frozen))
+      notify.extendTimeout(STOP_TIMEOUT_MS);
+    cancel = clock.after(STATUS_MS, extend);
+  };
+  let cancel = clock.after(STATUS_MS, extend);
+  return () => cancel();
 }
 
 /** Warns that systemd has restarted the daemon repeatedly, until the current run has proven stable. */

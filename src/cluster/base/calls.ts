@@ -28,6 +28,7 @@ import {
 } from '#src/api/types/schema.ts';
 import { shutdownFields } from '#src/api/types/shutdown.ts';
 import { Explanation } from '#src/api/types/status.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { AlertReport } from './alert-report.ts';
@@ -69,6 +70,11 @@ function command<A, E extends v.ObjectEntries = Record<never, never>>(argument: 
   >;
 }
 
+/** A command that may wait for migrations. The coordinator limits it, and the call fails if the coordinator is lost. */
+function migrating<C>(call: C): C {
+  return { ...call, timeout: LONGEST_MIGRATION_MS };
+}
+
 const none = object({});
 const texts = list(text());
 const guest = object({ guest: text() });
@@ -85,17 +91,21 @@ const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>)
 
 export const CALLS = {
   // The operations of the API that a member forwards to the coordinator.
-  service: command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) })),
+  service: migrating(
+    command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) })),
+  ),
   'migration-cancel': command(object(commands.cancelMigrationFields)),
   explain: command(object({ service: text() }), { explanations: list(Explanation) }),
   fence: command(object({ ...commands.fenceFields, action: strict(commands.fenceFields.action) })),
   'fence-test': command(object(commands.fenceTestFields), { paths: list(commands.FencePath) }),
   'confirm-down': command(object(commands.confirmDownFields)),
-  restrict: command(
-    object({
-      ...commands.restrictFields,
-      verb: strict(oneOf(['standby', 'online', 'lock', 'unlock', 'maintenance-on', 'maintenance-off'])),
-    }),
+  restrict: migrating(
+    command(
+      object({
+        ...commands.restrictFields,
+        verb: strict(oneOf(['standby', 'online', 'lock', 'unlock', 'maintenance-on', 'maintenance-off'])),
+      }),
+    ),
   ),
   'reboot-plan': command(object(reboots.rebootPlanFields), plan),
   'rolling-reboot': command(object({ ...reboots.rollingRebootFields, last: optional(number()) }), plan),

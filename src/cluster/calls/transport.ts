@@ -4,6 +4,7 @@ import type { ClusterRpc, FenceOrder } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
@@ -68,7 +69,7 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
       } as const;
       const reply = sameMember(member, self)
         ? await deps.orderExecutor().perform(self, order)
-        : await ask(member, order, COMMAND_TIMEOUT_MS);
+        : await ask(member, order, operation === 'migrate' ? LONGEST_MIGRATION_MS : COMMAND_TIMEOUT_MS);
       if (reply instanceof Error) return { kind: 'unknown', reason: reply.message };
       if (reply.type === 'performed') {
         const { type: _type, epoch: _epoch, ...outcome } = reply;

@@ -18,6 +18,7 @@ import {
   rebootKey,
   standbyKey,
 } from '#src/cluster/ledger/directive-records.ts';
+import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { afterStandby, begun, emptied, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import {
@@ -145,10 +146,12 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     reboots,
     async issue(command) {
       if (!isDirectiveCommand(command)) return reboots.issue(command);
-      const deadline = clock.now() + FORWARD_MS;
+      let deadline = clock.now() + FORWARD_MS;
       for (;;) {
         const here = deps.coordinator() !== undefined;
         const response = here ? await handleAsCoordinator(command) : await deps.forward('restrict', command);
+        if (hasMigrations(deps.config(), deps.membership().agreement.ledger))
+          deadline = clock.now() + FORWARD_MS;
         // Retrying is safe: the result is the same whether or not the directive is already in the ledger.
         if (response.code !== 'AGAIN' || command.wait !== true || clock.now() >= deadline) return response;
         await deps.nextChange();

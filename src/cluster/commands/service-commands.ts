@@ -18,6 +18,7 @@ import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { failureReason } from '#src/resources/rules/failed-starts.ts';
+import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { best } from '#src/resources/rules/placement.ts';
 import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/service-events.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
@@ -50,7 +51,7 @@ export interface ServiceCommands {
 
 /**
  * How long a command waits for a service to finish a transition, and then for its own completion. This is longer than
- * the default agent timeouts.
+ * the default agent timeouts. The second wait is extended while the service or its group is migrating.
  */
 const COMMAND_TIMEOUT_MS: Millis = 15 * 60_000;
 
@@ -84,7 +85,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return { code, message, owner: nameOf(entry?.owner ?? 0) };
   }
 
-  function wait(poll: () => CommandResult | undefined, late: () => CommandResult): Promise<CommandResult> {
+  function wait(
+    poll: () => CommandResult | undefined,
+    late: () => CommandResult,
+    ids: readonly string[] = [],
+  ): Promise<CommandResult> {
     const now = poll();
     if (now !== undefined) return Promise.resolve(now);
     if (over.signal.aborted) return Promise.resolve({ code: 'AGAIN', message: VIEW_CHANGED, owner: null });
@@ -97,7 +102,12 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         resolve(value);
       },
     };
-    const cancel = deps.clock.after(COMMAND_TIMEOUT_MS, () => waiter.resolve(late()));
+    const expire = (): void => {
+      if (ids.some((id) => isMigrating(services.entry(id))))
+        cancel = deps.clock.after(COMMAND_TIMEOUT_MS, expire);
+      else waiter.resolve(late());
+    };
+    let cancel = deps.clock.after(COMMAND_TIMEOUT_MS, expire);
     waiters.add(waiter);
     return promise;
   }
@@ -142,6 +152,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
           `the command on ${id} has not finished after ${COMMAND_TIMEOUT_MS / 60_000} min; see picket status`,
           services.entry(id),
         ),
+      [id, ...taken.group],
     );
     // A command is done only when every member has stored its result (S8).
     if (done.code !== 'SUCCESS') return done;

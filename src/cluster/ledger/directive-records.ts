@@ -22,8 +22,10 @@ export interface DirectiveRecord {
 export interface Reboot {
   /** The daemon incarnation that is to reboot its host. Any other incarnation ignores the directive. */
   readonly target: Incarnation;
-  /** The timeout for draining the node. */
+  /** The timeout for draining the node. It restarts after each migration. */
   readonly patience: Millis;
+  /** When a drain with migrations ended, wall-clock ms. */
+  readonly drainedAt?: Millis;
   /** Why the host needs a reset. It is fenced once it is drained, even if a service on it has failed. */
   readonly reset?: string;
   /** The drained node is fenced instead of shutting down. `patience` then limits its boot too. */

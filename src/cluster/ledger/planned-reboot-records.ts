@@ -18,6 +18,8 @@ export interface RollingRebootRecord extends Pick<RollingRebootStatus, 'who' | '
   readonly stay: boolean;
   /** The time limit for each step. */
   readonly timeout: Millis;
+  /** When guests were last seen migrating, wall-clock ms. It is updated at most once per `timeout`. */
+  readonly migratedAt?: Millis;
 }
 
 export interface DrillRecord extends DrillStatus {

@@ -62,8 +62,8 @@ export function isRecalled(ledger: Ledger, node: NodeId, view: Epoch | undefined
 /** The time for which a node that has gone down for an operator's reboot or drill is still expected back, or 0. */
 export function expectedBackFor(record: DirectiveRecord | undefined, now: Millis): Millis {
   if (!isRebootPending(record)) return 0;
-  const { told, reset, patience } = record.reboot;
-  return told === undefined || reset !== undefined ? 0 : Math.max(0, record.since + patience - now);
+  const { told, reset, patience, drainedAt = record.since } = record.reboot;
+  return told === undefined || reset !== undefined ? 0 : Math.max(0, drainedAt + patience - now);
 }
 
 /** The node's last reboot directive, even if it has ended. */

@@ -55,7 +55,7 @@ export interface ShutdownRules {
 export interface ServiceControllerDeps
   extends NodeFacts,
     MemoryFacts,
-    Pick<MovingDeps, 'evacuationReason'>,
+    Pick<MovingDeps, 'evacuationReason' | 'hasFixedStopTimeout'>,
     Pick<NodeContext, 'clock' | 'log' | 'config'> {
   readonly ledger: Ledger;
   readonly submit: Submit;
@@ -95,7 +95,7 @@ export interface ServiceControllerDeps
 export interface ServiceController
   extends Pick<Placement, 'ranks' | 'unplaced' | 'nextTry' | 'isPassing' | 'keptByStandby'>,
     Pick<MemoryBudget, 'isTight'>,
-    Pick<Relocation, 'companions' | 'move' | 'moveRanks'> {
+    Pick<Relocation, 'companions' | 'move' | 'mustQueue' | 'moveRanks'> {
   /** Resumes every service from its ledger entry, then places the waiting services. */
   begin(): void;
   entry(service: string): ServiceEntry | undefined;
@@ -366,6 +366,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     isTight: budget.isTight,
     companions: moving.companions,
     move: moving.move,
+    mustQueue: moving.mustQueue,
     moveRanks: moving.moveRanks,
     migratable: deps.migratable,
     get index() {

@@ -1,7 +1,8 @@
 /**
- * Drains nodes in standby, on the coordinator. Services move to other nodes, live if possible, and at most max_parallel
- * at a time. Unless the operator asked to stop them, services that no other node can take stay, and so do the node's
- * own instances, because the other nodes still use what they provide (such as a mirrored disk).
+ * Drains nodes in standby, on the coordinator. Services move to other nodes, live if possible. Guests wait for their turn
+ * to migrate, and at most max_parallel other moves run at a time. Unless the operator asked to stop them, services that
+ * no other node can take stay, and so do the node's own instances, because the other nodes still use what they provide
+ * (such as a mirrored disk).
  */
 
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
@@ -16,6 +17,7 @@ import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { colocated, frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
+import { hasFailedToMigrate, isMigrating } from '#src/resources/rules/migrating.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -25,7 +27,8 @@ import { createEvacuations, type EvacuationDeps, type Evacuations } from './evac
 import type { Returns } from './returns.ts';
 
 export interface DrainDeps extends EvacuationDeps {
-  readonly services: EvacuationDeps['services'] & Pick<ServiceController, 'moveRanks' | 'isTight'>;
+  readonly services: EvacuationDeps['services'] &
+    Pick<ServiceController, 'moveRanks' | 'mustQueue' | 'isTight'>;
   readonly returns: Pick<Returns, 'remember'>;
 }
 
@@ -55,16 +58,21 @@ export interface Drain extends Pick<Evacuations, 'retry'> {
   /** The services that would stay if an operator put the node in standby now. */
   preview(node: NodeId, stop: boolean): readonly Stays[];
   /**
-   * Resolves when no more services are moving off the node, or after `within` (at most, and by default,
-   * LONGEST_WAIT_MS). Resolves with undefined if the view ends first.
+   * When a guest was last migrating off the node in this view, monotonic ms. Automatic retries are ignored, because
+   * they can continue forever.
    */
-  done(node: NodeId, within?: Millis): Promise<Left | undefined>;
+  migratedAt(node: NodeId): Millis | undefined;
+  /**
+   * Resolves when no more services are moving off the node, or after LONGEST_WAIT_MS without a migration. Resolves with
+   * undefined if the view ends first.
+   */
+  done(node: NodeId): Promise<Left | undefined>;
   stop(): void;
 }
 
 /** The polling interval for obstacles that expire without an event, such as the delay after a failed start. */
 const RECHECK_MS: Millis = 5_000;
-/** The longest time that any command waits. */
+/** The longest time that a command waits while no guest is migrating. */
 export const LONGEST_WAIT_MS: Millis = 15 * 60_000;
 
 type Standby = Pick<DirectiveRecord, 'stop' | 'reboot'> & { readonly isPreview?: true };
@@ -79,6 +87,7 @@ export function createDrain(deps: DrainDeps): Drain {
   const moves = new Map<string, NodeId>();
   const waiters = new Set<{ readonly node: NodeId; readonly resolve: (left: Left | undefined) => void }>();
   const evacuations = createEvacuations(deps, isQueued, (node) => left(node).moving.length > 0);
+  const migrationTimes = new Map<NodeId, Millis>();
   let timer: Cancel = () => {};
   let checking = false;
   let stopped = false;
@@ -185,21 +194,38 @@ export function createDrain(deps: DrainDeps): Drain {
     return isInTransit(entry) && !waitsForFailed(services.index, id);
   }
 
+  /** Guests that never converge would otherwise keep the others from getting their turn. */
+  function withRetriesLast(order: readonly ServiceConfig[]): readonly ServiceConfig[] {
+    const rank = ({ id }: ServiceConfig): number => Number(hasFailedToMigrate(services.entry(id)));
+    return order.toSorted((a, b) => rank(a) - rank(b));
+  }
+
+  function migratedAt(node: NodeId): Millis | undefined {
+    const isActive = deps.config().services.some(({ id }) => {
+      const entry = services.entry(id);
+      return isMigrating(entry) && entry.owner === node && !hasFailedToMigrate(entry);
+    });
+    if (isActive) migrationTimes.set(node, clock.now());
+    return migrationTimes.get(node);
+  }
+
   function move(node: NodeId, standby: DirectiveRecord): void {
     // A reboot that is over keeps the node in standby until all members have stored that.
     if (standby.reboot !== undefined && directives.reboot(node) === undefined) return;
     const name = nameOf(node);
     // If not all guests fit elsewhere, those with the highest priority get the memory.
-    const order = services.isTight(node) ? services.index.on(node) : inDrainOrder();
+    const order = services.isTight(node) ? services.index.on(node) : withRetriesLast(inDrainOrder());
+    const must = standby.stop === true;
     for (const service of order) {
-      if ([...moves.values()].filter((from) => from === node).length >= deps.config().maxParallel) return;
+      const restarts = [...moves].filter(([id, from]) => from === node && !isMigrating(services.entry(id)));
+      if (restarts.length >= deps.config().maxParallel) return;
       const plan = planFor(service, node, standby);
-      if (plan.kind !== 'move') continue;
+      if (plan.kind !== 'move' || services.mustQueue(service.id, { must })) continue;
       // Services in the same keep_together group move with it.
       const group = [service.id, ...services.companions(service.id)];
       evacuations.begin(service, node);
       deps.returns.remember(service, node);
-      services.move(service.id, { why: `${name} is in standby`, must: standby.stop === true });
+      services.move(service.id, { why: `${name} is in standby`, must });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);
     }
   }
@@ -217,6 +243,7 @@ export function createDrain(deps: DrainDeps): Drain {
         if (standby !== undefined) move(node, standby);
       }
     }
+    for (const node of nodes) migratedAt(node);
     evacuations.check();
     checking = false;
     if (moves.size > before) services.evaluate();
@@ -264,7 +291,8 @@ export function createDrain(deps: DrainDeps): Drain {
     left,
     preview: (node, stop) => leftWith(node, { stop, isPreview: true }).stays,
     retry: evacuations.retry,
-    done(node, within = LONGEST_WAIT_MS) {
+    migratedAt,
+    done(node) {
       check();
       const now = left(node);
       if (stopped) return Promise.resolve(undefined);
@@ -276,7 +304,12 @@ export function createDrain(deps: DrainDeps): Drain {
         resolve(value);
       };
       const waiter = { node, resolve: end };
-      const cancel = clock.after(Math.min(within, LONGEST_WAIT_MS), () => end(left(node)));
+      const expire = (): void => {
+        const rest = (migratedAt(node) ?? -Infinity) + LONGEST_WAIT_MS - clock.now();
+        if (rest > 0) cancel = clock.after(rest, expire);
+        else end(left(node));
+      };
+      let cancel = clock.after(LONGEST_WAIT_MS, expire);
       waiters.add(waiter);
       return promise;
     },

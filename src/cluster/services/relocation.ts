@@ -8,6 +8,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { stableSince } from '#src/cluster/ledger/network-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { concurrentMigrations } from '#src/config/migration-limits.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -22,6 +23,7 @@ import {
   wouldReturn,
 } from '#src/resources/rules/failback.ts';
 import { failureStanding, nextRetryAt } from '#src/resources/rules/failed-starts.ts';
+import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { best, type NodeRank } from '#src/resources/rules/placement.ts';
 import { isOnItsWay, type Obstacle } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
@@ -47,6 +49,8 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
    * it cannot.
    */
   readonly evacuationReason?: (service: ServiceConfig, from: NodeId, to: NodeId) => string | undefined;
+  /** Whether the node runs an earlier release, which systemd kills if its departure takes longer than 15 minutes. */
+  readonly hasFixedStopTimeout?: (node: NodeId) => boolean;
   readonly ranks: (service: string, options?: RankOptions) => readonly NodeRank[];
   readonly migratable: (service: ServiceConfig) => Migratable;
   readonly apply: (service: string, event: ServiceEvent) => void;
@@ -66,6 +70,8 @@ export interface Relocation {
    * way. With `must`, the service is then stopped instead and waits for a node.
    */
   move(service: string, move: Move): boolean;
+  /** Whether such a move must wait until another migration has ended. The service keeps running until then. */
+  mustQueue(service: string, move?: Pick<Move, 'target' | 'must'>): boolean;
   /** Ranks of the nodes for such a move. */
   moveRanks(service: string): readonly NodeRank[];
   /** The guests on leaving nodes that are waiting for a live migration target. */
@@ -154,11 +160,13 @@ export function createRelocation(deps: MovingDeps): Relocation {
       // If not all guests fit elsewhere, those with the highest priority get the memory.
       if (deps.budget.isTight(node))
         for (const { id } of going)
-          if (deps.budget.appliesTo(id) && runs(index().entry(id))) move(id, { why });
+          if (deps.budget.appliesTo(id) && runs(index().entry(id)) && !mustQueue(id)) move(id, { why });
       for (const { id } of stopWaves(going).flat()) {
         if (index().entry(id)?.state !== 'started') continue;
         const service = index().find(id);
-        if (service === undefined || !canMigrate(service)) apply(id, { type: 'relocate', target: 0, why });
+        if (mustQueue(id)) blocked.delete(id);
+        else if (service === undefined || !canMigrate(service))
+          apply(id, { type: 'relocate', target: 0, why });
         else if (!move(id, { why })) {
           const since = blocked.get(id) ?? deps.clock.now();
           blocked.set(id, since);
@@ -177,7 +185,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const found = service.needs
         .map((check) => unhealthy(entry.owner, check))
         .find((finding) => finding?.known === true && finding.mayRecover !== true);
-      if (found !== undefined) move(service.id, { why: `${deps.nodeName(entry.owner)}: ${found.words}` });
+      if (found !== undefined && !mustQueue(service.id))
+        move(service.id, { why: `${deps.nodeName(entry.owner)}: ${found.words}` });
     }
   }
 
@@ -187,12 +196,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
     if (evacuationReason === undefined || movesBlocked() !== undefined) return;
     for (const from of deps.members) {
       const others = [...deps.members].filter((node) => node !== from);
-      const guests = index().on(from);
-      for (const service of guests) {
+      for (const service of index().on(from)) {
         const better = others.filter((to) => evacuationReason(service, from, to) !== undefined);
         if (better.length === 0 || index().entry(service.id)?.owner !== from) continue;
-        const migrating = guests.filter(({ id }) => index().entry(id)?.state === 'migrating');
-        if (migrating.length >= deps.config().maxParallel) break;
         const group = [service, ...index().together(service)].filter(
           ({ id }) => index().entry(id)?.owner !== 0,
         );
@@ -200,7 +206,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
         const target = moveRanks(service.id).find(
           ({ node, eligible }) => eligible && better.includes(node),
         )?.node;
-        if (target === undefined) continue;
+        if (target === undefined || mustQueue(service.id, { target })) continue;
         const why = `${deps.nodeName(from)}: ${evacuationReason(service, from, target)}`;
         move(service.id, { target, why, liveOnly: true });
       }
@@ -224,12 +230,49 @@ export function createRelocation(deps: MovingDeps): Relocation {
     return deps.ranks(id, { withGroup: true, live, anyNetwork });
   }
 
+  function destination(
+    id: string,
+    { target = 0, must = false }: Pick<Move, 'target' | 'must'>,
+  ): NodeId | undefined {
+    const from = index().entry(id)?.owner;
+    const ranks = moveRanks(id, must).filter(({ node, eligible }) => eligible && node !== from);
+    return target === 0 ? ranks[0]?.node : ranks.find(({ node }) => node === target)?.node;
+  }
+
+  function mustQueue(id: string, wanted: Pick<Move, 'target' | 'must'> = {}): boolean {
+    const from = index().entry(id)?.owner ?? 0;
+    if (deps.leaving().has(from) && deps.hasFixedStopTimeout?.(from) === true) return false;
+    const limit = concurrentMigrations(deps.config().maxParallel);
+    const running = index()
+      .services.map((one) => index().entry(one.id))
+      .filter(isMigrating);
+    if (running.length < limit) return false;
+    const isSending = running.filter(({ owner }) => owner === from).length >= limit;
+    const isLive = (one: string): boolean => {
+      const service = index().find(one);
+      return service !== undefined && canMigrate(service);
+    };
+    const waits = (one: string): boolean => {
+      const to = isLive(one) ? destination(one, wanted) : undefined;
+      if (to === undefined) return false;
+      return isSending || running.filter(({ migration }) => migration?.to === to).length >= limit;
+    };
+    // A keep_together group moves as a whole, so it waits for its guests.
+    if ([id, ...companions(id)].some(waits)) return true;
+    // If not all guests fit elsewhere, none may take the memory of a waiting guest with a higher priority.
+    const isEmptied = deps.leaving().has(from) || deps.standby(from) !== undefined;
+    if (!isEmptied || !deps.budget.appliesTo(id) || !deps.budget.isTight(from)) return false;
+    const ids = index()
+      .on(from)
+      .map((one) => one.id);
+    return ids.slice(0, ids.indexOf(id)).some((one) => runs(index().entry(one)) && waits(one));
+  }
+
   function move(id: string, { why, target = 0, must = false, liveOnly }: Move): boolean {
     const service = index().find(id);
     const from = index().entry(id)?.owner;
     if (service === undefined || from === undefined) return false;
-    const ranks = moveRanks(id, must).filter(({ node, eligible }) => eligible && node !== from);
-    const to = target === 0 ? ranks[0]?.node : ranks.find(({ node }) => node === target)?.node;
+    const to = destination(id, { target, must });
     const group = [id, ...companions(id)];
     // A service that cannot migrate is placed after it has stopped.
     const live = canMigrate(service) && to !== undefined && deps.startsBlocked() === undefined;
@@ -421,6 +464,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
     },
     companions,
     move,
+    mustQueue,
     moveRanks: (id) => moveRanks(id),
     waits: () =>
       [...blocked].map(([id, began]) => {

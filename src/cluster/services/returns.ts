@@ -20,7 +20,7 @@ import type { ServiceController } from './controller.ts';
 export interface ReturnsDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly services: Pick<
     ServiceController,
-    'entry' | 'apply' | 'move' | 'moveRanks' | 'migratable' | 'index' | 'committed'
+    'entry' | 'apply' | 'move' | 'mustQueue' | 'moveRanks' | 'migratable' | 'index' | 'committed'
   >;
   readonly directives: Pick<Directives, 'standby'>;
   readonly members: ReadonlySet<NodeId>;
@@ -95,14 +95,11 @@ export function createReturns(deps: ReturnsDeps): Returns {
   }
 
   function returnTo(node: NodeId): void {
-    const away = homedOn(node).toSorted(services.index.compare);
-    const arriving = (): number => away.filter(({ id }) => services.entry(id)?.migration?.to === node).length;
-    for (const service of away) {
-      if (arriving() >= deps.config().maxParallel) return;
+    for (const service of homedOn(node).toSorted(services.index.compare)) {
       // The outcome of a move that is still in progress decides whether the group can return.
       if (groupOf(service).some(([, { state, owner }]) => owner !== 0 && state !== 'started')) continue;
       if (!canReturn(service, node)) forget(service.id);
-      else if (isReady(service, node))
+      else if (isReady(service, node) && !services.mustQueue(service.id, { target: node }))
         services.move(service.id, {
           target: node,
           why: `returning to ${deps.nodeName(node)} after its standby`,

@@ -33,37 +33,35 @@ export const PROGRESS_PREFIX = 'journey:';
 const REPORT_INTERVAL_MS: Millis = 500;
 
 export function createRunningMigrations({ spread, clock }: RunningMigrationsDeps): RunningMigrations {
-  const known = new Map<string, MigrationProgressStatus & { readonly at: Millis }>();
+  const known = new Map<string, { readonly report: MigrationProgressStatus; readonly at: Millis }>();
   /** Time of the last report for each service, monotonic ms. */
   const spreadAt = new Map<string, Millis>();
 
   return {
-    progress(service, { percent, words }) {
-      known.set(service, { percent: percent ?? null, words, at: clock.wall() });
+    progress(service, { percent, words, until }) {
+      const report = { percent: percent ?? null, words, ...(until !== undefined && { until }) };
+      known.set(service, { report, at: clock.wall() });
       const last = spreadAt.get(service);
       if (last !== undefined && clock.now() - last < REPORT_INTERVAL_MS) return;
       spreadAt.set(service, clock.now());
       spread({
         service: `${PROGRESS_PREFIX}${service}`,
-        reason: JSON.stringify({ percent: percent ?? null, words }),
+        reason: JSON.stringify(report),
       });
     },
-    onReport: (service, { percent, words }) => void known.set(service, { percent, words, at: clock.wall() }),
+    onReport: (service, report) => void known.set(service, { report, at: clock.wall() }),
     of(service, since) {
       const found = known.get(service);
-      return found === undefined || found.at < since
-        ? undefined
-        : { percent: found.percent, words: found.words };
+      return found === undefined || found.at < since ? undefined : found.report;
     },
   };
 }
 
-/** The wait that status shows for a migrating service, if it is migrating. `longest` is the migration's time limit. */
+/** The wait that status shows for a migrating service, if it is migrating. */
 export function migrationWait(
   id: string,
   { state, owner, migration, since }: ServiceEntry,
   progress: MigrationProgressStatus | undefined,
-  longest: Millis | undefined,
   nodeName: (id: number) => string,
 ): Condition | undefined {
   if (state !== 'migrating' || migration === undefined) return undefined;
@@ -76,7 +74,7 @@ export function migrationWait(
     progress: details.join(', '),
     isCanceled: migration.canceled !== undefined,
     since,
-    until: longest === undefined ? null : since + longest,
+    until: progress?.until ?? null,
   });
 }
 

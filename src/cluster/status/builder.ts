@@ -77,8 +77,6 @@ export interface StatusInput
   readonly quorum: { readonly quorate: boolean; readonly reason: string };
   /** The links that this node cannot use yet, with the reasons. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** The migration timeout of a service; undefined if the service cannot migrate. */
-  readonly longest?: (service: ServiceConfig) => Millis | undefined;
   /** The nodes that are restarting their daemon. Times are wall-clock ms. */
   readonly holds?: readonly { readonly node: NodeId; readonly since: Millis; readonly until: Millis }[];
   /** When this node's view became unconfirmed, wall-clock ms. */
@@ -401,15 +399,12 @@ function failuresField({ notTo = [] }: ServiceEntry, config: ClusterConfig): Pic
 }
 
 /** Migrations are listed even while the cluster is blocked. */
-function migrationWaits({ config, ledger, progress, longest }: StatusInput): readonly Condition[] {
+function migrationWaits({ config, ledger, progress }: StatusInput): readonly Condition[] {
   return config.services.flatMap((service) => {
     const entry = serviceEntry(ledger, service.id);
     if (entry?.migration === undefined) return [];
     const current = progress?.(service.id, entry.migration.since);
-    return (
-      migrationWait(service.id, entry, current, longest?.(service), (id) => nameOfNode(config.nodes, id)) ??
-      []
-    );
+    return migrationWait(service.id, entry, current, (id) => nameOfNode(config.nodes, id)) ?? [];
   });
 }
 

@@ -13,10 +13,12 @@ import {
 import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
+import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
 import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
@@ -78,7 +80,15 @@ export function directiveWaits(input: DirectiveStatusInput): readonly Condition[
       input.boot !== undefined &&
       nodeRecord(ledger, id).incarnation?.boot !== input.boot;
     if (reboot !== undefined && !isOver)
-      waits.push(rebootWait(name, reboot, nodeRecord(ledger, id).standing, resetOf(id, input)));
+      waits.push(
+        rebootWait(
+          name,
+          reboot,
+          nodeRecord(ledger, id).standing,
+          resetOf(id, input),
+          drainDeadline(id, reboot, input),
+        ),
+      );
     const record = standbyDirective(ledger, id);
     if (record !== undefined) waits.push(...standbyWaits(id, name, record, input));
   }
@@ -155,7 +165,29 @@ function resetOf(node: NodeId, { config, ledger }: DirectiveStatusInput): Advice
   return resetAdvice(config, node, members);
 }
 
-function rebootWait(name: string, record: DirectiveRecord, standing: NodeStanding, reset: Advice): Condition {
+/** A reboot has no deadline while guests are migrating, and its timeout restarts after each migration. */
+function drainDeadline(
+  node: NodeId,
+  { since, reboot }: DirectiveRecord,
+  { config, ledger }: DirectiveStatusInput,
+): Millis | null {
+  if (reboot === undefined || reboot.reset !== undefined || hasMigrations(config, ledger, node)) return null;
+  const arrivals = config.services.flatMap(({ id }) => {
+    const entry = serviceEntry(ledger, id);
+    const hasMigrated =
+      entry?.evacuation?.from === node && entry.state === 'started' && entry.choice === undefined;
+    return hasMigrated ? entry.since : [];
+  });
+  return Math.max(since, ...arrivals) + reboot.patience;
+}
+
+function rebootWait(
+  name: string,
+  record: DirectiveRecord,
+  standing: NodeStanding,
+  reset: Advice,
+  until: Millis | null,
+): Condition {
   const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
   const facts = { node: name, who, since, isReset, reset };
@@ -169,6 +201,5 @@ function rebootWait(name: string, record: DirectiveRecord, standing: NodeStandin
       cause: reboot.failed,
     });
   if (standing !== 'member' || reboot?.told !== undefined) return condition('reboot.running', facts);
-  const until = reboot === undefined || isReset ? null : since + reboot.patience;
   return condition('reboot.pending', { ...facts, cause: reboot?.reset, until });
 }

@@ -19,6 +19,7 @@ import { powerOnWith } from '#src/fencing/one-round.ts';
 import { showEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import type { Merged } from './merge.ts';
 import type { NodeParts } from './parts.ts';
@@ -103,6 +104,7 @@ export function coordinate(
     knowsPast: () => agreement.knowsPast,
     leaving: () => parts.departure.leavers(),
     toLeave: () => parts.departure.wouldLeave(),
+    hasFixedStopTimeout: (id) => id !== self && !hasAbility(membership.peer(id), 'extends-stop-timeout'),
     shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
     falseFence: () =>

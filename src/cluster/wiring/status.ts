@@ -61,10 +61,6 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...(state.coordinator?.services.leaveWaits() ?? []),
     ],
     progress: parts.migrations.of,
-    longest: (service) => {
-      const found = migratable(service, node.agents);
-      return found.can ? found.longest : undefined;
-    },
     stopWaits: state.coordinator?.services.stopWaits,
     left: state.coordinator?.drain.left,
     canMigrate: (service) => migratable(service, node.agents).can,

@@ -263,7 +263,7 @@ export const RM = element(
     ),
     max_parallel: may(
       integer(1, 1000),
-      'The maximum number of concurrent operations on one node.',
+      'The maximum number of concurrent operations on one node. Live migrations are counted separately, and at most two run at a time.',
       String(RM_DEFAULTS.maxParallel),
     ),
     overcommit: may(

@@ -2,6 +2,7 @@
  * Runs services on this node: executes the coordinator's commands, monitors services and tracks what may be running.
  */
 import { condition } from '#src/conditions/catalog.ts';
+import { concurrentMigrations } from '#src/config/migration-limits.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -37,6 +38,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
   const { maxParallel = () => 8 } = deps;
   const slots = createSlots(() => (deps.hasDeadline?.() === true ? Infinity : maxParallel()));
   const acquireSlot = withEarlyStarts(slots, maxParallel, deps.registry);
+  // A migration can take an hour, so it must not occupy a slot that a start or a stop needs.
+  const migrationSlots = createSlots(() => concurrentMigrations(maxParallel()));
   const path = `${deps.journalDirectory}/operations.json`;
   const journal = createJournal({ clock, files, log: deps.log, path, bootId: deps.bootId });
   const runner = createResourceRunner({ ...deps, unnoted: journal.unnoted });
@@ -149,10 +152,14 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     return journal.note(begins && configId !== undefined ? { ...operation, config: configId } : operation);
   }
 
+  function slotFor(order: Order): Promise<() => void> {
+    return order.kind === 'migrate' ? migrationSlots.acquireUnless(order.cancel.signal) : acquireSlot(order);
+  }
+
   async function execute(service: Local, order: Order): Promise<void> {
     const deferred = deferSlot(order, service.active, slots, deps.registry);
-    // A migrated guest stays paused until `locate` has found it, so `locate` must not wait behind other migrations.
-    let release = order.kind === 'locate' ? () => {} : await (deferred ?? acquireSlot(order));
+    // A migrated guest stays paused until `locate` has found it, so `locate` must not wait behind other commands.
+    let release = order.kind === 'locate' ? () => {} : await (deferred ?? slotFor(order));
     const problem = await order.noted;
     // The command was dropped while it waited, so its promise is resolved and the queue has moved on.
     if (order.state === 'dropped') return release();
@@ -213,8 +220,8 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     prepare: async (id) => (await order(id, 'prepare')) as TreeResult,
     lend: (id) => lendStorage(runner, (config) => migrantOf(config, deps.registry), local(id)),
     migrate: async (id, target) => {
-      const progress: Progress['progress'] = ({ percent, words }) =>
-        deps.reported({ type: 'migrating', service: id, target: target.nodeName, percent, words });
+      const progress: Progress['progress'] = (report) =>
+        deps.reported({ type: 'migrating', service: id, target: target.nodeName, ...report });
       return (await order(id, 'migrate', { target, progress })) as TreeResult;
     },
     control: (id, action) => controlGuests(runner, local(id).active ?? configured.get(id), action),

@@ -190,6 +190,7 @@ export type LocalEvent =
       readonly target: string;
       readonly percent: number | undefined;
       readonly words: string;
+      readonly until?: Millis;
     }
   /** A resource is degraded. An empty reason means that it is healthy again. */
   | {

@@ -13,6 +13,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { directive, failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
+import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import {
   createRebootExecutor,
   type RebootExecutor,
@@ -211,11 +212,12 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
         STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;
-      const deadline = clock.now() + timeout + STORE_TIMEOUT_MS;
+      let activeAt = clock.now();
       for (;;) {
+        if (hasMigrations(deps.config(), deps.membership().agreement.ledger, node.id)) activeAt = clock.now();
         const end = outcome(node, target);
         if (end !== undefined) return end;
-        if (clock.now() >= deadline)
+        if (clock.now() >= activeAt + timeout + STORE_TIMEOUT_MS)
           return result('FAIL', `the reboot of ${node.name} is still pending; see picket status`);
         await deps.nextChange();
       }

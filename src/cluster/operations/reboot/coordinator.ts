@@ -23,7 +23,7 @@ export interface RebootCoordinatorDeps extends Pick<NodeContext, 'clock' | 'conf
   /** Whether the witness would vote for the remaining nodes. */
   readonly witnessed: () => boolean;
   readonly directives: Pick<Directives, 'reboot' | 'update' | 'maintenance'>;
-  readonly drain: Pick<Drain, 'left'>;
+  readonly drain: Pick<Drain, 'left' | 'migratedAt'>;
   readonly services: Pick<ServiceController, 'index' | 'inDoubt'>;
   readonly unready: NodeFacts['unready'];
   readonly movesBlocked: () => string | undefined;
@@ -131,7 +131,10 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (reboot.drill && reboot.told !== undefined && !isInstructed) return void fail(node, STILL_ON);
     // A node that is leaving will either be gone soon or report that it could not leave.
     if (deps.leaving().has(node)) return isInstructed ? undefined : clock.now() + RECHECK_MS;
-    const end = deadlineOf(reboot, isInstructed ? LEAVE_TIMEOUT_MS : reboot.patience);
+    const migratedAt = drain.migratedAt(node);
+    const end = isInstructed
+      ? deadlineOf(reboot, LEAVE_TIMEOUT_MS)
+      : Math.max(deadlineOf(reboot, reboot.patience), (migratedAt ?? -Infinity) + reboot.patience);
     const isLate = clock.now() >= end;
     if (isInstructed) {
       if (isLate) fail(node, 'it did not act on the reboot command in time');
@@ -150,8 +153,10 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     const why = isEmpty
       ? (delay ?? lapse(node, record.stop === true, isGoing) ?? needed)
       : remains({ ...left, moving });
+    const drained = migratedAt !== undefined && { drainedAt: clock.wall() };
     if (why !== undefined) fail(node, why);
-    else directives.update(rebootKey(node), { ...record, reboot: { ...reboot, told: view.epoch } });
+    else
+      directives.update(rebootKey(node), { ...record, reboot: { ...reboot, ...drained, told: view.epoch } });
     return why === undefined ? advance(node) : undefined;
   }
 

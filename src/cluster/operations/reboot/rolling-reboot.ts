@@ -12,10 +12,12 @@ import {
   rollingReboot,
 } from '#src/cluster/ledger/planned-reboot-records.ts';
 import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
+import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { awayFrom } from '#src/resources/rules/home.ts';
 import {
   migrationObjection,
   nodePlan,
@@ -98,18 +100,31 @@ export async function cancelRollingReboot({
 export async function advanceRollingReboot(context: RebootContext): Promise<void> {
   const record = rollingReboot(context.ledger());
   if (record?.state !== 'running') return;
-  const { who, since, begun, stay, timeout } = record;
+  const { who, since, begun, stay, timeout, migratedAt = since } = record;
   const update = (change: Partial<RollingRebootRecord>): Promise<boolean> =>
     context.store(ROLLING_REBOOT, { ...record, ...change });
   const fail = async (failed: string): Promise<void> => void (await update({ state: 'failed', failed }));
   const elapsed = (step: string): Millis => context.elapsed(`${since} ${begun} ${step}`);
+  const idle = context.clock.wall() - migratedAt;
+  // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
+  const isOutdated = idle > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS);
 
   if (context.coordinator.shutdown.current() !== undefined) return fail('a cluster shutdown was requested');
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   if (obstacle?.kind === 'failed') return fail(obstacle.why);
   if (obstacle !== undefined) {
+    if (hasMigrations(context.config(), context.ledger())) {
+      if (idle >= timeout && !isOutdated) await update({ migratedAt: context.clock.wall() });
+      return;
+    }
+    // The time limit restarts with each guest that has returned.
+    const { index } = context.coordinator.services;
+    const away = index.services.filter(({ id }) => {
+      const entry = index.entry(id);
+      return entry !== undefined && awayFrom(entry) !== undefined;
+    });
     // The reboot directive limits the drain itself.
-    if (obstacle.kind !== 'drain' && elapsed(obstacle.kind) >= timeout)
+    if (obstacle.kind !== 'drain' && elapsed(`${obstacle.kind} ${away.length}`) >= timeout)
       await fail(`${obstacle.why} (timed out after ${duration(timeout)})`);
     return;
   }
@@ -117,9 +132,7 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   const next = context.coordinator.view.members.find(({ id }) => id === record.nodes[begun]?.id);
   if (next === undefined) return;
   const node = context.nodeName(next.id);
-  // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
-  if (context.clock.wall() - since > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS))
-    return fail(`it was interrupted for too long to reboot ${node} automatically`);
+  if (isOutdated) return fail(`it was interrupted for too long to reboot ${node} automatically`);
   const objection =
     context.operations.objection('rolling-reboot', ({ kind }) => kind === 'rolling-reboot') ??
     strictObjection(context, next.id);
