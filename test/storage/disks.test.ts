@@ -1,9 +1,9 @@
 /** The numbers, sizes and virtual hardware that the storage commands choose. */
 import { expect, test } from 'vitest';
-import { CDROMS, diskCreate, diskGrow, diskRemove, guestCreate, guestRemove } from './commands.ts';
+import { CDROMS, diskCreate, diskGrow, diskInit, diskRemove, guestCreate, guestRemove } from './commands.ts';
 import { run } from './model/run.ts';
 import { GIB, type Host, putFile } from './model/state.ts';
-import { contentsOf, copiesOf, DESIGNS, populatedWorld, succeed } from './worlds.ts';
+import { bareWorld, contentsOf, copiesOf, DESIGNS, populatedWorld, succeed } from './worlds.ts';
 
 test.each<[string, (host: Host) => unknown, number, number]>([
   ['the other disks', () => {}, 3, 7792],
@@ -113,4 +113,12 @@ test('a guest uses the common bridge and no host cache, and every node has its C
       content: expect.stringContaining('#cloud-config'),
     });
   }
+});
+
+test('a plan names each physical disk', async () => {
+  const world = bareWorld();
+  Object.assign(world.hosts[1].devices.get('/dev/sdb') ?? {}, { model: 'ST4000NM ', serial: 'ZC1A' });
+  expect((await succeed(world, diskInit('drbd'))).output.join('\n')).toMatch(
+    /sdb \(100 GiB\) on node1\n.*sdb \(100 GiB, ST4000NM with serial number ZC1A\) on node2/,
+  );
 });

@@ -10,6 +10,7 @@ import {
 } from '#src/preflight/drbd/lvm-settings.ts';
 import { OWNED, type SurveyedNode } from './designs/design.ts';
 import { addLine, fail, type Node } from './node.ts';
+import { physicalDisksOf } from './physical-disks.ts';
 import { onEach, type Step, settled } from './plan.ts';
 import { type Group, lvmReport, WITHOUT_LOCKS } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
@@ -77,6 +78,7 @@ export async function planGroup(
       `/dev/${name} already exists on ${node.name}. If it is left over from a failed disk, run: picket reboot ${node.name}`,
     );
   const free = (Math.floor(size / EXTENT) - 1) * EXTENT;
+  const details = [sizeText(size), ...(await physicalDisksOf(node, device))].join(', ');
   let isCreated = false;
   async function create(): Promise<void> {
     await node.run(['lvm', 'vgcreate', ...WITHOUT_LOCKS, '--addtag', OWNED, name, device]);
@@ -87,7 +89,7 @@ export async function planGroup(
     isCreated && node.run(['lvm', 'vgremove', ...WITHOUT_LOCKS, name]);
   return {
     group: { name, free, extent: EXTENT, tags: [OWNED], uuid: node.name, isShared: false, isPartial: false },
-    steps: onEach([node], `Create the volume group ${name} from ${device} (${sizeText(size)})`, create, {
+    steps: onEach([node], `Create the volume group ${name} from ${device} (${details})`, create, {
       undo,
     }),
   };

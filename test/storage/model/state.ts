@@ -44,7 +44,16 @@ export interface Resource {
 export interface Host {
   name: string;
   /** The content of a device is its signature. */
-  devices: Map<string, Medium & { mountpoint?: string; children?: object[]; sectorSize?: number }>;
+  devices: Map<
+    string,
+    Medium & {
+      mountpoint?: string;
+      children?: object[];
+      sectorSize?: number;
+      model?: string;
+      serial?: string;
+    }
+  >;
   groups: Map<string, Group>;
   resources: Map<string, Resource>;
   files: Map<string, Medium & { mode: number }>;
