@@ -4,7 +4,7 @@
  */
 import { find, readTree, renderTree } from '#src/config/xml/tree.ts';
 import { errorMessage } from '#src/host/ports.ts';
-import { checksum, checksum } from '#src/wire/checksum.ts';
+import { checksum } from '#src/wire/checksum.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
