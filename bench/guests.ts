@@ -4,6 +4,7 @@ import { createGuestHosts, type GuestHosts, type GuestPlan } from '#test/lab/gue
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { options } from './lib/args.ts';
 import { type DeathTimes, death, drain, limitLinks, picketMigration, virshMigration } from './lib/guests.ts';
+import { measurePauses } from './lib/migration-pause.ts';
 import { progress, report, spread } from './lib/stats.ts';
 
 const HELP = `Usage: npm run bench:guests -- [options]
@@ -16,6 +17,8 @@ Requires root and the test packages.
   --drains N   number of drains by Picket and by virsh (3)
   --fill M     MiB of additional memory that each drained guest fills with data (16)
   --rate R     Mbit/s of the link during the drains (50)
+  --pauses N   number of migrations of a 3 GiB guest by Picket and by virsh, for each page size (5)
+  --parts A,B  the parts to run: basic, pause (all)
 
 death: time from SIGKILL of the guest's QEMU until Picket detects it, calls the agent's start, and finishes the start.
 Target: called under 300.
@@ -24,10 +27,19 @@ overheadMs is the difference within each pair. Target: under 300.
 drain: duration of picket standby --wait, compared with serial virsh migrations of as many equal guests over the same
 limited link. drainPercent is Picket's time in percent of virsh's, within each pair. Target: at most 115.
 live means that no guest was stopped.
+pause: time from QEMU's STOP on the source to its RESUME on the target, with huge and with small pages. Requires 10 GiB
+of memory. Target: at most 150 more than virsh.
 
 Both hosts are polled throughout, and the benchmark fails if a guest ever runs on both. All times are in ms.`;
 
-const { numbers } = options(HELP, { runs: 10, guests: 8, drains: 3, fill: 16, rate: 50 });
+const { numbers, lists } = options(
+  HELP,
+  { runs: 10, guests: 8, drains: 3, fill: 16, rate: 50, pauses: 5 },
+  [],
+  {
+    parts: ['basic', 'pause'],
+  },
+);
 const missing = await libvirtMissing();
 if (missing !== undefined) throw new Error(`bench:guests ${missing}`);
 
@@ -96,7 +108,6 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
   const boots = await Promise.all(drained.map((name) => hosts.boots(name)));
   await hosts.neverTwice();
   return {
-    bench: 'guests',
     runs: numbers.runs,
     guests: numbers.guests,
     noticedMs: spread(deaths.map(({ noticed }) => noticed)),
@@ -112,17 +123,30 @@ async function measure(hosts: GuestHosts): Promise<Readonly<Record<string, unkno
     ),
     live: boots.every((count) => count === 1),
     twice: 0,
-    load: loadavg()[0],
   };
 }
 
-// No host fails here, and the drains saturate the links of the heartbeats.
-const hosts = await createGuestHosts(plans, { deadtime: '15s' });
-try {
-  report(await measure(hosts));
-} catch (error) {
-  progress(await hosts.logs());
-  throw error;
-} finally {
-  await hosts.destroy();
+async function measureBasics(): Promise<Readonly<Record<string, unknown>>> {
+  // No host fails here, and the drains saturate the links of the heartbeats.
+  const hosts = await createGuestHosts(plans, { deadtime: '15s' });
+  try {
+    return await measure(hosts);
+  } catch (error) {
+    progress(await hosts.logs());
+    throw error;
+  } finally {
+    await hosts.destroy();
+  }
 }
+
+report({
+  bench: 'guests',
+  ...(lists.parts.includes('basic') && (await measureBasics())),
+  ...(lists.parts.includes('pause') && {
+    pause: {
+      huge: await measurePauses('huge', numbers.pauses),
+      small: await measurePauses('small', numbers.pauses),
+    },
+  }),
+  load: loadavg()[0],
+});

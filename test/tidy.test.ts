@@ -426,6 +426,7 @@ describe('every file of src', () => {
       'src/agents/mapped/address-agent.ts: reason.includes(',
       'src/agents/vm/end-migration.ts: reason.startsWith(',
       'src/agents/vm/monitor.ts: reason.startsWith(',
+      "src/agents/vm/switchover.ts: === 'shutting down, reason=migrated'",
       // The errors of libvirt and of the XML parser.
       'src/cluster/guests/edit-rules.ts: message.matchAll(',
       'src/cluster/guests/edit-rules.ts: message.replace(',

@@ -169,6 +169,17 @@ export type GuestAction = 'resume' | 'keep-paused' | 'pause' | 'check-cancel';
 /** The state that a guest had before its migration, and must have on the target. */
 export type Handover = 'running' | 'paused';
 
+/** The last steps of a migration on its source. An agent reports those that it can detect. */
+export interface Switchover {
+  /** The guest has just stopped executing on this host. */
+  paused(): void;
+  /**
+   * Proof that the guest, which was running, has not run here since the target received it, and never will. The target
+   * may resume it before `migrate` returns.
+   */
+  handedOver(): void;
+}
+
 export interface MigrationTarget {
   readonly nodeName: string;
   /** Addresses of the node in cluster.xml, in order of preference. */
@@ -288,6 +299,8 @@ export interface Operation {
   readonly claimDisks?: (disks: readonly DiskUse[]) => Promise<OperationResult>;
   /** With a start: the systemd units of all resources that start together with this one. */
   readonly units?: readonly string[];
+  /** With a migration from this host. */
+  readonly switchover?: Switchover;
   /** With `probe`: the target of a migration from this host that was in progress. */
   readonly leftFor?: MigrationTarget;
   /**

@@ -61,6 +61,8 @@ export interface ServiceEntry {
   readonly paused?: { readonly since: Millis; readonly nodes: readonly number[] } | undefined;
   /** The state that preceded the `checking` that began at `since`. Read it with `establishedState`. */
   readonly checked?: { readonly since: Millis; readonly from: 'starting' | 'started' } | undefined;
+  /** How long the guest was paused by the migration that ended at `since`. Read it with `migrationPause`. */
+  readonly arrival?: { readonly since: Millis; readonly pause: Millis } | undefined;
   /** Why the service was started on its current owner, `choice.node`. Older versions do not write it. */
   readonly choice?: Choice | undefined;
   /** Why the service was stopped on its last node. It is set only without an owner, when `why` describes the stop. */

@@ -1,6 +1,6 @@
 /** The agent of the type `simguest`: like `sim`, but it can migrate. */
 import type { Agent, Operation } from '#src/agents/agent.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { change, simAgent } from './services.ts';
 
 const MIGRATION_MS: Millis = 30_000;
@@ -20,6 +20,7 @@ export const guestAgent: Agent = {
       // The migration continues between the hosts even after its caller gives up, so it must be aborted.
       if (!moved.ok && (moved.timedOut || operation.cancel.aborted))
         await change(aborting(operation), 'abort');
+      if (moved.ok && operation.resource.attributes['exit'] !== undefined) await exitSlowly(operation);
       if (moved.ok) progress({ percent: 100, words: 'done' });
       return moved;
     },
@@ -28,6 +29,13 @@ export const guestAgent: Agent = {
     timeout: () => MIGRATION_MS,
   },
 };
+
+/** The attribute `exit` is the time in ms that the source needs to free the guest's memory after the handover. */
+function exitSlowly({ switchover, ports, resource, cancel }: Operation): Promise<void> {
+  switchover?.paused();
+  switchover?.handedOver();
+  return pause(ports.clock, Number(resource.attributes['exit']), cancel);
+}
 
 function aborting(operation: Operation): Operation {
   return { ...operation, timeout: ABORT_MS, cancel: new AbortController().signal };

@@ -121,8 +121,10 @@ export type Reply =
       readonly diskInUse?: true;
       /** With `may-run`: the service runs, and its last stop failed. */
       readonly stillRuns?: true;
-      /** With `stopped`, on the source of a successful migration: the state to restore on the target. */
+      /** With `stopped` or for `migrate`, on the source of a successful migration: the state to restore on the target. */
       readonly handover?: 'running' | 'paused';
+      /** For a successful `migrate`: how long the guest has been paused so far, in ms. */
+      readonly pausedFor?: number;
       /** With `may-run`: some of its resources run, and its last stop failed. */
       readonly partlyRuns?: true;
       /** With `may-run`: at least one resource, or a process of it, is known to exist. */
@@ -339,6 +341,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       state: readState(wire.performed.state),
       ...(wire.performed.migrating && { migrating: true }),
       ...((handover === 'running' || handover === 'paused') && { handover }),
+      ...(wire.performed.pausedFor ? { pausedFor: wire.performed.pausedFor } : {}),
       ...readFacts({ ...wire.performed, reason }),
       ...(wire.performed.diskInUse && { diskInUse: true }),
       ...(wire.performed.active && { active: true }),

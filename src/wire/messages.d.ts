@@ -1848,6 +1848,9 @@ export namespace picket {
         /** Performed diskInUse. */
         diskInUse: boolean;
 
+        /** Performed pausedFor. */
+        pausedFor: number;
+
         /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @param message Performed message or plain object to encode
@@ -1907,6 +1910,9 @@ export namespace picket {
 
             /** Performed diskInUse */
             diskInUse?: (boolean|null);
+
+            /** Performed pausedFor */
+            pausedFor?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -4688,6 +4688,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [partlyRuns] Performed partlyRuns
          * @property {boolean|null} [unresponsive] Performed unresponsive
          * @property {boolean|null} [diskInUse] Performed diskInUse
+         * @property {number|null} [pausedFor] Performed pausedFor
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -4816,6 +4817,14 @@ export const picket = $root.picket = (() => {
         Performed.prototype.diskInUse = false;
 
         /**
+         * Performed pausedFor.
+         * @member {number} pausedFor
+         * @memberof picket.Performed
+         * @instance
+         */
+        Performed.prototype.pausedFor = 0;
+
+        /**
          * Encodes the specified Performed message. Does not implicitly {@link picket.Performed.verify|verify} messages.
          * @function encode
          * @memberof picket.Performed
@@ -4855,6 +4864,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 11, wireType 0 =*/88).bool(message.unresponsive);
             if (message.diskInUse != null && $Object.hasOwnProperty.call(message, "diskInUse") && message.diskInUse !== false)
                 writer.uint32(/* id 13, wireType 0 =*/104).bool(message.diskInUse);
+            if (message.pausedFor != null && $Object.hasOwnProperty.call(message, "pausedFor") && message.pausedFor !== 0)
+                writer.uint32(/* id 14, wireType 0 =*/112).uint32(message.pausedFor);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5002,6 +5013,15 @@ export const picket = $root.picket = (() => {
                             message.diskInUse = value;
                         else
                             delete message.diskInUse;
+                        continue;
+                    }
+                case 14: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.pausedFor = value;
+                        else
+                            delete message.pausedFor;
                         continue;
                     }
                 }

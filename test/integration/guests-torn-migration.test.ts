@@ -1,4 +1,5 @@
-/** The network fails during a live migration between real libvirts, at each step of their protocol. */
+/** A live migration between real libvirts is interrupted at each step of their protocol. */
+import { writeFile } from 'node:fs/promises';
 import { describe, expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
 import { cutMigrationAt, MIGRATION_PHASES } from '#test/lab/migration-cut.ts';
@@ -10,6 +11,12 @@ import { freshGuestHosts } from './guest-fixture.ts';
 const thoroughTest = ifThorough(test);
 /** Without the reply to Finish, libvirt resumes the source although the target has the complete guest. */
 const PHASES = MIGRATION_PHASES.filter((phase) => thorough || phase === 'finish-reply');
+
+/** libvirt calls this hook after QEMU has exited, and replies to no call about the guest until the hook returns. */
+const BLOCKING_HOOK = `#!/bin/sh
+[ "$1/$2" = g1/stopped ] || exit 0
+while [ ! -e /run/released ]; do sleep 0.05; done
+`;
 
 async function state(hosts: GuestHosts, node: string): Promise<string> {
   const { code, stdout } = await hosts.libvirt.virsh(node, 'domstate', '--reason', 'g1');
@@ -65,6 +72,56 @@ describe('a live migration', () => {
     await hosts.started('g1', 'n2', 120_000);
     expect(await onlyCopy(hosts)).toBe('n2');
     expect(await state(hosts, 'n2')).toBe('running (booted)');
+  });
+
+  test('resumes the guest before libvirt on the source has replied, which is slow for a large guest', async () => {
+    const { hosts } = fixture;
+    const { lab, libvirt } = hosts;
+
+    async function killLibvirtd(node: string): Promise<void> {
+      const script =
+        'pid=$(cat /run/libvirtd.pid) && kill -KILL $pid && tail --pid=$pid -s 0.05 -f /dev/null';
+      expect(await lab.exec(node, ['sh', '-c', script])).toMatchObject({ code: 0 });
+    }
+
+    /** Resolves when the guest counts on the target. libvirt detects a new hook only when it starts. */
+    async function migrateBlocked(from: string, to: string) {
+      await writeFile(`${lab.directory}/nodes/${from}/libvirt/etc/hooks/qemu`, BLOCKING_HOOK, {
+        mode: 0o755,
+      });
+      await killLibvirtd(from);
+      await libvirt.startLibvirtd(from);
+      await libvirt.ready(from);
+      const command = hosts.picket(to, 'migrate', 'vm:g1', to, '--json');
+      await reaches(hosts, to, /^running/);
+      await hosts.guest('g1').ticks();
+      expect((await hosts.status(to)).services[0]).toMatchObject({ state: 'migrating', owner: from });
+      return { command };
+    }
+
+    const { command } = await migrateBlocked('n1', 'n2');
+    // The probes that follow must not resume the guest again.
+    await libvirt.virsh('n2', 'suspend', 'g1');
+    await lab.exec('n1', ['touch', '/run/released']);
+    const { code, pauseMs } = JSON.parse((await command).stdout);
+    expect([code, pauseMs > 0]).toEqual(['SUCCESS', true]);
+    const started = await hosts
+      .events('n1')
+      .wait('the arrival', ({ name, node }) => name === 'service.started' && node === 'n2', 30_000);
+    expect(started.data).toEqual({ pauseMs });
+    expect(await state(hosts, 'n2')).toBe('paused (user)');
+    await libvirt.virsh('n2', 'resume', 'g1');
+    expect(await onlyCopy(hosts)).toBe('n2');
+    if (!thorough) return;
+
+    // The source loses its daemon and its libvirt before either has recorded the end of the migration.
+    await migrateBlocked('n2', 'n1');
+    await hosts.crashDaemon('n2');
+    await killLibvirtd('n2');
+    await lab.exec('n2', ['touch', '/run/released']);
+    await libvirt.startLibvirtd('n2');
+    expect(await onlyCopy(hosts)).toBe('n1');
+    expect(await hosts.boots('g1')).toBe(1);
   });
 
   thoroughTest('leaves a guest paused that an operator has paused', async () => {

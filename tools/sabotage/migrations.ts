@@ -101,8 +101,8 @@ export const MIGRATIONS: readonly Sabotage[] = [
     patches: [
       {
         file: 'cluster/services/migration-runner.ts',
-        find: 'source.handover === undefined) return;',
-        replace: "source.state !== 'stopped') return;\n  await perform(target, service, 'resume');",
+        find: 'source.handover === undefined) return false;',
+        replace: "source.state !== 'stopped') return false;\n  await perform(target, service, 'resume');",
       },
     ],
     seeds: 20,

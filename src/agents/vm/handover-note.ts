@@ -9,8 +9,8 @@ import { instanceName } from '../instance.ts';
 export type HandoverNote =
   | { readonly role: 'target' }
   /**
-   * `guest`: its state before the migration. `gone`: the migration succeeded, and the guest was verified to be off
-   * here.
+   * `guest`: its state before the migration. `gone`: the migration succeeded, and the guest can never run here
+   * again.
    */
   | { readonly role: 'source'; readonly guest: Handover; readonly gone?: true };
 

@@ -3,7 +3,8 @@
  * runs.
  *
  * libvirt resumes the source whenever the reply to its last call to the target is lost, even if the target has the
- * complete guest. The guest therefore arrives paused, and is resumed only after the source is verified to be off.
+ * complete guest. The guest therefore arrives paused, and is resumed only after the source is proven to be
+ * destroyed by this migration. switchover.ts has the earliest such proof.
  */
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
@@ -23,6 +24,7 @@ import { ABORT_MS, answers, type JobContext, type JobEnd, runMigration } from '.
 import { plainStream } from './plain-stream.ts';
 import { migrateTimeout, migrationSettings } from './settings.ts';
 import { clearStalePause } from './stale-pause.ts';
+import { watchSwitchover } from './switchover.ts';
 
 /** Time for libvirt on both hosts to clean up after a failed attempt. */
 const CLEANUP_MS: Millis = 20_000;
@@ -47,7 +49,8 @@ export async function migrateGuest(
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
   const state = kindOf(observation.domain) === 'running' ? 'running' : 'paused';
   await writeHandoverNote(operation, { role: 'source', guest: state });
-  const result = await transfer(guest, target, state === 'running', context);
+  const endWatch = state === 'running' ? await watchSwitchover(guest) : undefined;
+  const result = await transfer(guest, target, state === 'running', context).finally(endWatch);
   if (!result.ok) {
     if (!result.timedOut) await clearStalePause(guest);
     return result;

@@ -79,6 +79,8 @@ export const forcedOff = optional(
   list(text(), 'Services with a guest that was forcibly powered off during the command'),
 );
 
+export const pauseMs = optional(duration('After a live migration, how long the guest was paused'));
+
 export const result = {
   code: ResultCode,
   message: text('One line with the outcome, or with the reason and the remedy'),
@@ -88,7 +90,7 @@ export const result = {
 };
 
 export type CommandResult = Infer<typeof CommandResult>;
-export const CommandResult = object(result);
+export const CommandResult = object({ ...result, pauseMs });
 
 export interface ExplainResult extends CommandResult {
   /** One explanation per instance; empty unless the code is SUCCESS. */

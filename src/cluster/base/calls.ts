@@ -92,7 +92,9 @@ const rolling = <Request, State>(request: Schema<Request>, state: Schema<State>)
 export const CALLS = {
   // The operations of the API that a member forwards to the coordinator.
   service: migrating(
-    command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) })),
+    command(object({ ...commands.serviceFields, verb: strict(commands.serviceFields.verb) }), {
+      pauseMs: commands.pauseMs,
+    }),
   ),
   'migration-cancel': command(object(commands.cancelMigrationFields)),
   explain: command(object({ service: text() }), { explanations: list(Explanation) }),

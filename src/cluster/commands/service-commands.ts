@@ -13,6 +13,7 @@ import { findCopies } from '#src/cluster/services/copies.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
 import { inState, mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
@@ -21,7 +22,7 @@ import { failureReason } from '#src/resources/rules/failed-starts.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { best } from '#src/resources/rules/placement.ts';
 import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/service-events.ts';
-import { needsEnable } from '#src/resources/rules/service-record.ts';
+import { migrationPause, needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { directiveObjection } from './directive-check.ts';
 import { followers, migrationTarget, migrationWaits } from './migration-plan.ts';
@@ -307,7 +308,12 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
 
   function migrated(id: string, target: NodeId, entry: ServiceEntry, ownerBefore: NodeId): CommandResult {
     const where = nameOf(entry.owner);
-    if (entry.owner === target) return result('SUCCESS', `${id} is now running on ${where}`, entry);
+    if (entry.owner === target) {
+      const message = `${id} is now running on ${where}`;
+      const pauseMs = ownerBefore === target ? undefined : migrationPause(entry);
+      if (pauseMs === undefined) return result('SUCCESS', message, entry);
+      return { ...result('SUCCESS', `${message} after a pause of ${durationText(pauseMs)}`, entry), pauseMs };
+    }
     const code = entry.owner === ownerBefore ? 'RELO' : 'FAIL';
     return result(
       code,

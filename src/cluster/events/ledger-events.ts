@@ -26,10 +26,11 @@ import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-reco
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { inState } from '#src/conditions/format.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
-import { reasonOf } from '#src/resources/rules/service-record.ts';
+import { migrationPause, reasonOf } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
@@ -198,13 +199,16 @@ function serviceEvents(
   const failover = entry.state === 'starting' || entry.state === 'started' ? takenOver(entry) : undefined;
   const state = stateText(entry, nodeName);
   const rgmanager = numberedLine(service, entry);
+  const pauseMs = migrationPause(entry);
+  const pause = pauseMs === undefined ? '' : `; the guest was paused for ${durationText(pauseMs)}`;
   events.push({
     name: `service.${stateShown(entry)}`,
     service,
     ...(entry.owner === 0 ? {} : { node: nodeName(entry.owner) }),
     ...(failover === undefined ? {} : { failover }),
     ...(rgmanager === undefined ? {} : { data: { rgmanager } }),
-    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${reasonOf(entry)}`}`,
+    ...(pauseMs === undefined ? {} : { data: { pauseMs } }),
+    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${reasonOf(entry)}`}${pause}`,
   });
   return events;
 }

@@ -32,6 +32,7 @@ const SERVICE: Fields<ServiceEntry> = {
   partial: true,
   paused: true,
   checked: true,
+  arrival: true,
   choice: true,
   stoppedFor: true,
   cause: true,

@@ -89,6 +89,10 @@ interface Attempt {
   readonly begun: boolean;
   /** No node reported a failure, so a migration that left the service on the source was interrupted, not refused. */
   readonly blameless: boolean;
+  /** When the guest was paused on the source, on this node's monotonic clock. */
+  readonly pausedAt?: Millis | undefined;
+  /** When the target resumed the guest, if the source's reply already proved the handover. */
+  readonly resumedAt?: Millis | undefined;
 }
 
 const TAKEN_OVER: Attempt = {
@@ -113,11 +117,29 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     const prepared = await perform(to, service, 'prepare');
     answered();
     const begun = isDone(prepared) && current();
-    const { kind, reason } = begun ? await perform(node, service, 'migrate', to).then(readAnswer) : prepared;
-    if (begun && deps.isLeaving?.(to) === true)
-      return { reason: `${nodeName(to)} is leaving the cluster`, begun, blameless: true };
-    const why = begun ? reason : `${nodeName(to)} cannot take it: ${reason}`;
-    return { reason: why, begun, blameless: kind === 'unknown' };
+    if (!begun) {
+      const reason = `${nodeName(to)} cannot take it: ${prepared.reason}`;
+      return { reason, begun, blameless: prepared.kind === 'unknown' };
+    }
+    const sent = await perform(node, service, 'migrate', to);
+    const times = await resumeEarly(service, to, sent, current);
+    if (deps.isLeaving?.(to) === true)
+      return { reason: `${nodeName(to)} is leaving the cluster`, begun, blameless: true, ...times };
+    return { reason: isDone(sent) ? '' : sent.reason, begun, blameless: sent.kind === 'unknown', ...times };
+  }
+
+  /** Resumes the guest if the source's reply proves the handover. One attempt suffices, because `judge` repeats it. */
+  async function resumeEarly(
+    service: string,
+    to: NodeId,
+    sent: Performed,
+    current: () => boolean,
+  ): Promise<Pick<Attempt, 'pausedAt' | 'resumedAt'>> {
+    if (sent.kind !== 'done' || !sent.ok) return {};
+    // The source sends a duration, because the clocks of two hosts may differ by more than the pause.
+    const pausedAt = sent.pausedFor === undefined ? undefined : clock.now() - sent.pausedFor;
+    const isResumed = current() && (await acceptOnTarget(perform, service, to, sent));
+    return { pausedAt, resumedAt: isResumed ? clock.now() : undefined };
   }
 
   /** Probes the service on the node. Undefined if there is no reply. */
@@ -140,7 +162,7 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
   async function judge(
     service: string,
     { node, to }: Way,
-    { reason, begun, blameless }: Attempt,
+    { reason, begun, blameless, pausedAt, resumedAt: resumedEarly }: Attempt,
     current: () => boolean,
   ): Promise<ServiceEvent | undefined> {
     let began = clock.now();
@@ -148,8 +170,11 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     const stayed = blameless ? 'interrupted' : begun ? 'stayed' : 'refused';
     let ranOnTarget = false;
     let probed = 0;
+    let resumedAt = resumedEarly;
     const end = (outcome: MigrationOutcome, message: string): ServiceEvent => {
-      return { type: 'migrated', node, to, outcome, reason: message };
+      const event = { type: 'migrated', node, to, outcome, reason: message } as const;
+      if (pausedAt === undefined || resumedAt === undefined) return event;
+      return { ...event, pause: Math.round(resumedAt - pausedAt) };
     };
     // If either node is no longer a member, it will be fenced or will rejoin, and that determines the outcome.
     while (current() && members.has(node) && members.has(to)) {
@@ -158,8 +183,10 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
       // Nothing was sent, so there is no need to wait for the target, which may be unresponsive.
       if (!begun && here?.state === 'running' && current()) return end(stayed, reason);
       // The guest is resumed first. While paused it is reported as `may-run`, and would be destroyed as a leftover
-      // copy.
-      if (current()) await acceptOnTarget(withRetries(deps, Infinity, current), service, to, here);
+      // copy. After an early resume it has run for a while, and an operator may have paused it since.
+      const mustResume = resumedEarly === undefined && current();
+      if (mustResume && (await acceptOnTarget(withRetries(deps, Infinity, current), service, to, here)))
+        resumedAt ??= clock.now();
       const there = here && current() ? await probe(to, service) : undefined;
       if (!current()) return undefined;
       if (here !== undefined && there !== undefined) {
@@ -203,25 +230,22 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
 }
 
 /**
- * Resumes the guest on the target if the probe of its source proves the handover. A source that is merely stopped or
+ * Resumes the guest on the target if the reply of its source proves the handover. A source that is merely stopped or
  * fenced proves nothing: it may have resumed and written to the disks after the target received the guest's memory.
+ * Returns whether the target has confirmed the command.
  */
 export async function acceptOnTarget(
   perform: Perform,
   service: string,
   target: NodeId,
   source: Performed | undefined,
-): Promise<void> {
-  if (source?.kind !== 'done' || source.handover === undefined) return;
-  await perform(target, service, source.handover === 'running' ? 'resume' : 'keep-paused');
+): Promise<boolean> {
+  if (source?.kind !== 'done' || source.handover === undefined) return false;
+  return isDone(await perform(target, service, source.handover === 'running' ? 'resume' : 'keep-paused'));
 }
 
 type ProbeResult = Extract<Performed, { kind: 'done' }>;
 
 function isDone(performed: Performed): boolean {
   return performed.kind === 'done' && performed.ok;
-}
-
-function readAnswer(performed: Performed): Pick<Performed, 'kind' | 'reason'> {
-  return { kind: performed.kind, reason: isDone(performed) ? '' : performed.reason };
 }

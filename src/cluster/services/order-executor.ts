@@ -119,6 +119,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       state: local.localState(service),
       ...moved,
       ...inUse,
+      ...(result.ok && result.handover && { handover: result.handover }),
+      ...(result.ok && result.pausedFor !== undefined && { pausedFor: result.pausedFor }),
     };
   }
 

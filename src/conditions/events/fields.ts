@@ -27,6 +27,7 @@ export const DATA = {
   ms: 'duration of the operation, in ms; 0 when it begins',
   partial: 'the resources of the service that are down, with the reasons',
   paths: 'the test result for each member and device, with the reason for any failure',
+  pauseMs: 'after a live migration, how long the guest was paused, in ms; absent if it was not measured',
   policy: '`no_quorum_policy`',
   reading: 'the power state that the fence devices report',
   reason: 'the reason for the failure',

@@ -15,7 +15,7 @@ import { type HostObjection, hostObjections, stillApplies } from './host-objecti
 import { INITIAL, reportedState } from './local-machine.ts';
 import type { LocalDeps, LocalServices, ProbeResult, TreeResult } from './local-types.ts';
 import { createLockWait } from './lock-wait.ts';
-import { controlGuests, lendStorage } from './migration.ts';
+import { controlGuests, lendStorage, untilHandover } from './migration.ts';
 import { createMonitoring } from './monitoring.ts';
 import { createJournal } from './operation-journal.ts';
 import { createPerformer, type Local, step } from './order-performer.ts';
@@ -222,7 +222,10 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     migrate: async (id, target) => {
       const progress: Progress['progress'] = (report) =>
         deps.reported({ type: 'migrating', service: id, target: target.nodeName, ...report });
-      return (await order(id, 'migrate', { target, progress })) as TreeResult;
+      return untilHandover(
+        clock,
+        (switchover) => order(id, 'migrate', { target, progress, switchover }) as Promise<TreeResult>,
+      );
     },
     control: (id, action) => controlGuests(runner, local(id).active ?? configured.get(id), action),
     breakOff: (id) => locals.get(id)?.orders.breakOff('the migration was canceled'),

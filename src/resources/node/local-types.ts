@@ -65,7 +65,7 @@ export interface LocalServices {
   prepare(serviceId: string): Promise<TreeResult>;
   /**
    * Migrates the running service to a prepared node. Regardless of the result, only probes of both nodes determine
-   * where it runs. A stop interrupts the migration. Never rejects.
+   * where it runs. A stop interrupts the migration. A result with `handover` precedes its end. Never rejects.
    */
   migrate(serviceId: string, target: MigrationTarget): Promise<TreeResult>;
   /** Pauses or resumes the guests of the service immediately, without waiting for other operations. Never rejects. */
@@ -131,7 +131,13 @@ export interface KnownPrerequisite {
 }
 
 export type TreeResult =
-  | { readonly ok: true }
+  | {
+      readonly ok: true;
+      /** With a migration: see Switchover.handedOver. */
+      readonly handover?: Handover;
+      /** With a migration: how long the guest has been paused so far, if known. */
+      readonly pausedFor?: Millis;
+    }
   | {
       readonly ok: false;
       /** A one-line reason that names the resource. */

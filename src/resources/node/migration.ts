@@ -2,10 +2,10 @@
  * This node's part in a live migration, as the target or as the source. Neither result shows where the service ends up
  * running, so the coordinator probes both nodes afterwards.
  */
-import type { GuestAction } from '#src/agents/agent.ts';
+import type { GuestAction, Switchover } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { ProcessId } from '#src/host/ports.ts';
+import type { Clock, Millis, ProcessId } from '#src/host/ports.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';
 import { type ProbeResult, type TreeResult, treeFailure } from './local-types.ts';
@@ -113,6 +113,28 @@ export function createLocalMigration<S extends Migrating>(deps: LocalMigrationDe
       return result;
     },
   };
+}
+
+/**
+ * Resolves with the result of `migrate`, or as soon as its agent has proven the handover. In that case the command stays
+ * in the service's queue, so a probe or a stop still waits until the source has released the guest.
+ */
+export function untilHandover(
+  clock: Pick<Clock, 'now'>,
+  migrate: (switchover: Switchover) => Promise<TreeResult>,
+): Promise<TreeResult> {
+  const { promise, resolve, reject } = Promise.withResolvers<TreeResult>();
+  let pausedAt: Millis | undefined;
+  const success = (): Extract<TreeResult, { ok: true }> =>
+    // On the wire, a duration of 0 means that it is unknown.
+    pausedAt === undefined ? { ok: true } : { ok: true, pausedFor: Math.ceil(clock.now() - pausedAt) || 1 };
+  migrate({
+    paused() {
+      pausedAt = clock.now();
+    },
+    handedOver: () => resolve({ ...success(), handover: 'running' }),
+  }).then((result) => resolve(result.ok ? success() : result), reject);
+  return promise;
 }
 
 /** Grants the migration target access to the guest's storage. This stops nothing, so it bypasses the queue. */

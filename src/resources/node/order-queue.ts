@@ -2,7 +2,7 @@
  * The command queue of one service on this node. Commands run one at a time, and duplicates are merged. A stop drops
  * queued starts and interrupts a running start.
  */
-import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
+import type { MigrationProgress, MigrationTarget, Switchover } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ProbeResult, TreeResult } from './local-types.ts';
@@ -28,6 +28,7 @@ export type OrderKind =
 export interface Progress {
   readonly target: MigrationTarget;
   readonly progress: (progress: MigrationProgress) => void;
+  readonly switchover?: Switchover;
 }
 
 export type OrderResult = TreeResult | ProbeResult;

@@ -270,12 +270,14 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const { startTimeout } = await timing(work.service, resource);
       return perform(resource, work, startTimeout, (marked) => migration.prepare(marked));
     },
-    migrate: async (resource, work, { target, progress }) => {
+    migrate: async (resource, work, { target, progress, switchover }) => {
       const migration = deps.registry.find(resource.type)?.migration;
       if (migration === undefined) return failure(`${resource.id} cannot migrate`, false);
       const override = resource.actions.find(({ name }) => name === 'migrate');
       const timeout = override?.timeout ?? migration.timeout(resource.attributes);
-      return perform(resource, work, timeout, (marked) => migration.migrate(marked, target, progress));
+      return perform(resource, work, timeout, (marked) =>
+        migration.migrate({ ...marked, ...(switchover && { switchover }) }, target, progress),
+      );
     },
     control: (service, resource, action) => {
       const migration = deps.registry.find(resource.type)?.migration;

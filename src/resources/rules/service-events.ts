@@ -42,6 +42,8 @@ export type OutcomeEvent =
       readonly outcome: MigrationOutcome;
       /** The reason for a failure; otherwise empty. */
       readonly reason: string;
+      /** How long the guest was paused, in ms, if that was measured. */
+      readonly pause?: number;
     };
 
 /**

@@ -377,6 +377,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const {
     paused,
     checked,
+    arrival,
     choice,
     stoppedFor,
     cause,
@@ -392,6 +393,7 @@ function asEntry(state: ServiceState, context: Context, since: Millis): ServiceE
   const origin = {
     ...(paused !== undefined && state === 'error' && { paused }),
     ...(checked !== undefined && state === 'checking' && { checked }),
+    ...(arrival?.since === since && { arrival }),
     ...(choice !== undefined && choice.node === owner && { choice }),
     ...(stoppedFor !== undefined && owner === 0 && { stoppedFor }),
     ...(cause !== undefined && (owner === 0 || after !== undefined) && { cause }),

@@ -67,6 +67,11 @@ export function pausedOn({ paused, since }: Pick<ServiceEntry, 'paused' | 'since
   return paused?.since === since ? paused.nodes : NOWHERE;
 }
 
+/** The guest's pause in ms, if a migration led to the current state. An older coordinator may keep `arrival` too long. */
+export function migrationPause({ arrival, since }: ServiceEntry): number | undefined {
+  return arrival?.since === since ? arrival.pause : undefined;
+}
+
 /**
  * Returns the state of the service, disregarding a check that only a new view has caused. As with `paused`, an older
  * coordinator may keep `checked` too long. Undefined while an action is pending, because the state is then provisional.

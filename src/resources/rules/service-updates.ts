@@ -142,6 +142,7 @@ export function moved(entry: Context, event: EventOf<'migrated'>): Patch {
     lastOwner: entry.owner,
     migration: undefined,
     notTo: undefined,
+    ...(event.pause !== undefined && { arrival: { since: event.by.now, pause: event.pause } }),
     targetBy: entry.migration?.by,
     ...(entry.home?.node === event.to && {
       home: undefined,

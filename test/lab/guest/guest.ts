@@ -15,7 +15,14 @@ export interface GuestOptions {
   readonly idle?: boolean;
   /** Memory besides `fill`, MiB; it needs 4. */
   readonly memory?: number;
+  /** QEMU allocates all memory when it starts, in transparent huge pages or in pages of 4 KiB. */
+  readonly pages?: keyof typeof MEMORY_BACKING;
 }
+
+const MEMORY_BACKING = {
+  huge: `<memoryBacking><allocation mode='immediate'/></memoryBacking>`,
+  small: `<memoryBacking><source type='memfd'/><access mode='shared'/><allocation mode='immediate'/></memoryBacking>`,
+};
 
 /** Paths on the host. */
 export interface GuestFiles {
@@ -53,12 +60,12 @@ export function guestUuid(name: string): string {
 export function domainXml(
   name: string,
   { disk, console, isFile = false }: GuestFiles,
-  { fill = 0, memory = 4 }: GuestOptions,
+  { fill = 0, memory = 4, pages }: GuestOptions,
 ): string {
   return `<domain type='qemu'>
   <name>${name}</name>
   <uuid>${guestUuid(name)}</uuid>
-  <memory unit='MiB'>${fill + memory}</memory>
+  <memory unit='MiB'>${fill + memory}</memory>${pages === undefined ? '' : MEMORY_BACKING[pages]}
   <vcpu>1</vcpu>
   <os><type arch='x86_64' machine='pc'>hvm</type><boot dev='hd'/></os>
   <features><acpi/></features>
