@@ -191,7 +191,7 @@ const TABLE = {
         ...drainFields,
         stay: commands.stay,
         timeout: optional(
-          count('Time to move the services, without migrations, in ms; default 15 min', 86_400_000),
+          count('Time to move the services, in ms; default 15 min plus migrations', 86_400_000),
         ),
       },
       {

@@ -14,3 +14,11 @@ export const LONGEST_MIGRATION_MS: Millis = 7 * 86_400_000;
 export function concurrentMigrations(maxParallel: number): number {
   return Math.min(2, maxParallel);
 }
+
+/** The default time limit for each step of a reboot or a drill. Servers with a lot of memory can take ten minutes to boot. */
+export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
+
+/** A default limit restarts after each migration, but an operator's own does not. The command line always sends a limit. */
+export function isFixedLimit(timeout: Millis | undefined): boolean {
+  return timeout !== undefined && timeout !== STEP_TIMEOUT_MS;
+}

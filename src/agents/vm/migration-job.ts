@@ -27,6 +27,8 @@ const EXIT_WAIT_MS: Millis = 2_000;
 /** Time for the switch to post-copy, which includes starting QEMU on the target. */
 const SWITCH_MS: Millis = 30_000;
 const SWITCH_RETRY_MS: Millis = 200;
+/** The default limit with a driver that reports no progress, and so hides a stall. */
+const UNOBSERVED_MS: Millis = 11 * 60_000;
 
 export interface JobEnd {
   readonly answer: Answer;
@@ -84,7 +86,8 @@ async function runJob(
   const giveUp = new AbortController();
   const over = new AbortController();
   const args = migrateArguments(guest.name, route, { ...settings, bandwidthMiB });
-  const job = callVirsh(steady.operation, guest.uri, args, guest.left(), giveUp.signal);
+  const longest = guest.driver.cancels || settings.timeout !== undefined ? Infinity : UNOBSERVED_MS;
+  const job = callVirsh(steady.operation, guest.uri, args, Math.min(guest.left(), longest), giveUp.signal);
   void job.then(() => over.abort());
   const watch = watchJob(steady, route, over.signal);
   /** The guest runs on the target, so the migration cannot be undone. */
@@ -144,6 +147,8 @@ async function runJob(
         };
       }
     }
+    // Post-copy cannot be canceled, but a stalled one must not keep its command waiting.
+    if (switched && stall()?.kind === 'transfer') giveUp.abort();
     const { percent, words: message } = watch.progress();
     progress({
       percent,

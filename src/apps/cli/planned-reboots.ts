@@ -1,4 +1,5 @@
 /** `picket reboot --all`, `picket reboot --dry-run` and `picket drill`. The cluster does the work; these only follow it. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -6,6 +7,7 @@ import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
+import { isFixedLimit } from '#src/config/migration-limits.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -117,7 +119,8 @@ export async function drillCommand(
         const message = drillText(node, drill);
         if (drill.failed !== null)
           return { code: 'FAIL', message: `${message}. For details, run: picket status`, drill };
-        if (status.services.some(({ state }) => state === 'migrating')) migratedAt = status.at;
+        if (!isFixedLimit(timeout) && status.services.some(({ state }) => state === 'migrating'))
+          migratedAt = status.at;
         if (isReturning(status, now) && status.at - Math.max(drill.at, migratedAt) < timeout)
           return undefined;
         const away = status.services.flatMap(({ id, displacedFrom }) => (displacedFrom === node ? id : []));

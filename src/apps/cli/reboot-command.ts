@@ -7,6 +7,7 @@ import type { CommandResult } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { parseDuration } from '#src/config/duration.ts';
+import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -36,8 +37,6 @@ interface RebootReport extends CommandResult {
   readonly services: readonly Place[];
 }
 
-/** The default timeout, which restarts after each migration. Servers with a lot of memory can take ten minutes to boot. */
-const WAIT_MS: Millis = 30 * 60_000;
 export const POLL_MS: Millis = 1_000;
 
 /**
@@ -72,8 +71,8 @@ export async function rebootCommand(
     const context = { before, node, had, left: () => deadline - clock.now() };
     for (;;) {
       const status = await statusIfUp(client);
-      if (status?.services.some(({ id, state }) => state === 'migrating' && had.includes(id)) === true)
-        deadline = clock.now() + timeoutMs;
+      const isMigrating = status?.services.some(({ id, state }) => state === 'migrating' && had.includes(id));
+      if (isMigrating && !isFixedLimit(timeoutMs)) deadline = clock.now() + timeoutMs;
       const outcome = poll(status, context);
       if (outcome !== undefined) return outcome;
       await pause(clock, POLL_MS);
@@ -88,7 +87,7 @@ export async function rebootCommand(
 }
 
 export function timeoutOf({ timeout }: { readonly timeout?: string | undefined }): Millis {
-  const timeoutMs = timeout === undefined ? WAIT_MS : parseDuration(timeout, 'rgmanager');
+  const timeoutMs = timeout === undefined ? STEP_TIMEOUT_MS : parseDuration(timeout, 'rgmanager');
   if (timeoutMs === undefined || timeoutMs === 0)
     throw new CliError(`invalid --timeout ${timeout}: specify a duration such as 90s, 20min or 1h`, 2);
   return timeoutMs;

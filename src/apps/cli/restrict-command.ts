@@ -45,7 +45,7 @@ export function declareRestrict(program: Command, end: End): void {
     .option('--stay', STAY)
     .option(
       '--timeout <time>',
-      'time limit without migrations, such as 45min; for each step with --all (default: 30min)',
+      'time limit, such as 45min; for each step with --all (default: 30min plus migrations)',
     )
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string | undefined, options: PlannedOptions, command: Command) => {
@@ -64,7 +64,7 @@ export function declareRestrict(program: Command, end: End): void {
     .option('--allow-restart', 'restart services that cannot migrate live on another node')
     .option('--stay', STAY)
     .option('--no-wait', 'return immediately while the drill continues')
-    .option('--timeout <time>', 'time limit for each step without migrations, such as 45min (default: 30min)')
+    .option('--timeout <time>', 'time limit for each step, such as 45min (default: 30min plus migrations)')
     .option('-q, --quiet', 'do not show progress')
     .action(async (node: string, options: PlannedOptions, command: Command) => {
       const { drillCommand } = await import('./planned-reboots.ts');

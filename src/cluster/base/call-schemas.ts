@@ -35,6 +35,7 @@ export const RebootStep = union(
     stop: flag(),
     patience: number(),
     /** See Reboot. */
+    isFixed: optional(flag()),
     reset: optional(text()),
     stay: optional(flag()),
     drill: optional(onlyTrue()),

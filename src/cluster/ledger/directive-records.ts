@@ -22,8 +22,9 @@ export interface DirectiveRecord {
 export interface Reboot {
   /** The daemon incarnation that is to reboot its host. Any other incarnation ignores the directive. */
   readonly target: Incarnation;
-  /** The timeout for draining the node. It restarts after each migration. */
+  /** The timeout for draining the node. It restarts after each migration, unless it is fixed. */
   readonly patience: Millis;
+  readonly isFixed?: true;
   /** When a drain with migrations ended, wall-clock ms. */
   readonly drainedAt?: Millis;
   /** Why the host needs a reset. It is fenced once it is drained, even if a service on it has failed. */

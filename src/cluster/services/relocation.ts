@@ -99,6 +99,8 @@ export function createRelocation(deps: MovingDeps): Relocation {
   const { index, apply } = deps;
   /** Guests on leaving nodes that wait for a target, and since when (monotonic ms). */
   const blocked = new Map<string, Millis>();
+  /** Wall-clock ms. */
+  const leavingSince = new Map<NodeId, Millis>();
   const movesBlocked = (): string | undefined => deps.startsBlocked() ?? deps.missed();
 
   function runs(entry: ServiceEntry | undefined): entry is ServiceEntry {
@@ -140,12 +142,23 @@ export function createRelocation(deps: MovingDeps): Relocation {
     });
   }
 
+  /** A migration can take longer than the delay after a failed one, so a guest could alternate between two targets forever. */
+  function hasTriedAll(id: string, since = Infinity): boolean {
+    const { owner, notTo = [] } = index().entry(id) ?? {};
+    const tried = notTo.filter(({ at, worthATry }) => at > since && worthATry !== true);
+    if (tried.length === 0) return false;
+    const targets = moveRanks(id).filter(({ node, eligible }) => eligible && node !== owner);
+    return targets.length > 0 && targets.every(({ node }) => tried.some((one) => one.node === node));
+  }
+
   function moveFromLeaving(): void {
     for (const id of blocked.keys()) {
       const entry = index().entry(id);
       if (entry?.state !== 'started' || !deps.leaving().has(entry.owner)) blocked.delete(id);
     }
+    for (const node of leavingSince.keys()) if (!deps.leaving().has(node)) leavingSince.delete(node);
     for (const node of deps.leaving()) {
+      if (!leavingSince.has(node)) leavingSince.set(node, deps.clock.wall());
       const there = index().on(node);
       const others = there.filter(({ instanceOf }) => instanceOf === undefined);
       // Per-node instances stop last, when no service that may use them is left.
@@ -165,7 +178,7 @@ export function createRelocation(deps: MovingDeps): Relocation {
         if (index().entry(id)?.state !== 'started') continue;
         const service = index().find(id);
         if (mustQueue(id)) blocked.delete(id);
-        else if (service === undefined || !canMigrate(service))
+        else if (service === undefined || !canMigrate(service) || hasTriedAll(id, leavingSince.get(node)))
           apply(id, { type: 'relocate', target: 0, why });
         else if (!move(id, { why })) {
           const since = blocked.get(id) ?? deps.clock.now();
@@ -255,7 +268,9 @@ export function createRelocation(deps: MovingDeps): Relocation {
     const waits = (one: string): boolean => {
       const to = isLive(one) ? destination(one, wanted) : undefined;
       if (to === undefined) return false;
-      return isSending || running.filter(({ migration }) => migration?.to === to).length >= limit;
+      // A host that shuts down extends its stop timeout only for its own migrations, so it cannot wait for others.
+      if (isSending || deps.leaving().has(from)) return isSending;
+      return running.filter(({ migration }) => migration?.to === to).length >= limit;
     };
     // A keep_together group moves as a whole, so it waits for its guests.
     if ([id, ...companions(id)].some(waits)) return true;

@@ -165,13 +165,15 @@ function resetOf(node: NodeId, { config, ledger }: DirectiveStatusInput): Advice
   return resetAdvice(config, node, members);
 }
 
-/** A reboot has no deadline while guests are migrating, and its timeout restarts after each migration. */
+/** By default, a reboot has no deadline while guests are migrating, and its timeout restarts after each migration. */
 function drainDeadline(
   node: NodeId,
   { since, reboot }: DirectiveRecord,
   { config, ledger }: DirectiveStatusInput,
 ): Millis | null {
-  if (reboot === undefined || reboot.reset !== undefined || hasMigrations(config, ledger, node)) return null;
+  if (reboot === undefined || reboot.reset !== undefined) return null;
+  if (reboot.isFixed) return since + reboot.patience;
+  if (hasMigrations(config, ledger, node)) return null;
   const arrivals = config.services.flatMap(({ id }) => {
     const entry = serviceEntry(ledger, id);
     const hasMigrated =

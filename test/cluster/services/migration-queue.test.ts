@@ -104,34 +104,41 @@ test("the source runs two of an operator's migrations at a time", async () => {
   await mostUntil(world, AWAY);
 });
 
-test('the timeout of a reboot does not include the migrations', async () => {
+/** Guest a, whose migrations from node 1 fail after that time. */
+async function stuckGuest(timeout: number, nodes = 2): Promise<World> {
+  const actions = [{ name: 'migrate', depth: 0, interval: undefined, timeout }];
+  const resources = guest('a').resources?.map((one) => ({ ...one, actions })) ?? [];
+  const world = await runningCluster({ nodes, services: [{ name: 'a', resources }] });
+  world.services.behave('service:a', 1, { migrate: 'hang' });
+  return world;
+}
+
+test("an operator's timeout for a reboot includes the migrations", async () => {
   const world = await slowGuests();
   const done = restrict(world, { verb: 'reboot', node: 'node1', timeout: 6_000, wait: true });
-  await world.run(7_000);
+  expect(await asked(world, done)).toMatchObject({ code: 'FAIL' });
+  expect(powerLosses(world)).toEqual([0, 0]);
+});
+
+test('the default timeout of a reboot does not expire during a migration', async () => {
+  const world = await stuckGuest(17 * MINUTE);
+  void restrict(world, { verb: 'reboot', node: 'node1' });
+  await world.run(16 * MINUTE);
   expect(statusOf(world, 2).waits.find(({ what }) => what.includes('is pending'))).toMatchObject({
     until: null,
   });
-  expect(await asked(world, done)).toMatchObject({ code: 'SUCCESS' });
-  expect(places(world)).toBe(AWAY);
 });
 
-test('the timeout of a rolling reboot includes neither the drain nor the return', async () => {
-  const world = await slowGuests({ maxParallel: 1 });
-  await asked(world, world.host(2).daemon?.reboots.all({ timeout: 40_000 }));
-  const record = () => world.host(2).daemon?.status().rollingReboot;
-  while ((record()?.state ?? 'running') === 'running') await world.run(10_000);
-  expect(record()).toMatchObject({ state: 'done' });
-  expect(powerLosses(world)).toEqual([1, 1]);
-  expectNoRestart(world);
+test('a host that shuts down stops a guest whose migration has failed to every other node', async () => {
+  const world = await stuckGuest(2 * MINUTE, 3);
+  void world.host(1).leave();
+  await world.until('it runs elsewhere', () => (world.where('service:a')[0] ?? 1) !== 1, 6 * MINUTE);
 });
 
 test.each(['standby', 'migrate'])(
   'a forwarded %s waits for the outcome of a long migration',
   async (verb) => {
-    const actions = [{ name: 'migrate', depth: 0, interval: undefined, timeout: 17 * MINUTE }];
-    const resources = guest('a').resources?.map((one) => ({ ...one, actions })) ?? [];
-    const world = await runningCluster({ nodes: 2, services: [{ name: 'a', resources }] });
-    world.services.behave('service:a', 1, { migrate: 'hang' });
+    const world = await stuckGuest(17 * MINUTE);
     const done =
       verb === 'standby'
         ? restrict(world, { verb, node: 'node1', wait: true })

@@ -24,6 +24,7 @@ import { resetObjection } from '#src/cluster/operations/reset/limits.ts';
 import { createResetRequest, type ResetRequest } from '#src/cluster/operations/reset/request.ts';
 import { begun, notRebooted, viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { LONGEST_WAIT_MS } from '#src/cluster/services/drain.ts';
+import { isFixedLimit } from '#src/config/migration-limits.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
@@ -69,7 +70,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   async function begin(
     { directives, drain, rebooting, returns, view }: CoordinatorParts,
     node: NodeConfig,
-    { target, who, stop, patience, reset, stay, drill }: Extract<RebootStep, { step: 'begin' }>,
+    { target, who, stop, patience, isFixed, reset, stay, drill }: Extract<RebootStep, { step: 'begin' }>,
   ): Promise<CommandResult> {
     const { id, name } = node;
     const member = view.members.find((one) => one.id === id);
@@ -85,7 +86,8 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     if (reset === undefined) drain.retry(id);
-    const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, patience } };
+    const limit = { patience, ...(isFixed === true && { isFixed }) };
+    const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, ...limit } };
     const variant = {
       ...(reset !== undefined && { reset }),
       ...(stay === true && { stay }),
@@ -199,7 +201,8 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,
-    async issue({ node: name, who = '', wait, stop = false, stay = false, timeout = LONGEST_WAIT_MS }) {
+    async issue({ node: name, who = '', wait, stop = false, stay = false, timeout }) {
+      const [patience, isFixed] = [timeout ?? LONGEST_WAIT_MS, isFixedLimit(timeout)];
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
@@ -208,16 +211,17 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
       if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
       const first = await sendWithRetry(
-        { step: 'begin', node: node.name, target, who, stop, stay, patience: timeout },
+        { step: 'begin', node: node.name, target, who, stop, stay, patience, isFixed },
         STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;
       let activeAt = clock.now();
       for (;;) {
-        if (hasMigrations(deps.config(), deps.membership().agreement.ledger, node.id)) activeAt = clock.now();
+        if (!isFixed && hasMigrations(deps.config(), deps.membership().agreement.ledger, node.id))
+          activeAt = clock.now();
         const end = outcome(node, target);
         if (end !== undefined) return end;
-        if (clock.now() >= activeAt + timeout + STORE_TIMEOUT_MS)
+        if (clock.now() >= activeAt + patience + STORE_TIMEOUT_MS)
           return result('FAIL', `the reboot of ${node.name} is still pending; see picket status`);
         await deps.nextChange();
       }

@@ -131,7 +131,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (reboot.drill && reboot.told !== undefined && !isInstructed) return void fail(node, STILL_ON);
     // A node that is leaving will either be gone soon or report that it could not leave.
     if (deps.leaving().has(node)) return isInstructed ? undefined : clock.now() + RECHECK_MS;
-    const migratedAt = drain.migratedAt(node);
+    const migratedAt = reboot.isFixed ? undefined : drain.migratedAt(node);
     const end = isInstructed
       ? deadlineOf(reboot, LEAVE_TIMEOUT_MS)
       : Math.max(deadlineOf(reboot, reboot.patience), (migratedAt ?? -Infinity) + reboot.patience);

@@ -2,6 +2,7 @@
  * `picket drill`, on the coordinator. A drill is a reboot directive whose drained node is fenced like any other node
  * (reset/executor.ts). This module checks the preconditions, aborts a drill that fails, and records the result.
  */
+
 import type { DrillCommand, PlanResult } from '#src/api/types/reboots.ts';
 import type { DrillStatus } from '#src/api/types/status.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -10,11 +11,12 @@ import { type DrillRecord, drillKey, openDrill } from '#src/cluster/ledger/plann
 import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
 import { type FenceRecord, fenceEpoch, fenceRecords } from '#src/cluster/ledger/records.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';
 
 import type { NodeId } from '#src/membership/types.ts';
-import { nodePlan, STEP_TIMEOUT_MS, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
+import { nodePlan, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 export async function beginDrill(
@@ -68,6 +70,7 @@ export async function beginDrill(
     stop: false,
     stay,
     patience: timeout,
+    isFixed: isFixedLimit(timeout),
     drill: true,
   });
   const accepted = result('SUCCESS', `${name} will be powered off once it has no services`);

@@ -12,13 +12,9 @@ import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts'
 import { firstOf, inState } from '#src/conditions/format.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { fallsBack } from '#src/resources/migratable.ts';
 import type { RebootContext } from './plan-context.ts';
-
-/** Servers with a lot of memory can take ten minutes to boot. */
-export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
 export function planReboot(context: RebootContext, { id, name }: NodeConfig, stop: boolean): PlanResult {
   const objection = context.operations.objection('reboot') ?? rebootObjection(context, id, stop);

@@ -2,6 +2,7 @@
  * `picket reboot --all`, on the coordinator. The sequence is a ledger record, because both the client's host and the
  * coordinator reboot along the way. Each step is an ordinary reboot directive.
  */
+
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts';
 import { result } from '#src/cluster/base/result.ts';
@@ -15,17 +16,11 @@ import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';
-import {
-  migrationObjection,
-  nodePlan,
-  STEP_TIMEOUT_MS,
-  soleNodeRisk,
-  strictObjection,
-  unencryptedRisks,
-} from './plan.ts';
+import { migrationObjection, nodePlan, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -105,6 +100,7 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
     context.store(ROLLING_REBOOT, { ...record, ...change });
   const fail = async (failed: string): Promise<void> => void (await update({ state: 'failed', failed }));
   const elapsed = (step: string): Millis => context.elapsed(`${since} ${begun} ${step}`);
+  const isFixed = isFixedLimit(timeout);
   const idle = context.clock.wall() - migratedAt;
   // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
   const isOutdated = idle > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS);
@@ -113,18 +109,18 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   if (obstacle?.kind === 'failed') return fail(obstacle.why);
   if (obstacle !== undefined) {
-    if (hasMigrations(context.config(), context.ledger())) {
+    if (!isFixed && hasMigrations(context.config(), context.ledger())) {
       if (idle >= timeout && !isOutdated) await update({ migratedAt: context.clock.wall() });
       return;
     }
-    // The time limit restarts with each guest that has returned.
+    // The default limit restarts with each guest that has returned.
     const { index } = context.coordinator.services;
     const away = index.services.filter(({ id }) => {
       const entry = index.entry(id);
       return entry !== undefined && awayFrom(entry) !== undefined;
     });
     // The reboot directive limits the drain itself.
-    if (obstacle.kind !== 'drain' && elapsed(`${obstacle.kind} ${away.length}`) >= timeout)
+    if (obstacle.kind !== 'drain' && elapsed(`${obstacle.kind} ${isFixed ? '' : away.length}`) >= timeout)
       await fail(`${obstacle.why} (timed out after ${duration(timeout)})`);
     return;
   }
@@ -149,6 +145,7 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
     stop: false,
     stay,
     patience: timeout,
+    isFixed,
   } as const;
   const { code, message } = await context.reboot(step);
   if (code !== 'SUCCESS' && code !== 'AGAIN') await fail(message);
