@@ -38,7 +38,14 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/guests/guest-types.ts',
     '../docs/openapi.json',
   ],
-  'views/': [...BASE, 'api/types/', 'config/', 'preflight/host-facts.ts', 'preflight/guests/guest-types.ts'],
+  'views/': [
+    ...BASE,
+    'api/types/',
+    'config/',
+    'preflight/drbd/resync-rate.ts',
+    'preflight/host-facts.ts',
+    'preflight/guests/guest-types.ts',
+  ],
   'views/web/': [
     ...BASE,
     'api/types/',
@@ -94,6 +101,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // Only the CLI imports the storage commands, so they cannot affect a failover.
   'apps/storage/': [
     ...BASE,
+    'host/link-speed.ts',
     'host/remote-port.ts',
     'agents/drbd/status-text.ts',
     'agents/mapped/block-device.ts',

@@ -47,6 +47,8 @@ export interface BackingDisk {
   readonly path: string;
   /** The logical sector size in bytes, or DRBD's `block-size` if that is larger. */
   readonly sectorSize: number;
+  /** The resync rate in MiB/s that DRBD's settings allow, and the link's speed in Mbit/s. Absent if either is unknown. */
+  readonly resync?: { readonly limit: number; readonly linkSpeed: number };
 }
 
 export interface SlowWrite {

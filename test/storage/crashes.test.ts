@@ -27,6 +27,7 @@ import {
   contentsOf,
   copiesOf,
   DESIGNS,
+  exposedIn,
   populatedWorld,
   replaceDisk,
   replaceServer,
@@ -172,7 +173,7 @@ const CASES: readonly Case[] = [
   },
 ];
 
-/** Collects the disks that were removed, replaced, shrunk or written at the time of any call to `observe`. */
+/** Collects the disks that were removed, replaced, shrunk or written, and any exposed old data, at each call to `observe`. */
 function watchData(world: World, except: string | undefined) {
   const watched = ['root', 'backup', 'storage', 'db', 'web', 'spare']
     .filter((name) => name !== except)
@@ -182,6 +183,7 @@ function watchData(world: World, except: string | undefined) {
     for (const { name, medium, content, size } of watched)
       if (medium.content !== content || medium.size < size || !copiesOf(world, name).includes(medium))
         damaged.add(name);
+    for (const kind of exposedIn(world, 'web')) damaged.add(kind);
   }
   return { damaged, observe };
 }

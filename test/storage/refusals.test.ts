@@ -175,6 +175,19 @@ describe('disk grow', () => {
     ],
     ['an inconsistent copy', diskGrow('web', '+1G'), 'Inconsistent on node2', inconsistent('web')],
     ['a volume with a snapshot', diskGrow('web', '+1G'), 'lvremove vg0/snap', snapshot('web')],
+    [
+      'a foreign volume with the temporary name',
+      diskGrow('web', '+1G'),
+      'vg0/web.growing already exists on node2',
+      ({ hosts }) => addVolume(hosts[1], 'vg0/web.growing'),
+    ],
+    [
+      'a resource with a fixed size',
+      diskGrow('web', '+1G'),
+      'Remove the option size from /etc/drbd.d/web.res',
+      ({ hosts: [, { files }] }) =>
+        putFile(files, '/etc/drbd.d/web.res', `${files.get('/etc/drbd.d/web.res')?.content} size 2G;`),
+    ],
   ]);
 });
 

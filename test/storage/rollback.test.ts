@@ -54,7 +54,7 @@ test('a second disk that cannot be completed is removed, and the first one is ke
   const initial = await populatedWorld();
   const create = guestCreate('new', { moreDisks: [GIB] });
   const { changes } = await succeed(structuredClone(initial), create);
-  const failAt = changes.findIndex((change) => /new-current-uuid.*new-disk2/.test(change));
+  const failAt = changes.findIndex((change) => /create-md.*new-disk2/.test(change));
   expect((await run(initial, create, { failAt })).message).toContain('rolled back');
   expect(['new', 'new-disk2'].map((name) => contentsOf(initial, name).length)).toEqual([2, 0]);
 });

@@ -128,6 +128,15 @@ export function copiesOf({ hosts, sharedGroup, sharedFiles }: World, name: strin
   ].filter((one) => one !== undefined);
 }
 
+/** What a guest could read from a DRBD disk without having written it. */
+export function exposedIn(world: World, name: string): readonly string[] {
+  return world.hosts.flatMap(({ groups }) => {
+    const { stale = [], metadata } = groups.get('vg0')?.volumes.get(name) ?? {};
+    const size = metadata?.disk === 'UpToDate' ? metadata.size : 0;
+    return stale.filter(({ start }) => start < size).map(({ kind }) => kind);
+  });
+}
+
 export function contentsOf(world: World, name: string): readonly string[] {
   return copiesOf(world, name).map(({ content }) => content);
 }

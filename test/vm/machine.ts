@@ -27,6 +27,10 @@ export interface Hardware {
   readonly memory?: number;
   /** Sizes of /dev/vdc, /dev/vdd ..., which belong to DRBD, MiB. Default one of 64. */
   readonly disks?: readonly number[];
+  /** The size in MiB of a further disk, whose zeros take no space on the test machine. Its serial number is `sparse`. */
+  readonly sparseDisk?: number;
+  /** The speed in Mbit/s that the network cards report. It limits nothing. */
+  readonly linkSpeed?: number;
   /** Whether the host starts libvirt at each boot. */
   readonly guests?: boolean;
   /** Whether the host's kernel runs on Xen. Default false. */
@@ -57,6 +61,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const { lab, node, index } = place;
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
+  const speed = hardware.linkSpeed === undefined ? '' : `,speed=${hardware.linkSpeed},duplex=full`;
   const bmc = reachesBmc(hardware) ? ' systemd.wants=lab-bmc.service' : '';
   // With randomized addresses, QEMU would translate the same libraries again for every process.
   const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off norandmaps net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
@@ -80,15 +85,27 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     // The test machine's page cache survives the crash of a virtual host, so flushing it would only cause stalls.
     ...drive('own', own(place, 'disk'), ',cache=unsafe'),
     ...disksOf(hardware).flatMap(({ name }) => drive(name, own(place, name), ',cache=unsafe,discard=unmap')),
+    ...(hardware.sparseDisk === undefined ? [] : sparseDrive(place)),
     ...directory('picket', program),
     ...directory('shared', `${lab}/shared`),
     ...NETWORKS.flatMap((name) => [
       ...['-netdev', `tap,id=${name},ifname=${cable(name, node)},script=no,downscript=no`],
-      ...['-device', `virtio-net-pci,netdev=${name},mac=${macAddress(name, index)},romfile=`],
+      ...['-device', `virtio-net-pci,netdev=${name},mac=${macAddress(name, index)},romfile=${speed}`],
     ]),
     ...['-device', 'virtio-rng-pci'],
     ...(reachesBmc(hardware) ? bmcOnBoard(place) : []),
     ...(hardware.bmcWatchdog ? [] : ['-device', 'i6300esb', '-action', 'watchdog=reset']),
+  ];
+}
+
+/** In a raw file, zeroing would allocate the blocks. */
+function sparseDrive(place: MachinePlace): readonly string[] {
+  return [
+    ...[
+      '-drive',
+      `if=none,id=sparse,file=${own(place, 'sparse')},format=qcow2,cache=unsafe,detect-zeroes=on`,
+    ],
+    ...['-device', 'virtio-blk-pci,drive=sparse,serial=sparse'],
   ];
 }
 
@@ -149,5 +166,17 @@ export async function makeMachine(place: MachinePlace, machine: Machine): Promis
   for (const { name, size } of disksOf(machine.hardware)) {
     await must(['truncate', '-s', `${size}M`, own(place, name)]);
   }
+  const { sparseDisk } = machine.hardware;
+  if (sparseDisk !== undefined)
+    await must([
+      'qemu-img',
+      'create',
+      '-f',
+      'qcow2',
+      '-o',
+      'cluster_size=1M',
+      own(place, 'sparse'),
+      `${sparseDisk}M`,
+    ]);
   await writeFile(own(place, 'start.sh'), `exec ${commandLine(place, machine).map(quoted).join(' ')}\n`);
 }

@@ -55,6 +55,12 @@ const hostFacts = schemaOf<HostFacts>()(
           index: integer(),
           path: text(),
           sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
+          resync: optional(
+            object({
+              limit: number("The resync rate that DRBD's settings allow, in MiB/s"),
+              linkSpeed: number('The speed of the replication link, in Mbit/s'),
+            }),
+          ),
         }),
         'The backing disk of each DRBD volume',
       ),

@@ -1,5 +1,6 @@
 /** `picket disk grow`. Nothing is ever shrunk, so a volume that was extended before a failure keeps its unused space. */
 import { guestsOf } from '#src/config/guests.ts';
+import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { sharedResources } from './designs/design.ts';
 import { requireComplete } from './disk-create.ts';
 import { attachmentsOf, requireDisk, takeInventory } from './inventory.ts';
@@ -52,9 +53,12 @@ export async function planDiskGrow(
       steps: [],
       result: success(`Disk ${name} already has ${sizeText(current)}. To add space, prefix the size with +`),
     };
-  const resizes = running.map(({ node, name: guest, target }) => ({
-    text: `Resize ${target} of the running guest ${guest} on ${node.name}`,
+  const resizes = running.map(({ node: host, name: guest, target }) => ({
+    text: `Resize ${target} of the running guest ${guest} on ${host.name}`,
     async run() {
+      // The guest may have moved during the zeroing. If it has stopped, it sees the new size at its next start.
+      const node = await currentHost(cluster, guest);
+      if (node === undefined) return;
       const actual = await disk.currentSize(node);
       // blockresize would truncate a file to a smaller size.
       if (!(actual >= size)) fail(`${disk.path} has not grown on ${node.name}`);
@@ -70,6 +74,13 @@ export async function planDiskGrow(
       `Disk ${name} now has ${sizeText(size)}. Next, grow its partition and file system${uses.length > 0 ? ' inside the guest' : ''}`,
     ),
   };
+}
+
+async function currentHost({ nodes }: Cluster, guest: string): Promise<Node | undefined> {
+  for (const node of nodes)
+    if (guestNames((await node.runIfInstalled(['virsh', 'list', '--name'])) ?? '').includes(guest))
+      return node;
+  return undefined;
 }
 
 async function capacity(node: Node, guest: string, target: string): Promise<number> {

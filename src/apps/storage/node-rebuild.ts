@@ -100,7 +100,7 @@ async function planJob(
   if (target === undefined || (isIncomplete({ tags }) && !isManaged)) return [];
   if (copyProblem(target.status) === undefined && !target.parts.some(isUnfinished)) return [];
   const source = await findSource(cluster, resource, target);
-  const volumes = await planVolumes(resource, source, target, request.device ?? []);
+  const volumes = await planVolumes(cluster.clock, resource, source, target, request.device ?? []);
   // DRBD itself compares two existing copies.
   const isDoubtful = source.isDoubtful && volumes.steps.length > 0;
   if (isDoubtful && isManaged && request.acceptOutdated?.includes(name) !== true)

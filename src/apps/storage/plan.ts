@@ -33,12 +33,12 @@ export function success(message: string): Plan['result'] {
 export function onEach<N extends Node>(
   nodes: readonly N[],
   text: string,
-  run: (node: N) => Promise<unknown>,
+  run: (node: N, report: Report) => Promise<unknown>,
   more: Pick<Step, 'undo'> = {},
 ): readonly Step[] {
-  return nodes.length === 0
-    ? []
-    : [{ text: `${text} on ${namesOf(nodes)}`, run: () => settled(nodes.map(run)), ...more }];
+  const runEach: Step['run'] = (report) =>
+    settled(nodes.map((node) => run(node, (line) => report(`${node.name}: ${line}`))));
+  return nodes.length === 0 ? [] : [{ text: `${text} on ${namesOf(nodes)}`, run: runEach, ...more }];
 }
 
 /** Unlike Promise.all, this waits for all operations, so that none is still running during a rollback. */

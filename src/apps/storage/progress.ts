@@ -1,4 +1,4 @@
-/** Reports the progress of a resync or a verification. */
+/** Reports the progress of a long step, and the time remaining. */
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Report } from './plan.ts';

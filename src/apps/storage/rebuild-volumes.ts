@@ -1,16 +1,19 @@
 /** Plans the new backing volumes of one DRBD resource on a node that is being rebuilt. An existing volume is never written. */
 
+import type { Clock } from '#src/host/ports.ts';
 import { blockSizeOf } from '#src/preflight/drbd/definitions.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
 import type { Copy, Replicated } from './designs/replicas.ts';
 import { fail } from './node.ts';
+import { physicalDisksOf } from './physical-disks.ts';
 import { onEach, type Step } from './plan.ts';
 import { lvmSettingsOf, requireEmptyDevice } from './prepare-hosts.ts';
 import { requireSameSectors, type SectorSize, sectorSizeOf } from './sector-sizes.ts';
 import { createMetadata, forgetMetadata } from './tools/drbd.ts';
-import { createVolume, groupOn, requireSpace, zeroVolume } from './tools/lvm.ts';
+import { createVolume, groupOn, removeVolume, requireSpace } from './tools/lvm.ts';
 import { MIB, sizeText } from './values.ts';
+import { zeroVolume } from './zeroing.ts';
 
 /** The tag of a new volume until it has DRBD metadata. */
 const REBUILDING = 'picket_rebuilding';
@@ -38,6 +41,7 @@ export function isUnfinished({ volume }: Part): boolean {
 
 /** `devices` are the empty devices that the operator has named. */
 export async function planVolumes(
+  clock: Clock,
   { name, definition }: Replicated,
   source: Copy,
   target: Copy,
@@ -67,7 +71,7 @@ export async function planVolumes(
       await requireRawDevice(target, part.disk, size, devices);
       requireSectors(await sectorSizeOf(target, part.disk));
     } else if (!isUnfinished(part)) {
-      const creation = planVolume(target, group, volume, size, part.minor);
+      const creation = planVolume(clock, target, group, volume, size, part.minor);
       steps.push(...creation.steps);
       needs.push({ group, size: creation.space, requireSectors });
     }
@@ -76,8 +80,10 @@ export async function planVolumes(
         (tag) => tag.startsWith(OWNED) && ![INCOMPLETE, REBUILDING].includes(tag),
       ) ?? [];
     const tagging = ['--deltag', REBUILDING, ...tags.flatMap((tag) => ['--addtag', tag])];
+    const hardware = group === undefined ? await physicalDisksOf(target, part.disk) : [];
+    const place = hardware.length === 0 ? part.disk : `${part.disk} (${hardware.join(', ')})`;
     steps.push(
-      ...onEach([target], `Write the DRBD metadata to ${part.disk}`, async () => {
+      ...onEach([target], `Write the DRBD metadata to ${place}`, async () => {
         // picketd attaches a volume as soon as it has metadata.
         if (!(await hasMetadata(target, part)))
           await createMetadata(target, `minor-${part.minor}`, part.minor);
@@ -140,6 +146,7 @@ function volumeOf(path: string): readonly (string | undefined)[] {
  * therefore gets its name only after that area has been zeroed.
  */
 function planVolume(
+  clock: Clock,
   target: Copy,
   group: string,
   name: string,
@@ -151,9 +158,9 @@ function planVolume(
   if (leftover?.tags.includes(REBUILDING) === false)
     fail(`${leftover.id} already exists on ${target.name}. Rename it`);
   const steps = onEach([target], `Create the volume ${group}/${name} (${sizeText(size)})`, async () => {
-    if (leftover !== undefined) await target.run(['lvm', 'lvremove', '--yes', leftover.id]);
+    if (leftover !== undefined) await removeVolume(target, leftover.id);
     await createVolume(target, group, draft, size, [REBUILDING]);
-    await zeroVolume(target, `${group}/${draft}`, size - MIB);
+    await zeroVolume(clock, target, `${group}/${draft}`, { start: size - MIB });
     await forgetMetadata(target, minor);
     await target.run(['lvm', 'lvrename', group, draft, name]);
   });

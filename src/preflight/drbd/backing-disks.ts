@@ -1,13 +1,15 @@
-/** Reads the sector sizes of this host's DRBD backing disks, including detached ones. */
+/** Reads the sector sizes and resync limits of this host's DRBD backing disks, including detached ones. */
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
 import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { BackingDisk } from '#src/preflight/host-facts.ts';
-import { blockSizeOf, parseDefinitions } from './definitions.ts';
+import { blockSizeOf, type DrbdDefinition, parseDefinitions } from './definitions.ts';
+import { resyncLimit } from './resync-rate.ts';
 
 /** Omits the disks that cannot be opened. Never rejects. */
 export async function backingDisksHere(
-  ports: AskPorts,
+  ports: AskPorts & LinkSpeedPorts,
   services: readonly ServiceConfig[],
 ): Promise<readonly BackingDisk[]> {
   if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return [];
@@ -25,9 +27,23 @@ export async function backingDisksHere(
   const sizes = new Map(
     [...report.matchAll(/^r[ow] +\d+ +(\d+) .*? (\/.*)$/gm)].map(([, size, path]) => [path, Number(size)]),
   );
+  const peerOf = ({ hosts }: DrbdDefinition): string =>
+    hosts.find(({ names }) => !names.includes(hostname.trim()))?.ips[0] ?? '';
+  const speeds = new Map<string, number | undefined>();
+  for (const peer of new Set(disks.map(({ definition }) => peerOf(definition))))
+    if (peer !== '') speeds.set(peer, await linkSpeedTo(ports, peer));
   return disks.flatMap(({ definition, index, path }) => {
     const size = sizes.get(path);
     if (size === undefined) return [];
-    return { resource: definition.name, index, path, sectorSize: Math.max(size, blockSizeOf(definition)) };
+    const [limit, linkSpeed] = [resyncLimit(definition), speeds.get(peerOf(definition))];
+    // The dump lacks the options of a template.
+    const isKnown = linkSpeed !== undefined && limit > 0 && definition.template === undefined;
+    return {
+      resource: definition.name,
+      index,
+      path,
+      sectorSize: Math.max(size, blockSizeOf(definition)),
+      ...(isKnown && { resync: { limit, linkSpeed } }),
+    };
   });
 }

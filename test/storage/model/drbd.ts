@@ -1,7 +1,7 @@
 /** Models drbdadm and drbdsetup for resource files in the format that Picket writes. */
-import { FIRST_GENERATION, volumeAt } from './lvm.ts';
+import { FIRST_GENERATION, usableSize, volumeAt } from './lvm.ts';
 import { type Programs, refuse } from './program.ts';
-import { connectedReplicas, replicaOf, resize, usableSize } from './replication.ts';
+import { connectedReplicas, replicaOf, resize } from './replication.ts';
 import { type Host, isOpen, peerOf, type World } from './state.ts';
 
 function parseResource(text: string) {
@@ -24,7 +24,7 @@ const definitionsOf = ({ files }: Host) =>
     .filter(([path]) => /^\/etc\/drbd\.d\/.*\.res$/.test(path))
     .map(([, { content }]) => parseResource(content));
 const definitionOf = (host: Host, target: string) =>
-  definitionsOf(host).find(({ name, minor }) => [name, `${name}/0`, `minor-${minor}`].includes(target)) ??
+  definitionsOf(host).find(({ name, minor }) => [name, `minor-${minor}`].includes(target)) ??
   refuse(`'${target}' not defined in your config`);
 
 export function adjust(world: World, host: Host, name: string): void {
@@ -100,7 +100,10 @@ export const DRBD_QUERIES: Programs = {
         ([, node, ip]) =>
           `<host name="${node}"><volume vnr="0"><device minor="${minor}"/><disk>${backing}</disk></volume><address port="${port}">${ip}</address></host>`,
       );
-      return `<resource name="${name}">${hosts.join('')}</resource>`;
+      const size = /\ssize \w+;/.test(text)
+        ? '<section name="disk"><option name="size" value="1"/></section>'
+        : '';
+      return `<resource name="${name}">${hosts.join('')}${size}</resource>`;
     });
     return `<config>${resources.join('') || refuse('no resources defined!')}</config>`;
   },
@@ -124,10 +127,11 @@ export const DRBD_CHANGES: Programs = {
   'drbdadm primary': ({ world, host, last }) => promote(world, host, last),
   'drbdadm secondary': ({ world, host, last }) => demote(world, host, last),
   'drbdsetup check-resize': ({ host, last }) => definitionOf(host, `minor-${last}`),
-  'drbdadm resize'({ world, last }) {
-    const both = connectedReplicas(world, last);
+  'drbdsetup resize'({ world, host, last, has, value }) {
+    const both = connectedReplicas(world, definitionOf(host, `minor-${last}`).name);
     if (both.every(({ resource }) => resource.role !== 'Primary')) refuse('Need one Primary node to resize');
-    resize(both);
+    for (const { resource } of both) resource.limit = Number.parseInt(value('--size'), 10) * 512 || undefined;
+    resize(both, has('--assume-clean'));
   },
   'drbdsetup verify'({ world, host, last }) {
     replicaOf(world, host, definitionOf(host, `minor-${last}`).name).resource.verified = 0;
@@ -146,10 +150,16 @@ export const DRBD_CHANGES: Programs = {
     const { backing } = definitionOf(host, last);
     if (isOpen(host, backing)) refuse('Device is configured!');
     const volume = volumeAt(world, host, backing);
-    volume.metadata = { size: usableSize(volume), generations: [], disk: 'Inconsistent', outOfSync: 0 };
+    volume.metadata = {
+      size: usableSize(volume),
+      end: volume.size,
+      generations: [],
+      disk: 'Inconsistent',
+      outOfSync: 0,
+    };
   },
-  'drbdadm new-current-uuid'({ world, host, last }) {
-    for (const { metadata } of connectedReplicas(world, definitionOf(host, last).name))
+  'drbdsetup new-current-uuid'({ world, host, last }) {
+    for (const { metadata } of connectedReplicas(world, definitionOf(host, `minor-${last}`).name))
       Object.assign(metadata, { disk: 'UpToDate', generations: [FIRST_GENERATION] });
   },
   'drbdsetup down'({ world, host, last }) {

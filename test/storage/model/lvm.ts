@@ -5,6 +5,11 @@ import { type Group, type Host, isOpen, type Volume, type World } from './state.
 const EXTENT = 4 << 20;
 export const FIRST_GENERATION = 100;
 
+/** DRBD's superblock and activity log take 36 KiB, and its bitmap has a bit for every 4 KiB. */
+export function usableSize({ size }: Pick<Volume, 'size'>): number {
+  return size - (9 + Math.ceil(size / 2 ** 27)) * 4096;
+}
+
 function groupsOf({ sharedGroup }: World, host: Host): ReadonlyMap<string, Group> {
   return sharedGroup !== undefined && host.resources.get('storage')?.role === 'Primary'
     ? new Map([...host.groups, ['shared', sharedGroup]])
@@ -24,6 +29,8 @@ const freeIn = ({ size, volumes }: Group): number =>
   [...volumes.values()].reduce((free, one) => free - one.size, size);
 const report = (kind: string, rows: readonly object[]): string =>
   JSON.stringify({ report: [{ [kind]: rows }] });
+
+const extentsOf = (id: string, { size }: Volume): string => `${id}:0-${size / EXTENT - 1}`;
 
 function allocate(call: Call, group: Group, current = 0): number {
   const size = Math.ceil(Number.parseInt(call.value('--size'), 10) / EXTENT) * EXTENT;
@@ -57,22 +64,24 @@ export const LVM_QUERIES: Programs = {
         vg_partial: '0',
       })),
     ),
-  'lvm lvs': ({ world, host }) =>
-    report(
-      'lv',
-      [...groupsOf(world, host)].flatMap(([group, { volumes }]) =>
-        [...volumes].map(([name, volume], index) => ({
-          vg_name: group,
-          lv_name: name,
-          lv_size: String(volume.size),
-          lv_tags: volume.tags.join(),
-          lv_dm_path: `/dev/mapper/${group}-${name}`,
-          lv_kernel_minor: String(volume.activeOn.includes(host.name) ? index : -1),
-          lv_device_open: isOpen(host, `/dev/${group}/${name}`) ? '1' : '0',
-          origin: volume.origin ?? '',
-        })),
-      ),
-    ),
+  'lvm lvs': ({ world, host, last, has }) =>
+    has('--noheadings')
+      ? `  ${world.segmentType ?? 'linear'} ${extentsOf(last, volumeAt(world, host, last))}\n`
+      : report(
+          'lv',
+          [...groupsOf(world, host)].flatMap(([group, { volumes }]) =>
+            [...volumes].map(([name, volume], index) => ({
+              vg_name: group,
+              lv_name: name,
+              lv_size: String(volume.size),
+              lv_tags: volume.tags.join(),
+              lv_dm_path: `/dev/mapper/${group}-${name}`,
+              lv_kernel_minor: String(volume.activeOn.includes(host.name) ? index : -1),
+              lv_device_open: isOpen(host, `/dev/${group}/${name}`) ? '1' : '0',
+              origin: volume.origin ?? '',
+            })),
+          ),
+        ),
   'lvm config'({ host, operands, has }) {
     const defaults = has('--type')
       ? 'devices/global_filter = ["a|.*|"]\ndevices/filter = ["a|.*|"]\nglobal/use_lvmlockd = 0'
@@ -114,14 +123,16 @@ export const LVM_CHANGES: Programs = {
     const { world, host, last, value, values } = call;
     const [groupName, origin] = last.split('/');
     const group = groupOf(call, groupName);
+    group.zeroed = undefined;
     if (group.volumes.has(value('--name'))) refuse('Logical Volume already exists');
     const size = allocate(call, group);
     // In the worst case, the extents still hold metadata that the peer accepts as current.
-    const data: Pick<Volume, 'content' | 'metadata' | 'origin'> =
+    const data: Pick<Volume, 'content' | 'metadata' | 'stale' | 'origin'> =
       origin === undefined
         ? {
             content: 'deleted data',
-            metadata: { size, generations: [FIRST_GENERATION], disk: 'UpToDate', outOfSync: 0 },
+            stale: [{ start: 0, end: size, kind: 'deleted data' }],
+            metadata: { size, end: size, generations: [FIRST_GENERATION], disk: 'UpToDate', outOfSync: 0 },
           }
         : { content: volumeAt(world, host, last).content, origin };
     group.volumes.set(value('--name'), {
@@ -141,8 +152,15 @@ export const LVM_CHANGES: Programs = {
     volume.activeOn = volume.activeOn.filter((name) => name !== host.name);
   },
   'lvm lvextend'(call) {
-    const volume = volumeAt(call.world, call.host, call.last);
-    volume.size = allocate(call, groupOf(call, call.last.split('/')[0]), volume.size);
+    const [id = '', extents] = call.operands;
+    const [volume, group] = [volumeAt(call.world, call.host, id), groupOf(call, id.split('/')[0])];
+    const start = volume.size;
+    volume.size = allocate(call, group, start);
+    if (extents?.endsWith(`:0-${(volume.size - start) / EXTENT - 1}`) === false)
+      refuse('Insufficient free space');
+    if (extents === undefined || extents !== group.zeroed)
+      volume.stale = [...(volume.stale ?? []), { start, end: volume.size, kind: 'deleted data' }];
+    group.zeroed = undefined;
   },
   'lvm lvrename'(call) {
     const [group, from = '', to = ''] = call.operands;
@@ -155,12 +173,28 @@ export const LVM_CHANGES: Programs = {
     const [group, name = ''] = last.split('/');
     if (isOpen(host, `/dev/${last}`) || volumeAt(world, host, last).activeOn.some((one) => one !== host.name))
       refuse(`Logical volume ${last} in use`);
+    const volume = volumeAt(world, host, last);
+    if (call.value('--config').includes('issue_discards=0') && volume.stale?.length === 0)
+      groupOf(call, group).zeroed = extentsOf(last, volume);
     groupOf(call, group).volumes.delete(name);
   },
   blkdiscard({ world, host, last, value }) {
     const volume = volumeAt(world, host, last);
-    volume.metadata = undefined;
-    if (Number(value('--offset')) > 0) return;
+    const start = Number(value('--offset'));
+    const end = start + Number(value('--length'));
+    const { metadata } = volume;
+    if (end > volume.size) refuse('BLKZEROOUT ioctl failed: Invalid argument');
+    volume.stale = (volume.stale ?? [])
+      .flatMap((one) => [
+        { ...one, end: Math.min(one.end, start) },
+        { ...one, start: Math.max(one.start, end) },
+      ])
+      .filter((one) => one.start < one.end);
+    if (metadata !== undefined && start < metadata.end && end > usableSize({ size: metadata.end }))
+      volume.metadata = undefined;
+    if (metadata?.disk === 'UpToDate' && start < metadata.size && isOpen(host, last))
+      volume.content = 'partly zeroed';
+    if (start > 0) return;
     volume.content = 'zeros';
     if (last.endsWith('/storage')) world.sharedGroup = undefined;
   },

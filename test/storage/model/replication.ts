@@ -1,5 +1,5 @@
 /** Models the DRBD 8.4 kernel module: the handshake, the resync and the online verification. */
-import { volumeAt } from './lvm.ts';
+import { usableSize, volumeAt } from './lvm.ts';
 import { refuse } from './program.ts';
 import type { Host, Metadata, Resource, Volume, World } from './state.ts';
 
@@ -23,13 +23,23 @@ export function connectedReplicas(world: World, name: string): readonly Replica[
   return both.every(({ resource }) => resource.network === 'Connected') ? both : refuse('Need a connection');
 }
 
-/** The superblock and the activity log take 36 KiB, and the bitmap has a bit for every 4 KiB. */
-export function usableSize({ size }: Volume): number {
-  return size - (9 + Math.ceil(size / 2 ** 27)) * 4096;
-}
-
-export function resize(both: readonly Replica[]): void {
-  for (const { metadata } of both) metadata.size = Math.min(...both.map(({ volume }) => usableSize(volume)));
+/** Moves the metadata to the end of each volume, and applies the new size. A resync of added space takes no time here. */
+export function resize(both: readonly Replica[], isAssumedClean = false): void {
+  const size = Math.min(
+    ...both.flatMap(({ volume, resource }) => [usableSize(volume), resource.limit ?? Infinity]),
+  );
+  for (const { metadata, volume } of both) {
+    const previous = {
+      start: usableSize({ size: metadata.end }),
+      end: Math.min(metadata.end, usableSize(volume)),
+    };
+    if (previous.start < previous.end)
+      volume.stale = [...(volume.stale ?? []), { ...previous, kind: 'previous metadata' }];
+    if (!isAssumedClean && size > metadata.size)
+      volume.stale = (volume.stale ?? []).filter(({ kind }) => kind !== 'previous metadata');
+    if (size < metadata.size) volume.content = 'truncated';
+    Object.assign(metadata, { size, end: volume.size });
+  }
 }
 
 export function replicate(world: World, elapsed = 0): void {
@@ -91,6 +101,7 @@ function advance({ host, resource, volume, metadata }: Replica, peer: Replica, b
     peer.metadata.outOfSync = 0;
     Object.assign(metadata, structuredClone(peer.metadata));
     volume.content = peer.volume.content;
+    volume.stale = [];
   }
   if (resource.verified === undefined) return;
   resource.verified += (100 * bytes) / metadata.size;
@@ -108,6 +119,7 @@ function advance({ host, resource, volume, metadata }: Replica, peer: Replica, b
 /** The content of a file in /proc or /sys. */
 export function kernelFile(world: World, host: Host, path: string): string | undefined {
   if (path === '/proc/sys/kernel/hostname') return `${host.name}\n`;
+  if (path === '/sys/class/net/eno2/speed') return `${world.linkSpeed ?? -1}\n`;
   const replicas = [...host.resources.keys()].map((name) => replicaOf(world, host, name));
   const device = replicas.find(({ resource }) => path === `/sys/block/drbd${resource.minor}/size`);
   if (path !== '/proc/drbd') return device && `${device.metadata.size / 512}\n`;

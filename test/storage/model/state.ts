@@ -12,10 +12,20 @@ export interface Volume extends Medium {
   activeOn: string[];
   origin?: string;
   metadata?: Metadata | undefined;
+  /** The ranges that a growth must not expose. */
+  stale?: Stale[];
+}
+
+export interface Stale {
+  start: number;
+  end: number;
+  kind: 'deleted data' | 'previous metadata';
 }
 
 export interface Metadata {
   size: number;
+  /** The offset at which the metadata ends. */
+  end: number;
   /** The current generation comes first. The list is empty until the copy has data. */
   generations: number[];
   disk: 'UpToDate' | 'Outdated' | 'Inconsistent';
@@ -27,6 +37,8 @@ export interface Group {
   size: number;
   tags: string[];
   volumes: Map<string, Volume>;
+  /** The free extents that are known to contain zeros. */
+  zeroed?: string | undefined;
 }
 
 export interface Resource {
@@ -39,6 +51,8 @@ export interface Resource {
   addresses: string[];
   secret: string | undefined;
   verified?: number | undefined;
+  /** The limit of `drbdsetup resize --size`. */
+  limit?: number | undefined;
 }
 
 export interface Host {
@@ -84,6 +98,10 @@ export interface World {
   blocked?: string;
   /** The largest ping that passes between the hosts. */
   longestPing?: number;
+  /** The speed that the network cards report, in Mbit/s. */
+  linkSpeed?: number;
+  /** The segment type of all volumes, if it is not linear. */
+  segmentType?: string;
 }
 
 export function bareHost(name: string): Host {

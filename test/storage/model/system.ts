@@ -1,7 +1,7 @@
 /** Models the programs for files, block devices, systemd units and SSH keys. */
 import { normalize } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { volumeAt } from './lvm.ts';
+import { usableSize, volumeAt } from './lvm.ts';
 import { type Call, type Programs, refuse } from './program.ts';
 import { replicaOf } from './replication.ts';
 import { filesFor, GIB, type Host, type Medium, peerOf, putFile, type World } from './state.ts';
@@ -48,7 +48,7 @@ export const SYSTEM_QUERIES: Programs = {
       { ifname: 'br0', linkinfo: { info_kind: 'bridge' }, addr_info: [{ local: `192.0.2.${id}` }] },
     ]);
   },
-  'ip route': () => '[{"dst":"default","dev":"br0"}]',
+  'ip route': ({ has }) => (has('get') ? '[{"dev":"eno2"}]' : '[{"dst":"default","dev":"br0"}]'),
   ping: ({ world, value }) =>
     Number(value('-s')) <= (world.longestPing ?? Infinity) || refuse('100% packet loss'),
   cksum: (call) => `${crc32(fileAt(call, call.last).content)} 0 ${call.last}\n`,
@@ -97,6 +97,15 @@ export const SYSTEM_QUERIES: Programs = {
 };
 
 export const SYSTEM_CHANGES: Programs = {
+  dd({ world, host, value }) {
+    const { metadata } = volumeAt(world, host, value('if'));
+    const block = Buffer.alloc(4096);
+    if (metadata?.end === (Number(value('skip')) + 1) * 4096) {
+      block.writeUInt32BE(0x8374026c, 60);
+      block.writeUInt32BE((metadata.end - usableSize({ size: metadata.end })) / 512, 64);
+    }
+    putFile(host.files, value('of'), block.toString('latin1'));
+  },
   'ssh-keygen': ({ host, value }) => putFile(host.files, value('-f'), `key of ${host.name}`, 0o600),
   xorrisofs: (call) =>
     putFile(

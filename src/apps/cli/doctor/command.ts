@@ -24,6 +24,7 @@ import {
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
+import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { palette, print, width } from '../terminal.ts';
 import { hostHere } from './host.ts';
@@ -90,7 +91,7 @@ export async function examine(
     ...powerLossNotes(status),
     ...failoverTimeNotes(status),
     ...drillNotes(status),
-    ...(collected instanceof ControlError ? [] : alertNotes(collected)),
+    ...(collected instanceof ControlError ? [] : [...alertNotes(collected), ...resyncNotes(collected)]),
     ...(guests instanceof ControlError
       ? []
       : [...uplinkNotes(guests), ...leaseNotes(guests), ...trialNotes(guests)]),

@@ -1,19 +1,20 @@
 /** Disks that are logical volumes in a shared volume group. */
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { Node } from '../node.ts';
-import { onEach } from '../plan.ts';
+import { onEach, type Step } from '../plan.ts';
 import {
   createVolume,
   type Group,
   groupOn,
   readVolumes,
+  removeVolume,
   requireNoSnapshots,
   requireSpace,
   tagVolume,
   type Volume,
-  zeroVolume,
 } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
+import { zeroVolume } from '../zeroing.ts';
 import {
   type Disk,
   type DiskHandle,
@@ -60,7 +61,7 @@ function deactivation(nodes: readonly Node[], id: string): ReturnType<typeof onE
   return onEach(nodes, `Deactivate ${id}`, (node) => node.run(['lvm', 'lvchange', '--activate', 'n', id]));
 }
 
-function poolOf({ local }: Survey, group: SharedGroup): Pool {
+function poolOf({ local, clock }: Survey, group: SharedGroup): Pool {
   return {
     name: group.name,
     design: 'clvm',
@@ -69,12 +70,12 @@ function poolOf({ local }: Survey, group: SharedGroup): Pool {
     async create({ name, size, tags, fill }) {
       const id = `${group.name}/${name}`;
       requireSpace(local, group, size - (local.volumes.find((one) => one.id === id)?.size ?? 0));
-      const steps = [
+      const steps: Step[] = [
         {
           text: `Create the shared volume ${id} (${sizeText(size)})`,
           run: () => createVolume(local, group.name, name, size, tags),
         },
-        { text: `Zero ${id}`, run: () => zeroVolume(local, id) },
+        { text: `Zero ${id}`, run: (report) => zeroVolume(clock, local, id, { report }) },
         ...(fill?.(`/dev/${id}`) ?? []),
         ...deactivation([local], id),
       ];
@@ -123,7 +124,7 @@ function diskOf({ nodes, local }: Survey, group: SharedGroup, volume: Volume): D
       requireNoSnapshots(local, volume);
       return [
         ...deactivation(active, id),
-        { text: `Delete the shared volume ${id}`, run: () => local.run(['lvm', 'lvremove', '--yes', id]) },
+        { text: `Delete the shared volume ${id}`, run: () => removeVolume(local, id) },
       ];
     },
   };

@@ -7,6 +7,7 @@ import { fail, type Node } from '../node.ts';
 import { settled } from '../plan.ts';
 import { DRBD_DIRECTORY, hostOf } from '../tools/drbd.ts';
 import type { NewDisk, Survey } from './design.ts';
+import { planTuning } from './drbd-tuning.ts';
 
 /** Picket removes only resource files that begin with this line. */
 export const HEADER = '# Created by Picket. Keep this line, and keep the file identical on both nodes.\n';
@@ -38,13 +39,14 @@ export async function planResourceFile(survey: Survey, group: string, disk: NewD
         `\ton "${await hostnameOf(node)}" { address ${addressText(ips[index] ?? '', port)}; }`,
     ),
   );
-  // With DRBD's defaults, a resync can drop to about 1 MiB/s. Settings in this file would override the operator's own.
-  const common = (await survey.local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
-  const tuning = /^[^#\n]*\bc-(plan-ahead|fill-target|min-rate)\b/m.test(common)
-    ? ''
-    : 'c-fill-target 1M; c-min-rate 10M; ';
+  const tuning = await planTuning(survey.local, nodes, ips);
+  const rates = tuning.disk.map((option) => `${option} `).join('');
   const fencing = 'fencing resource-and-stonith;';
-  const net = `protocol C; ping-int 2; verify-alg crc32c;${isShared === true ? ' allow-two-primaries yes;' : ''}`;
+  const net = [
+    'protocol C; ping-int 2; verify-alg crc32c;',
+    ...tuning.net,
+    ...(isShared === true ? ['allow-two-primaries yes;'] : []),
+  ].join(' ');
   const text = (version: 8 | 9): string => `${HEADER}resource "${name}" {
 \tdevice /dev/drbd${minor} minor ${minor};
 \tdisk "/dev/${group}/${name}";
@@ -52,7 +54,7 @@ export async function planResourceFile(survey: Survey, group: string, disk: NewD
 
 ${sections.join('\n')}
 
-\t${version === 8 ? `disk { ${tuning}${fencing} }` : `options { auto-promote no; }\n\tdisk { ${tuning}}`}
+\t${version === 8 ? `disk { ${rates}${fencing} }` : `options { auto-promote no; }\n\tdisk { ${rates}}`}
 \tnet {
 \t\t${version === 8 ? net : `${net} ${fencing}`}
 \t\tcram-hmac-alg sha256;

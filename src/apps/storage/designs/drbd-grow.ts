@@ -1,8 +1,10 @@
 /** Grows the volumes of a DRBD resource, and then its device. */
-import { type Cluster, fail } from '../node.ts';
-import { onEach, type Step, waitFor } from '../plan.ts';
-import { deviceSize, readCounters, withMetadata } from '../tools/drbd.ts';
-import { groupOn, requireNoSnapshots, requireSpace } from '../tools/lvm.ts';
+import { type Cluster, fail, namesOf } from '../node.ts';
+import { onEach, type Step, settled, waitFor } from '../plan.ts';
+import { deviceSize, metadataStart, readCounters, statusOf, withMetadata } from '../tools/drbd.ts';
+import type { Volume } from '../tools/lvm.ts';
+import { type Extension, planExtension } from '../zeroed-extents.ts';
+import { zeroVolume } from '../zeroing.ts';
 import {
   backed,
   CONNECT_MS,
@@ -13,7 +15,11 @@ import {
   servicesOf,
 } from './replicas.ts';
 
+/** A copy whose volume is already large enough has no extension. */
+type Side = Copy & { readonly volume: Volume } & Partial<Extension>;
+
 const minorOf = (copy: Copy): number => minorsOf(copy)[0] ?? -1;
+const sizeOn = (copy: Copy): Promise<number> => deviceSize(copy, minorOf(copy));
 
 export async function planGrowth(
   cluster: Cluster,
@@ -21,39 +27,127 @@ export async function planGrowth(
   size: number,
 ): Promise<readonly Step[]> {
   const { name, copies, expected } = resource;
-  const source = await findSource(cluster, resource);
+  await findSource(cluster, resource);
   const peers = expected - 1;
   const needed = withMetadata(size, peers);
-  const small = backed(copies).filter(({ volume }) => volume.size < needed);
-  for (const copy of small) {
-    requireNoSnapshots(copy, copy.volume);
-    requireSpace(copy, groupOn(copy, copy.volume.group), needed - copy.volume.size);
+  const sides = await settled(
+    backed(copies).map(
+      async (copy): Promise<Side> => ({
+        ...copy,
+        ...(copy.volume.size < needed && (await planExtension(cluster.clock, copy, copy.volume, needed))),
+      }),
+    ),
+  );
+  const small = sides.filter(({ extend }) => extend !== undefined);
+
+  async function extend(side: Side): Promise<void> {
+    // If the host crashes before the resize, DRBD finds the metadata by the volume's recorded size. A volume that an
+    // interrupted command has already extended must keep its record.
+    if (side.volume.size <= withMetadata(await sizeOn(side), peers)) await recordSize(side);
+    await side.extend?.();
   }
 
-  async function resize(): Promise<void> {
-    await source.run(['drbdadm', 'resize', name]);
+  async function extendAll(): Promise<void> {
+    // The zeroing may have taken hours.
+    await currentSource(cluster, resource);
+    await settled(small.map(extend));
+  }
+
+  async function resize(command: (source: Copy) => readonly string[]): Promise<void> {
+    const source = await currentSource(cluster, resource);
+    await source.run(command(source));
     for (const copy of copies)
       await waitFor(cluster.clock, CONNECT_MS, async () =>
-        (await deviceSize(copy, minorOf(copy))) >= size
+        (await sizeOn(copy)) >= size
           ? undefined
           : `DRBD ${name} has not grown on ${copy.name}; see journalctl -k there`,
       );
   }
 
+  const extension = [
+    ...onEach(
+      sides.filter(({ zero }) => zero !== undefined),
+      `Zero the space to be added to ${name}`,
+      async (side, report) => side.zero?.(report),
+    ),
+    ...(small.length === 0
+      ? []
+      : [{ text: `Extend the volume of ${name} on ${namesOf(small)}`, run: extendAll }]),
+  ];
+  // The steps that avoid the resync depend on how DRBD 8.4 resizes.
+  if (copies.some(({ drbdVersion }) => drbdVersion !== 8))
+    return [
+      ...extension,
+      {
+        text: `Resize DRBD ${name}, which cannot migrate or fail over until the added space is resynced`,
+        run: () => resize(() => ['drbdadm', 'resize', name]),
+      },
+    ];
   return [
-    ...onEach(small, `Extend the volume of ${name}`, async (copy) => {
-      // If the host crashes before the resize, DRBD finds the metadata by the volume's recorded size. A volume that an
-      // interrupted command has already extended must keep its record.
-      if (copy.volume.size <= withMetadata(await deviceSize(copy, minorOf(copy)), peers))
-        await copy.run(['drbdsetup', 'check-resize', String(minorOf(copy))]);
-      await copy.run(['sync', '--file-system', '/var/lib/drbd']);
-      await copy.run(['lvm', 'lvextend', '--size', `${needed}b`, copy.volume.id]);
-    }),
+    ...extension,
+    ...metadataRemoval(cluster, resource, sides),
     {
-      text: `Resize DRBD ${name}, which cannot migrate or fail over until the added space is resynced`,
-      run: resize,
+      text: `Resize DRBD ${name} without a resync`,
+      // Unlike drbdsetup, drbdadm allows only 5 s for writing the bitmap.
+      run: () => resize((source) => ['drbdsetup', 'resize', String(minorOf(source)), '--assume-clean']),
     },
   ];
+}
+
+/**
+ * The previous metadata differs between the nodes, and lies within the added space. DRBD therefore first moves its
+ * metadata while `--size` keeps the device from growing. That limit is lost with `drbdadm adjust` or a reboot of both
+ * nodes, after which DRBD grows and resyncs the added space, so the copies never differ unnoticed.
+ */
+function metadataRemoval(cluster: Cluster, resource: Resource, sides: readonly Side[]): readonly Step[] {
+  const { name } = resource;
+  let [start, end] = [0, 0];
+
+  async function requireUnchanged(): Promise<void> {
+    if (start === 0 || (await settled(sides.map(sizeOn))).some((size) => size !== start))
+      fail(`the size of DRBD ${name} changed while this command was running`);
+  }
+
+  async function move(): Promise<void> {
+    const source = await currentSource(cluster, resource);
+    start = await sizeOn(source);
+    // The peer follows asynchronously, so only a command on each node proves that its metadata has moved.
+    for (const side of sides.toSorted((a, b) => Number(a.id === source.id) - Number(b.id === source.id))) {
+      // An outdated size would shrink the device.
+      await requireUnchanged();
+      await side.run([
+        'drbdsetup',
+        'resize',
+        String(minorOf(side)),
+        `--size=${start / 512}s`,
+        '--assume-clean',
+      ]);
+    }
+    await settled(sides.map(recordSize));
+    end = Math.min(...(await settled(sides.map((side) => metadataStart(side, side.volume.id)))));
+  }
+
+  return [
+    { text: `Move the metadata of DRBD ${name} to the end of its volumes`, run: move },
+    ...onEach(sides, `Zero the unused space in the volume of ${name}`, async (side, report) => {
+      // Only the extents that this command has added are known to be zeroed.
+      const limit = side.zero === undefined ? end : Math.min(end, side.volume.size);
+      const range = { start, end: limit, report, beforeChunk: requireUnchanged };
+      await zeroVolume(cluster.clock, side, side.volume.id, range);
+    }),
+  ];
+}
+
+async function recordSize(copy: Copy): Promise<void> {
+  await copy.run(['drbdsetup', 'check-resize', String(minorOf(copy))]);
+  await copy.run(['sync', '--file-system', '/var/lib/drbd']);
+}
+
+async function currentSource(cluster: Cluster, resource: Resource): Promise<Copy> {
+  const copies = await settled(
+    resource.copies.map(async (copy) => ({ ...copy, status: await statusOf(copy, resource.name) })),
+  );
+  return findSource(cluster, { ...resource, copies });
 }
 
 /** Returns the node that performs the resize, or throws if the resource cannot grow now. */
@@ -73,6 +167,12 @@ async function findSource(cluster: Cluster, { name, copies, expected }: Resource
     fail(
       `DRBD ${name} does not consist of one logical volume with internal metadata on each node. Grow it manually with drbdadm resize`,
     );
+  // After the growth, the next `drbdadm adjust` would shrink the device to that size.
+  const limited = copies
+    .flatMap(({ definitions }) => definitions)
+    .find((one) => one.name === name && one.connections.some((options) => options.has('disk/size')));
+  if (limited !== undefined)
+    fail(`DRBD ${name} has a fixed size. Remove the option size from ${limited.file} on each node`);
   if ((await readCounters(source, name, minorsOf(source))).verified !== undefined)
     fail(`DRBD ${name} is being verified. Try again afterward`);
   const promotion = service === undefined ? `drbdadm primary ${name}` : `picket enable ${service.id}`;

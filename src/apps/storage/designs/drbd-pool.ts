@@ -1,21 +1,24 @@
 /** Creates a DRBD resource on a logical volume of each of two nodes. */
 import { listed } from '#src/conditions/format.ts';
 import { fail, namesOf } from '../node.ts';
-import { onEach, type Step, settled, waitFor } from '../plan.ts';
+import { onEach, type Report, type Step, settled, waitFor } from '../plan.ts';
+import { waitUntilInSync } from '../resync.ts';
 import { commonBlockSize, requireSameSectors, sectorSizesIn } from '../sector-sizes.ts';
 import {
   createMetadata,
+  deviceSize,
   installResourceFile,
   isConnected,
   requireDrbd,
   statusOf,
   withMetadata,
 } from '../tools/drbd.ts';
-import { createVolume, groupOn, requireSpace, tagVolume, zeroVolume } from '../tools/lvm.ts';
+import { createVolume, groupOn, requireSpace, tagVolume } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
+import { zeroVolume } from '../zeroing.ts';
 import { type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
 import { HEADER, planResourceFile, resourceFile } from './drbd-file.ts';
-import { bringUp, CONNECT_MS, demote, waitUntilInSync } from './replicas.ts';
+import { bringUp, CONNECT_MS, demote } from './replicas.ts';
 
 /** A pool consists of local volume groups that have the same name on at least two nodes. */
 export function drbdPools(survey: Survey): readonly Pool[] {
@@ -53,32 +56,46 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
         ? undefined
         : `DRBD ${name} did not connect. Allow TCP port ${port} between ${listed(ips)}, or select another network with --link`,
     );
-    await local.run(['drbdadm', 'new-current-uuid', '--clear-bitmap', `${name}/0`]);
-    await waitUntilInSync(survey, nodes, name);
+  }
+
+  const inSync = (report: Report): Promise<void> => waitUntilInSync(survey, nodes, name, [minor], report);
+
+  async function skipSync(report: Report): Promise<void> {
+    await connect();
+    // Unlike drbdsetup, drbdadm allows only 5 s for writing the bitmap.
+    await local.run(['drbdsetup', 'new-current-uuid', String(minor), '--clear-bitmap']);
+    await inSync(report);
   }
 
   const steps: Step[] = [
     ...onEach(nodes, `Create the volume ${id} (${sizeText(size)} plus metadata)`, (node) =>
       createVolume(node, group, name, withMetadata(size), tags),
     ),
-    ...onEach(nodes, `Zero ${id}`, (node) => zeroVolume(node, id)),
     ...onEach(nodes, `Write ${resourceFile(name)} and the metadata of ${path}`, async (node) => {
+      // DRBD would accept the metadata of a removed volume.
+      await zeroVolume(clock, node, id, { start: size });
       await installResourceFile(node, resourceFile(name), text(await requireDrbd(node)), 0o600);
       await createMetadata(node, name, minor);
     }),
     ...bringUp(nodes, name),
     {
-      text: `Connect ${listed(ips)}${link === undefined ? '' : ` (link ${link})`} on TCP port ${port}, and skip the initial sync`,
+      text: `Connect ${listed(ips)}${link === undefined ? '' : ` (link ${link})`} on TCP port ${port}`,
       run: connect,
     },
+    // This can take hours, so it follows the steps that are likely to fail. Both copies are Inconsistent until then.
+    ...onEach(nodes, `Zero ${id}`, async (node, report) => {
+      const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
+      await zeroVolume(clock, node, id, { end, report });
+    }),
+    { text: `Skip the initial sync of DRBD ${name}`, run: skipSync },
   ];
   if (fill !== undefined)
     steps.push(
       ...onEach([local], `Promote DRBD ${name}`, () => local.run(['drbdadm', 'primary', name])),
       ...fill(path),
-      ...onEach([local], `Demote DRBD ${name}`, async () => {
+      ...onEach([local], `Demote DRBD ${name}`, async (_node, report) => {
         await demote(survey, local, name);
-        await waitUntilInSync(survey, nodes, name);
+        await inSync(report);
       }),
     );
   return {

@@ -2,8 +2,9 @@
 import { sameJson } from '#src/host/json.ts';
 import { fail, type Node } from '../node.ts';
 import { onEach, type Step, settled } from '../plan.ts';
+import { waitUntilInSync } from '../resync.ts';
 import { deviceSize, readGenerations } from '../tools/drbd.ts';
-import { groupOn, requireNoSnapshots, tagVolume } from '../tools/lvm.ts';
+import { groupOn, removeVolume, requireNoSnapshots, tagVolume } from '../tools/lvm.ts';
 import { type Disk, isIncomplete, OWNED, type Storage, type Survey } from './design.ts';
 import { HEADER, resourceFile } from './drbd-file.ts';
 import { planGrowth } from './drbd-grow.ts';
@@ -14,11 +15,11 @@ import {
   type Copy,
   demote,
   isDrbdResource,
+  minorsOf,
   type Resource,
   replicatedResources,
   replicationProblem,
   servicesOf,
-  waitUntilInSync,
 } from './replicas.ts';
 
 export async function drbdStorage(survey: Survey): Promise<Storage> {
@@ -84,7 +85,13 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
         ? []
         : [
             ...up,
-            { text: `Wait until DRBD ${name} is in sync`, run: () => waitUntilInSync(survey, copies, name) },
+            {
+              text: `Wait until DRBD ${name} is in sync`,
+              async run(report) {
+                for (const copy of copies)
+                  await waitUntilInSync(survey, [copy], name, minorsOf(copy), report);
+              },
+            },
           ],
     pathsOn: (node) =>
       partsOn(node).flatMap(({ minor, disk, volume }, index) => [
@@ -148,7 +155,7 @@ async function removal(survey: Survey, { name, copies, expected }: Resource): Pr
       await node.run(['sync', file.slice(0, file.lastIndexOf('/'))]);
     }),
     ...onEach(volumes, `Delete the volume ${volumes[0]?.volume.id}`, (copy) =>
-      copy.run(['lvm', 'lvremove', '--yes', copy.volume.id]),
+      removeVolume(copy, copy.volume.id),
     ),
   ];
 }

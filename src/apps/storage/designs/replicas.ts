@@ -4,7 +4,7 @@ import type { DrbdResource } from '#src/host/ports.ts';
 import { type DrbdDefinition, type DrbdVolume, hasCopy } from '#src/preflight/drbd/definitions.ts';
 import { type Cluster, fail, type Node } from '../node.ts';
 import { onEach, type Step, waitFor } from '../plan.ts';
-import { copyProblem, hostOf, statusOf } from '../tools/drbd.ts';
+import { copyProblem, hostOf } from '../tools/drbd.ts';
 import type { Volume } from '../tools/lvm.ts';
 import { type SurveyedNode, servicesWith } from './design.ts';
 
@@ -81,16 +81,6 @@ export function replicationProblem(copies: readonly Pick<Copy, 'name' | 'status'
   });
   const worst = problems.find(({ problem }) => problem !== 'disconnected') ?? problems[0];
   return worst && `${worst.problem} on ${worst.name}`;
-}
-
-export function waitUntilInSync({ clock }: Cluster, nodes: readonly Node[], name: string): Promise<void> {
-  return waitFor(clock, CONNECT_MS, async () => {
-    const copies = await Promise.all(
-      nodes.map(async (node) => ({ name: node.name, status: await statusOf(node, name) })),
-    );
-    const problem = replicationProblem(copies);
-    return problem && `DRBD ${name} is ${problem}; see drbdadm status ${name}`;
-  });
 }
 
 export function bringUp(nodes: readonly Node[], name: string): readonly Step[] {

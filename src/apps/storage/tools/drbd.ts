@@ -6,6 +6,7 @@ import { NOT_FOUND } from '#src/host/remote-port.ts';
 import { type DrbdDefinition, type DrbdHost, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
 import { fail, type Node } from '../node.ts';
 import { MIB } from '../values.ts';
+import { volumeSize } from './lvm.ts';
 
 export interface DrbdState {
   /** Undefined if DRBD is not installed. */
@@ -15,6 +16,8 @@ export interface DrbdState {
 }
 
 export const DRBD_DIRECTORY = '/etc/drbd.d';
+/** The second one marks the metadata of an attached disk. */
+const SUPERBLOCK_MAGICS = [0x8374026b, 0x8374026c];
 
 export async function readDrbd(node: Node): Promise<DrbdState> {
   // The syntax of the configuration depends on the version of the kernel module.
@@ -88,6 +91,28 @@ export function withMetadata(size: number, peers = 1): number {
 
 export async function deviceSize(node: Node, minor: number): Promise<number> {
   return Number((await node.text(`/sys/block/drbd${minor}/size`)) ?? 0) * 512;
+}
+
+/** The offset at which the internal metadata of DRBD 8.4 begins. Throws unless the volume ends with its superblock. */
+export async function metadataStart(node: Node, id: string): Promise<number> {
+  const block = Math.floor((await volumeSize(node, id)) / 4096) - 1;
+  const copy = '/run/picket-drbd-superblock';
+  // DRBD bypasses the page cache of its volume.
+  await node.run([
+    'dd',
+    `if=/dev/${id}`,
+    'iflag=direct',
+    'bs=4096',
+    `skip=${block}`,
+    'count=1',
+    `of=${copy}`,
+  ]);
+  const data = Buffer.from((await node.read(copy, 0)) ?? []);
+  await node.run(['rm', '-f', copy]);
+  // These are the fields `magic` and `md_size_sect` of struct meta_data_on_disk.
+  if (data.length < 4096 || !SUPERBLOCK_MAGICS.includes(data.readUInt32BE(60)))
+    fail(`cannot find the DRBD metadata at the end of ${id} on ${node.name}; see journalctl -k there`);
+  return (block + 1) * 4096 - data.readUInt32BE(64) * 512;
 }
 
 export interface Counters {

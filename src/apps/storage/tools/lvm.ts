@@ -1,6 +1,6 @@
 /** Queries and changes LVM on a node. */
 import { parseJson } from '#src/host/json.ts';
-import { fail, type Node, UNLIMITED } from '../node.ts';
+import { fail, type Node } from '../node.ts';
 import { sizeText } from '../values.ts';
 
 export interface Group {
@@ -136,21 +136,22 @@ export function createVolume(
   name: string,
   size: number,
   tags: readonly string[],
+  disk?: string,
 ): Promise<unknown> {
   const tagging = tags.flatMap((tag) => ['--addtag', tag]);
-  return node.run(['lvm', 'lvcreate', '--yes', '--name', name, '--size', `${size}b`, ...tagging, group]);
+  const place = disk === undefined ? [group] : [group, disk];
+  return node.run(['lvm', 'lvcreate', '--yes', '--name', name, '--size', `${size}b`, ...tagging, ...place]);
 }
 
 export function tagVolume(node: Node, id: string, tag: string, isSet: boolean): Promise<unknown> {
   return node.run(['lvm', 'lvchange', isSet ? '--addtag' : '--deltag', tag, id]);
 }
 
-/** Overwrites a new volume from that offset, because its extents contain the data of removed volumes. */
-export async function zeroVolume(node: Node, id: string, offset = 0): Promise<void> {
-  // Each step is one system call, which cannot be interrupted.
-  await node.run(
-    ['blkdiscard', '--force', '--zeroout', '--step', '256MiB', '--offset', String(offset), `/dev/${id}`],
-    UNLIMITED,
-  );
-  await node.run(['sync', `/dev/${id}`], UNLIMITED);
+export async function volumeSize(node: Node, id: string): Promise<number> {
+  return Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`]));
+}
+
+/** With `issue_discards`, the duration depends on the size. Without any timeout, a lost connection would terminate LVM. */
+export function removeVolume(node: Node, id: string): Promise<unknown> {
+  return node.run(['lvm', 'lvremove', '--yes', id], { timeout: 86_400_000 });
 }

@@ -1,0 +1,38 @@
+/** Chooses the resync settings of a new DRBD resource. */
+import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
+import { resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
+import { fail, type Node } from '../node.ts';
+import { settled } from '../plan.ts';
+import { DRBD_DIRECTORY } from '../tools/drbd.ts';
+
+/** The speed in Mbit/s that is assumed if no network card reports one. */
+const USUAL_SPEED = 1_000;
+
+/** `ips` has the replication address of each of the two nodes. */
+export async function planTuning(
+  local: Node,
+  nodes: readonly Node[],
+  ips: readonly string[],
+): Promise<ReturnType<typeof resyncOptions>> {
+  const speeds = await settled(nodes.map((node, index) => linkSpeedTo(portsOf(node), ips[1 - index] ?? '')));
+  const known = speeds.filter((speed) => speed !== undefined);
+  const { disk, net } = resyncOptions(known.length === 0 ? USUAL_SPEED : Math.min(...known));
+  // Settings in the resource's file would override the operator's own.
+  const common = (await local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
+  const isUnset = (option: string): boolean =>
+    !new RegExp(`^[^#\\n]*\\b${option.split(' ')[0]}\\b`, 'm').test(common);
+  const hasOwnController = !['c-plan-ahead', 'c-fill-target', 'c-min-rate'].every(isUnset);
+  return { disk: hasOwnController ? [] : disk.filter(isUnset), net: net.filter(isUnset) };
+}
+
+function portsOf(node: Node): LinkSpeedPorts {
+  return {
+    commands: {
+      run: async ({ file, args = [] }) => ({ kind: 'exited', ...(await node.attempt([file, ...args])) }),
+    },
+    files: {
+      list: async (path) => (await node.run(['ls', path])).split('\n'),
+      read: async (path) => (await node.read(path, 0)) ?? fail(`${path} does not exist`),
+    },
+  };
+}

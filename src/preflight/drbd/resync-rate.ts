@@ -1,0 +1,47 @@
+/** Relates DRBD's resync settings to the speed of the replication link. */
+import { type DrbdDefinition, valuesOf } from './definitions.ts';
+
+/**
+ * DRBD 8.4 requests data ten times a second, and at most half of `max-buffers` pages each time. The default of 2048
+ * therefore limits a resync to 40 MiB/s on any link.
+ */
+const BUFFERS_PER_MIB = 2048 / 40;
+const UNITS: Readonly<Record<string, number>> = { k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 };
+
+export function mibPerSecond(mbits: number): number {
+  return Math.round((mbits * 1e6) / 8 / 2 ** 20);
+}
+
+/** The options with which the resync of an idle disk fills the link, each as `NAME VALUE;`. */
+export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', readonly string[]>> {
+  // DRBD accepts at most 4 GiB/s and 131072 buffers.
+  const rate = Math.min(mibPerSecond(mbits), 4096);
+  const buffers = Math.min(Math.ceil((1.5 * rate * BUFFERS_PER_MIB) / 2048) * 2048, 131_072);
+  return {
+    disk: [
+      // This is only the initial rate. After a reboot, all resources start their resyncs together.
+      `resync-rate ${Math.ceil(rate / 3)}M;`,
+      `c-max-rate ${rate}M;`,
+      // A guest's writes wait behind this data, which takes about 10 ms.
+      `c-fill-target ${Math.ceil(rate / 120)}M;`,
+      // DRBD slows down to this rate while a guest uses the disk.
+      `c-min-rate ${Math.max(10, Math.round(rate / 20))}M;`,
+    ],
+    net: [`max-buffers ${buffers};`],
+  };
+}
+
+/** The highest rate in MiB/s that the settings of a resource allow. */
+export function resyncLimit(definition: DrbdDefinition): number {
+  const amount = (option: `${string}/${string}`, fallback: string, unit = 1): number => {
+    const [, digits, suffix = ''] =
+      /^(\d+)([kmg]?)/i.exec(valuesOf(definition, option, fallback)[0] ?? '') ?? [];
+    return Number(digits) * (UNITS[suffix.toLowerCase()] ?? unit);
+  };
+  const rate =
+    amount('disk/c-plan-ahead', '20') === 0
+      ? amount('disk/resync-rate', '250', 1024)
+      : amount('disk/c-max-rate', '100M', 1024);
+  const buffered = definition.version === 8 ? amount('net/max-buffers', '2048') / BUFFERS_PER_MIB : Infinity;
+  return Math.min(rate / 2 ** 20, buffered);
+}
