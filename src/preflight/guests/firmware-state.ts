@@ -21,7 +21,10 @@ export function isLibvirtState(path: string): boolean {
 export function firmwarePaths(definition: string): readonly string[] {
   const domain = parseDomain(definition);
   const nvram = domain?.files.find(({ what }) => what === 'nvram')?.path;
-  return [nvram ?? '', domain?.tpm ?? ''].filter(isLibvirtState);
+  // With automatic firmware selection, libvirt 9.0 adds this path only to the definition of a running guest.
+  const isAutomatic = nvram === undefined && /<os [^>]*firmware=.efi/.test(definition);
+  const implied = isAutomatic ? `/var/lib/libvirt/qemu/nvram/${domain?.name}_VARS.fd` : '';
+  return [nvram ?? implied, domain?.tpm ?? ''].filter(isLibvirtState);
 }
 
 /** A copy must never replace a file on shared or replicated storage, because that file may be newer. */
