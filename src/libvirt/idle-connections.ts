@@ -10,7 +10,7 @@ interface Idle {
   readonly cancelExpiry: Cancel;
 }
 
-/** The periodic checks query all guests at once. */
+/** The periodic checks query all guests concurrently. */
 const MAX_IDLE = 64;
 /** Longer than the intervals of those checks. */
 const IDLE_MS: Millis = 45_000;
