@@ -87,22 +87,20 @@ describe('the detection of a stall', () => {
   });
 });
 
+const NO_JOB = 'Job type: None\n';
+const jobText = ({ processed, remaining, iteration }: Sample): string =>
+  `Job type: Unbounded\nData processed: ${processed} MiB\nData remaining: ${remaining} MiB\nData total: 512 GiB\nIteration: ${iteration}\n`;
+
 /** A libvirt whose migrations follow `sample` until they are aborted. */
 function transferring(
   sample: (now: Millis) => Sample,
   attributes: Readonly<Record<string, string>> = {},
 ): ScriptedLibvirt {
   let isAborted = false;
-  const jobInfo = (now: Millis): string => {
-    const { processed, remaining, iteration } = sample(now);
-    return isAborted
-      ? 'Job type: None\n'
-      : `Job type: Unbounded\nData processed: ${processed} MiB\nData remaining: ${remaining} MiB\nData total: 512 GiB\nIteration: ${iteration}\n`;
-  };
   const script: Script = {
     domstate: [() => 'running (booted)'],
     migrate: [LATE],
-    domjobinfo: [jobInfo],
+    domjobinfo: [(now) => (isAborted ? NO_JOB : jobText(sample(now)))],
     domjobabort: [
       () => {
         isAborted = true;
@@ -168,6 +166,54 @@ describe('a migration', () => {
         'the migration sent no memory for 120 s. Check the network and libvirt on both hosts (tcp://10.0.0.2)',
     });
     expect(world.calls.filter((call) => call.includes('--postcopy'))).toEqual([]);
+  });
+
+  it('that stalls after the switch to post-copy is no longer waited for', async () => {
+    const attributes = { postcopy: 'yes' };
+    const busy = passes(1_000);
+    const running = 'running (booted)';
+    // The source before and after the first attempt, and then the target.
+    const states = [running, running, 'shut off (failed)'];
+    let switchedAt = Infinity;
+    let [now, isAborted] = [0, false];
+    const script: Script = {
+      domstate: [() => states.shift() ?? (now >= switchedAt ? 'paused (post-copy)' : running)],
+      migrate: [
+        () => {
+          isAborted = false;
+          return LATE;
+        },
+      ],
+      domjobinfo: [
+        (at) => {
+          now = at;
+          return isAborted ? NO_JOB : jobText(busy(Math.min(at, switchedAt)));
+        },
+      ],
+      domjobabort: [
+        () => {
+          isAborted = true;
+          return '';
+        },
+      ],
+      'migrate-postcopy': [
+        () => {
+          switchedAt = now;
+          return '';
+        },
+      ],
+    };
+    const world = scriptLibvirt(script, attributes, { timeout: migrationTimeout(attributes) });
+    const result = migrate(world);
+    await world.advance(20 * MINUTE);
+    expect(await result).toMatchObject({ reason: expect.stringMatching(/running on the target/) });
+  });
+
+  it('under Xen, which hides a stall, has a default time limit', async () => {
+    const world = transferring(passes(1_000), { hypervisor: 'xen' });
+    const result = migrate(world);
+    await world.advance(12 * MINUTE);
+    expect(await result).toMatchObject({ ok: false, timedOut: true });
   });
 
   it('with migrate_timeout runs until that deadline, and reports it', async () => {
