@@ -20,6 +20,7 @@ const NOTHING = { volumes: [], directories: [] };
 const DATA = '/var/lib/libvirt/data';
 const EXITED = 'while pidof libvirtd; do sleep 0.05; done';
 const OVMF = '/usr/share/OVMF/OVMF';
+const PLAIN_LOG = '/var/log/libvirt/qemu/plain.log';
 const HOOK = '/etc/libvirt/hooks/qemu.d/test';
 
 let fixture: GuestFixture;
@@ -195,7 +196,8 @@ END
       `<disk type='file'><driver type='qcow2'/><source file='${DATA}/disk'/><target dev='vda'/>${inDisk}</disk>`,
     );
     await writeFile(`${fixture.lab.shared}/plain.xml`, xml);
-    await sh(`mkdir -p /srv/images; mount -t tmpfs -o mode=755 tmpfs /srv/images; cd /srv/images; mkdir bases
+    await sh(`rm -f ${PLAIN_LOG}; mount -t tmpfs -o mode=755 tmpfs /srv
+      mkdir /srv/images; mount -t tmpfs -o mode=755 tmpfs /srv/images; cd /srv/images; mkdir bases
       qemu-img create -qf qcow2 bases/base 1M; qemu-img create -qf qcow2 -F qcow2 -b $PWD/bases/base top
       chmod 600 top bases/base; ln -srf top ${DATA}/disk; ${prepare}`);
     try {
@@ -211,9 +213,14 @@ END
         `virsh -q create --paused --autodestroy ${fixture.lab.shared}/plain.xml 2>&1 && virsh -q destroy plain >/dev/null 2>&1 || true`,
       );
       expect(texts, start).toEqual(problem === undefined ? [] : [expect.stringContaining(problem)]);
-      expect(start).toMatch(problem === undefined ? /^$/ : /Permission denied|Read-only file system/);
+      expect(start).toMatch(problem === undefined ? /^$/ : /Failed to create domain/);
+      // libvirt's message lacks the cause if virtlogd has not written it yet.
+      if (problem !== undefined)
+        await expect
+          .poll(async () => start + (await sh(`cat ${PLAIN_LOG} || true`)))
+          .toMatch(/Permission denied|Read-only file system/);
     } finally {
-      await sh(`while virsh -q list --name | grep -q plain; do sleep 0.05; done; umount -l /srv/images`);
+      await sh(`while virsh -q list --name | grep -q plain; do sleep 0.05; done; umount -l /srv`);
     }
   }
 
