@@ -34,6 +34,11 @@ export async function death(hosts: GuestHosts, node: string, name: string): Prom
   };
   await hosts.started(name, node);
   await hosts.guest(name).ticks();
+  // Disabling the service ends its series of failures, which would delay the next restart and then move the guest.
+  const control = await hosts.control(node);
+  await control.service({ verb: 'disable', service: `vm:${name}` });
+  await control.service({ verb: 'enable', service: `vm:${name}` });
+  await hosts.started(name, node);
   return times;
 }
 
