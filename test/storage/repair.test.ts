@@ -39,6 +39,27 @@ describe('node rebuild', () => {
     expect(progress.at(-1)).toMatch(/93 % of 2 GiB, 64 MiB\/s, 2.* s remaining$/);
   });
 
+  test('copies the CD images before a guest could fail over', async () => {
+    const world = await populatedWorld();
+    replaceServer(world);
+    const { output } = await succeed(world, nodeRebuild());
+    const lastCopy = output.findLastIndex((line) => line.includes('.iso'));
+    expect(lastCopy).toBeGreaterThan(0);
+    expect(lastCopy).toBeLessThan(output.findIndex((line) => line.includes('%')));
+  });
+
+  test('rebuilds the disks even if the CD images do not fit', async () => {
+    const world = await populatedWorld();
+    replaceServer(world);
+    const [, host] = world.hosts;
+    host.files.set('/var/lib/libvirt/images/large', { content: '', mode: 0o600, size: 50 * GIB });
+    const { ok, message, output } = await run(world, nodeRebuild());
+    expect(ok).toBe(false);
+    expect(message).toMatch(/^The CD images cannot be copied: .* on node2 has .* free/);
+    expect(output.join('\n')).not.toContain('.iso');
+    expect(replicaOf(world, host, 'web').metadata.outOfSync).toBe(0);
+  });
+
   test('restores the configuration, the CD images and the tags', async () => {
     const world = await populatedWorld();
     replaceServer(world);

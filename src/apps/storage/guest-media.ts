@@ -161,20 +161,22 @@ export function generatedMedium(local: Node, { text, path, size, directory, buil
   return { path, size, step: (nodes) => ({ text, run: () => run(nodes), undo: clear }) };
 }
 
+export async function requireRoomFor(node: Node, media: readonly Pick<Medium, 'size'>[]): Promise<void> {
+  // picketd usually stores its state on the same file system.
+  const needed = media.reduce((sum, { size }) => sum + size, 16 * MIB);
+  const { free } = await fileSystemAt(node, IMAGES);
+  if (needed > free)
+    fail(
+      `${IMAGES} on ${node.name} has ${sizeText(free)} free, but the CD images require ${sizeText(needed)}. Free some space there`,
+    );
+}
+
 /** Checks the free space, and returns the steps that put the images on all of these nodes. */
 export async function planMedia(nodes: readonly Node[], media: readonly Medium[]): Promise<readonly Step[]> {
   if (media.length === 0) return [];
   const replaced = media.find(({ path }) => media.some(({ source }) => source === path));
   if (replaced !== undefined) fail(`${replaced.path} would be overwritten. Move it to another directory`);
-  // picketd usually stores its state on the same file system.
-  const needed = media.reduce((sum, { size }) => sum + size, 16 * MIB);
-  for (const node of nodes) {
-    const { free } = await fileSystemAt(node, IMAGES);
-    if (needed > free)
-      fail(
-        `${IMAGES} on ${node.name} has ${sizeText(free)} free, but the CD images require ${sizeText(needed)}`,
-      );
-  }
+  for (const node of nodes) await requireRoomFor(node, media);
   return media.map((medium) => {
     const step = medium.step(nodes);
     async function undo(): Promise<void> {

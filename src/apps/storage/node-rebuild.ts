@@ -54,23 +54,29 @@ export async function planNodeRebuild(
   const resources = replicatedResources(nodes).toSorted(
     (a, b) => priorityOf(cluster, b) - priorityOf(cluster, a) || a.name.localeCompare(b.name),
   );
-  const jobs: Job[] = [];
   const skipped: string[] = [];
-  for (const resource of resources) {
-    // One resource that needs an operator must not leave the others without a second copy.
-    try {
-      jobs.push(...(await planJob(cluster, resource, node, request)));
-    } catch (error) {
+  /** One part that needs an operator must not leave the other disks without a second copy. */
+  function skip(what: string): (error: unknown) => readonly never[] {
+    return (error) => {
       if (!(error instanceof HostError)) throw error;
-      skipped.push(`DRBD ${resource.name} cannot be rebuilt: ${error.message}`);
-    }
+      skipped.push(`${what}: ${error.message}`);
+      return [];
+    };
   }
+  const jobs: Job[] = [];
+  for (const resource of resources)
+    jobs.push(
+      ...(await planJob(cluster, resource, node, request).catch(
+        skip(`DRBD ${resource.name} cannot be rebuilt`),
+      )),
+    );
   const steps = [
     ...(request.sshKeys ? await planSshTrust(nodes, node) : []),
     ...(await hostSettings(cluster, node, jobs)),
     ...(await missingGroups(node, jobs, request.device ?? [])),
+    // A guest can fail over as soon as its own disk is in sync, which may be hours before the last one.
+    ...(await missingMedia(nodes, node).catch(skip('The CD images cannot be copied'))),
     ...jobs.flatMap((job, index) => resync(cluster, job, jobs.slice(index + 1))),
-    ...(await missingMedia(nodes, node)),
   ];
   const doubts = jobs.flatMap(({ name, source }) =>
     source.isDoubtful

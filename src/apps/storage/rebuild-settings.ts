@@ -1,7 +1,7 @@
 /** Restores the settings and files that a reinstalled host needs for its DRBD resources and guests. */
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { type SurveyedNode, servicesWith } from './designs/design.ts';
-import { MEDIA_DIRECTORY } from './guest-media.ts';
+import { MEDIA_DIRECTORY, requireRoomFor } from './guest-media.ts';
 import { type Cluster, copyFile, type FileEntry, fail, filesAt, type Node } from './node.ts';
 import type { Step } from './plan.ts';
 import { disableUnits, enableLvmLocking, hideGuestDisks, lvmSettingsOf } from './prepare-hosts.ts';
@@ -81,11 +81,13 @@ async function resourceFiles(node: SurveyedNode, resources: Resources): Promise<
 }
 
 export async function missingMedia(nodes: readonly Node[], node: Node): Promise<readonly Step[]> {
-  const steps = new Map<string, Step>();
+  const missing = new Map<string, FileEntry & { readonly peer: Node }>();
   for (const peer of nodes.filter(({ id }) => id !== node.id))
     for (const file of await missingFiles(peer, node, MEDIA_DIRECTORY))
-      steps.set(file.path, copyStep(peer, node, file));
-  return [...steps.values()];
+      missing.set(file.path, { ...file, peer });
+  const files = [...missing.values()];
+  if (files.length > 0) await requireRoomFor(node, files);
+  return files.map((file) => copyStep(file.peer, node, file));
 }
 
 async function missingFiles(from: Node, to: Node, directory: string): Promise<readonly FileEntry[]> {
