@@ -232,3 +232,15 @@ test('disks whose long names begin alike get different serial numbers', () => {
   expect(serials.map(({ length }) => length)).toEqual([20, 20]);
   expect(serialOf('data0')).toBe('data0');
 });
+
+test('a change waits for a migration that takes an hour', async () => {
+  const world = await populatedWorld();
+  putImage(world, 'rescue');
+  let seconds = 0;
+  function observe(): void {
+    world.isMigrating = seconds++ < 3_600;
+  }
+  expect(await run(world, guestCdrom('web', RESCUE), { observe })).toMatchObject({ ok: true });
+  expect(seconds).toBeGreaterThan(3_600);
+  expect(live(world, 'cdrom')).toEqual(stored(world, 'cdrom'));
+});

@@ -92,12 +92,12 @@ export function storeDefinition(
   edit: Edit,
   path?: string,
 ): Step {
-  const { client, clock, who } = cluster;
+  const { client, who } = cluster;
   return {
     text,
     commits: true,
     run: () =>
-      waitFor(clock, SETTLE_MS, async () => {
+      waitForGuest(cluster, name, async () => {
         const { definition, digest } = await storedDefinition(cluster, name);
         const command = { name, who, text: edit(definition), expect: digest, skipValidate: true };
         let result = await client.guests.edit({ ...command, dryRun: true });
@@ -113,18 +113,37 @@ export function storeDefinition(
 
 /** Returns where the guest runs now, which can differ from the plan. Waits for a start, stop or migration to finish. */
 export async function findRunning(
-  { client, clock, nodes }: Cluster,
+  cluster: Cluster,
   { name, service }: ManagedGuest,
 ): Promise<Running | undefined> {
   let copies: readonly Running[] = [];
-  await waitFor(clock, SETTLE_MS, async () => {
-    const { state = '' } = (await client.status()).services.find(({ id }) => id === service.id) ?? {};
+  await waitForGuest(cluster, name, async () => {
+    const state = await stateOf(cluster, name);
     const advice = `see picket why ${service.id}`;
     if (IN_TRANSIT.includes(state)) return `${service.id} is still ${state}; ${advice}`;
-    copies = await runningCopies(nodes, name);
+    copies = await runningCopies(cluster.nodes, name);
     return copies.length > 1 ? `${name} is active on several nodes; ${advice}` : undefined;
   });
   return copies[0];
+}
+
+/** A migration may take hours, and picketd cancels it if it makes no progress. */
+function waitForGuest(
+  cluster: Cluster,
+  name: string,
+  obstacle: () => Promise<string | undefined>,
+): Promise<void> {
+  return waitFor(
+    cluster.clock,
+    SETTLE_MS,
+    obstacle,
+    async () => (await stateOf(cluster, name)) === 'migrating',
+  );
+}
+
+async function stateOf({ client, config }: Cluster, name: string): Promise<string> {
+  const service = guestsOf(config).get(name)?.service;
+  return (await client.status()).services.find(({ id }) => id === service)?.state ?? '';
 }
 
 export async function storedDefinition(

@@ -83,14 +83,19 @@ async function rollBack(undos: readonly (() => Promise<unknown>)[]): Promise<str
   }
 }
 
-/** Polls until `obstacle` returns undefined. Throws the last obstacle when the timeout expires. */
+/**
+ * Polls until `obstacle` returns undefined. Throws the last obstacle when the timeout expires. The timeout restarts
+ * whenever `isBusy` returns true.
+ */
 export async function waitFor(
   clock: Clock,
   timeout: Millis,
   obstacle: () => Promise<string | undefined>,
+  isBusy?: () => Promise<boolean>,
 ): Promise<void> {
-  const end = clock.now() + timeout;
+  let end = clock.now() + timeout;
   for (let found = await obstacle(); found !== undefined; found = await obstacle()) {
+    if (await isBusy?.()) end = clock.now() + timeout;
     if (clock.now() >= end) fail(found);
     await pause(clock, 1_000);
   }

@@ -112,7 +112,7 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
       services: configOf(world.clusterXml).services.map(({ id }) => ({
         id,
         owner: world.owners.get(id),
-        state: world.owners.has(id) ? 'started' : 'stopped',
+        state: !world.owners.has(id) ? 'stopped' : world.isMigrating ? 'migrating' : 'started',
       })),
     }),
     explain: async () => [
@@ -138,6 +138,7 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
       },
       async edit({ name, text, dryRun }: GuestEditCommand) {
         if (dryRun) return { ...OK, definition: text };
+        if (world.isMigrating) return { ...OK, ok: false, code: 'AGAIN', message: 'the guest is migrating' };
         await beforeChange('picket guest edit');
         for (const host of world.hosts) {
           const live = liveXmlOf(host, name);

@@ -91,6 +91,8 @@ export interface World {
   clusterXml: string;
   disabled: string[];
   owners: Map<string, string>;
+  /** Whether all running services are migrating. */
+  isMigrating?: boolean;
   /** The nodes whose data picketd does not consider current. */
   stale: string[];
   isLinkUp: boolean;
