@@ -193,6 +193,7 @@ const TABLE = {
         timeout: optional(
           count('Time to move the services, in ms; default 15 min plus migrations', 86_400_000),
         ),
+        excludeMigrations: commands.excludeMigrations,
       },
       {
         summary: 'Move all services off a node and reboot it',

@@ -18,7 +18,10 @@ export function concurrentMigrations(maxParallel: number): number {
 /** The default time limit for each step of a reboot or a drill. Servers with a lot of memory can take ten minutes to boot. */
 export const STEP_TIMEOUT_MS: Millis = 30 * 60_000;
 
-/** A default limit restarts after each migration, but an operator's own does not. The command line always sends a limit. */
-export function isFixedLimit(timeout: Millis | undefined): boolean {
-  return timeout !== undefined && timeout !== STEP_TIMEOUT_MS;
+/** A default limit restarts after each migration, but an operator's own does not. */
+export function isFixedLimit(command: {
+  readonly timeout?: Millis | undefined;
+  readonly excludeMigrations?: boolean | undefined;
+}): boolean {
+  return command.timeout !== undefined && command.excludeMigrations !== true;
 }

@@ -1,10 +1,13 @@
 /** `picket reboot --all`, `--dry-run` and `picket drill` against the API of node 2 of a simulated cluster. */
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
+import { toLedger } from '#src/membership/ledger.ts';
+import { readLedger } from '#src/sim/ledger-file.ts';
 import type { World } from '#src/sim/world-type.ts';
 import type { MemoryCluster } from '#test/api/memory-cluster.ts';
 import { serve } from '#test/api/serve.ts';
-import { asked } from '#test/cluster/support/cluster.ts';
+import { asked, serviceOn } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode, places, powerLosses } from '#test/cluster/support/guests.ts';
 import { runCli } from './run-cli.ts';
 
@@ -64,6 +67,20 @@ test.each([
   const ran = await picket(world, line);
   expect(ran).toMatchObject({ code: 0, stdout: expect.stringMatching(output) });
   expect([powerLosses(world), places(world)]).toEqual([[1, 0], '1 2']);
+});
+
+test.each(
+  ['reboot node1', 'reboot --all --yes', 'drill node1 --yes'].flatMap((line) => [
+    [line, undefined] as const,
+    [`${line} --timeout 30min`, true] as const,
+  ]),
+)('%s has a fixed limit only if the operator has set one', async (line, isFixed) => {
+  const world = await guestOnEachNode();
+  world.services.behave('service:a', 1, { migrate: 'hang' });
+  expect((await picket(world, `${line} --no-wait`)).code).toBe(0);
+  await world.until('it migrates', () => serviceOn(world, 2, 'service:a').state === 'migrating');
+  const { reboot } = lastReboot(toLedger(readLedger(world.host(1).disk)?.records ?? []), 1) ?? {};
+  expect([reboot?.patience, reboot?.isFixed]).toEqual([30 * 60_000, isFixed]);
 });
 
 test('a failed drill exits with 1', async () => {

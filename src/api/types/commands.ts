@@ -64,6 +64,10 @@ export type RestrictVerb =
   | 'maintenance-on'
   | 'maintenance-off';
 
+export const excludeMigrations = optional(
+  flag('Restart `timeout` after each migration, as with the default'),
+);
+
 /** A command that restricts a node or the whole cluster. Each verb has its own route, which documents the fields. */
 export type RestrictCommand = Fields<typeof restrictFields> & { readonly verb: RestrictVerb };
 export const restrictFields = {
@@ -73,6 +77,7 @@ export const restrictFields = {
   stop: optional(flag()),
   stay,
   timeout: optional(duration()),
+  excludeMigrations,
 };
 
 export const forcedOff = optional(

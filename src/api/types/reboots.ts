@@ -1,12 +1,13 @@
 /** Reboot plans, rolling reboots and fencing drills. */
-import { nodeName, operatorName, result, stay } from './commands.ts';
+import { excludeMigrations, nodeName, operatorName, result, stay } from './commands.ts';
 import { count, described, type Fields, flag, type Infer, list, object, optional, text } from './schema.ts';
 import { MigrationEstimate } from './status.ts';
 
 const common = {
   who: optional(operatorName),
   dryRun: optional(flag('Only return the plan')),
-  timeout: optional(count('Time limit for each step, in ms; default 30 min', 86_400_000)),
+  timeout: optional(count('Time limit for each step, in ms; default 30 min plus migrations', 86_400_000)),
+  excludeMigrations,
   stay,
 };
 

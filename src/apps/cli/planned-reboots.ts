@@ -7,7 +7,6 @@ import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
-import { isFixedLimit } from '#src/config/migration-limits.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -119,7 +118,7 @@ export async function drillCommand(
         const message = drillText(node, drill);
         if (drill.failed !== null)
           return { code: 'FAIL', message: `${message}. For details, run: picket status`, drill };
-        if (!isFixedLimit(timeout) && status.services.some(({ state }) => state === 'migrating'))
+        if (options.timeout === undefined && status.services.some(({ state }) => state === 'migrating'))
           migratedAt = status.at;
         if (isReturning(status, now) && status.at - Math.max(drill.at, migratedAt) < timeout)
           return undefined;
@@ -139,7 +138,11 @@ async function execute(
   operation: Operation,
 ): Promise<number> {
   const { json = false, quiet = false, dryRun = false, yes = false, wait = true, stay = false } = options;
-  const request = { who: user(), stay, timeout: timeoutOf(options) };
+  const request = {
+    who: user(),
+    stay,
+    ...(options.timeout !== undefined && { timeout: timeoutOf(options) }),
+  };
   if (dryRun || !yes) {
     const plan = await operation.send({ ...request, dryRun: true });
     if (dryRun || plan.code !== 'SUCCESS') return reportPlan(plan, json);

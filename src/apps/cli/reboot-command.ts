@@ -3,11 +3,11 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
-import type { CommandResult } from '#src/api/types/commands.ts';
+import type { CommandResult, RestrictCommand } from '#src/api/types/commands.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { parseDuration } from '#src/config/duration.ts';
-import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
+import { STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -65,14 +65,16 @@ export async function rebootCommand(
   } as const;
 
   const work = async (): Promise<RebootReport> => {
-    const result = await client.restrict(request);
+    const result = await (timeout === undefined
+      ? sendWithDefault(client, request)
+      : client.restrict(request));
     if (result.code !== 'SUCCESS' || !wait) return { ...result, services: [] };
     progress(result.message);
     const context = { before, node, had, left: () => deadline - clock.now() };
     for (;;) {
       const status = await statusIfUp(client);
       const isMigrating = status?.services.some(({ id, state }) => state === 'migrating' && had.includes(id));
-      if (isMigrating && !isFixedLimit(timeoutMs)) deadline = clock.now() + timeoutMs;
+      if (isMigrating && timeout === undefined) deadline = clock.now() + timeoutMs;
       const outcome = poll(status, context);
       if (outcome !== undefined) return outcome;
       await pause(clock, POLL_MS);
@@ -84,6 +86,15 @@ export async function rebootCommand(
   const code = report(done, node, 'reboot', json);
   if (!json) for (const line of places(done.services, node)) print(line);
   return code;
+}
+
+/** The API's default timeout is shorter than this command's, so the request needs both a timeout and a flag. */
+function sendWithDefault(client: ControlClient, request: RestrictCommand): Promise<CommandResult> {
+  return client.restrict({ ...request, excludeMigrations: true }).catch((error: unknown) => {
+    // An earlier release refuses the flag before it does anything.
+    if (error instanceof ControlError && error.problem?.['status'] === 400) return client.restrict(request);
+    throw error;
+  });
 }
 
 export function timeoutOf({ timeout }: { readonly timeout?: string | undefined }): Millis {

@@ -129,6 +129,45 @@ test('the default timeout of a reboot does not expire during a migration', async
   });
 });
 
+test("the command line's default timeout for a reboot excludes the migrations", async () => {
+  const world = await slowGuests();
+  const limit = { timeout: 6_000, excludeMigrations: true };
+  const done = restrict(world, { verb: 'reboot', node: 'node1', wait: true, ...limit });
+  expect(await asked(world, done)).toMatchObject({ code: 'SUCCESS' });
+  expect(places(world)).toBe(AWAY);
+});
+
+test.each([
+  ['excludes the drain and the return, as the default does', true, 'done', [1, 1]],
+  ['is fixed', false, 'failed', [0, 0]],
+])('a rolling reboot whose timeout %s', async (_, excludeMigrations, state, losses) => {
+  const world = await slowGuests({ maxParallel: 1 });
+  await asked(world, world.host(2).daemon?.reboots.all({ timeout: 40_000, excludeMigrations }));
+  const record = () => world.host(2).daemon?.status().rollingReboot;
+  while ((record()?.state ?? 'running') === 'running') await world.run(10_000);
+  expect([record()?.state, powerLosses(world)]).toEqual([state, losses]);
+  expectNoRestart(world);
+});
+
+test('a host that shuts down does not wait for the migrations from another host to its target', async () => {
+  const services = [
+    ...['a', 'b'].map((name) => ({ ...guest(name), domain: 'first' })),
+    { ...guest('c'), domain: 'third' },
+  ];
+  const domains = [prefers('first', 1, 2), prefers('third', 3, 2)];
+  const world = await runningCluster({ nodes: 3, services, domains });
+  for (const name of ['a', 'b']) world.services.behave(`service:${name}`, 1, { migrate: 'hang' });
+  void restrict(world, { verb: 'standby', node: 'node1' });
+  await world.until('two guests migrate', () => migrating(world) === 2);
+  void restrict(world, { verb: 'standby', node: 'node3' });
+  await world.run(20_000);
+  expect(places(world)).toBe('1 1 3');
+  void world.host(3).leave();
+  await world.until('c has migrated', () => places(world) === '1 1 2', 20_000);
+  expect(serviceOn(world, 2, 'service:a').state).toBe('migrating');
+  expectNoRestart(world);
+});
+
 test('a host that shuts down stops a guest whose migration has failed to every other node', async () => {
   const world = await stuckGuest(2 * MINUTE, 3);
   void world.host(1).leave();

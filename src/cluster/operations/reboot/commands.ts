@@ -70,8 +70,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
   async function begin(
     { directives, drain, rebooting, returns, view }: CoordinatorParts,
     node: NodeConfig,
-    { target, who, stop, patience, isFixed, reset, stay, drill }: Extract<RebootStep, { step: 'begin' }>,
+    step: Extract<RebootStep, { step: 'begin' }>,
   ): Promise<CommandResult> {
+    const { target, who, stop, reset, stay, drill } = step;
     const { id, name } = node;
     const member = view.members.find((one) => one.id === id);
     if (!sameIncarnation(member?.incarnation, target))
@@ -86,7 +87,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     const against = joins ? undefined : rebooting.objection(id, stop);
     if (against !== undefined) return result('QUORUM', `${against}; nothing was rebooted`);
     if (reset === undefined) drain.retry(id);
-    const limit = { patience, ...(isFixed === true && { isFixed }) };
+    // An earlier release omits the flag, and its client waits for a fixed time.
+    const isFixed = step.isFixed ?? reset === undefined;
+    const limit = { patience: step.patience, ...(isFixed && { isFixed }) };
     const plain = joins ? before : { on: true, who, since: clock.wall(), reboot: { target, ...limit } };
     const variant = {
       ...(reset !== undefined && { reset }),
@@ -201,8 +204,9 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       resetRequest.follow();
     },
     recalled: rebootExecutor.recalled,
-    async issue({ node: name, who = '', wait, stop = false, stay = false, timeout }) {
-      const [patience, isFixed] = [timeout ?? LONGEST_WAIT_MS, isFixedLimit(timeout)];
+    async issue({ node: name, who = '', wait, stop = false, stay = false, timeout, excludeMigrations }) {
+      const limit = timeout ?? LONGEST_WAIT_MS;
+      const isFixed = isFixedLimit({ timeout, excludeMigrations });
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
@@ -211,7 +215,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
       if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
       const first = await sendWithRetry(
-        { step: 'begin', node: node.name, target, who, stop, stay, patience, isFixed },
+        { step: 'begin', node: node.name, target, who, stop, stay, patience: limit, isFixed },
         STORE_TIMEOUT_MS,
       );
       if (first.code !== 'SUCCESS' || wait !== true) return first;
@@ -221,7 +225,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
           activeAt = clock.now();
         const end = outcome(node, target);
         if (end !== undefined) return end;
-        if (clock.now() >= activeAt + patience + STORE_TIMEOUT_MS)
+        if (clock.now() >= activeAt + limit + STORE_TIMEOUT_MS)
           return result('FAIL', `the reboot of ${node.name} is still pending; see picket status`);
         await deps.nextChange();
       }

@@ -22,7 +22,7 @@ import type { RebootContext } from './plan-context.ts';
 export async function beginDrill(
   context: RebootContext,
   node: NodeConfig,
-  { who = '', dryRun, allowRestart, stay = false, timeout = STEP_TIMEOUT_MS }: DrillCommand,
+  { who = '', dryRun, allowRestart, stay = false, timeout, excludeMigrations }: DrillCommand,
 ): Promise<PlanResult> {
   const { id, name } = node;
   const nodes = [nodePlan(context, id)];
@@ -69,8 +69,8 @@ export async function beginDrill(
     who,
     stop: false,
     stay,
-    patience: timeout,
-    isFixed: isFixedLimit(timeout),
+    patience: timeout ?? STEP_TIMEOUT_MS,
+    isFixed: isFixedLimit({ timeout, excludeMigrations }),
     drill: true,
   });
   const accepted = result('SUCCESS', `${name} will be powered off once it has no services`);

@@ -31,7 +31,7 @@ const STEPS_PER_NODE = 3;
 /** `last` is the node that received the command, whose client can then show the progress for as long as possible. */
 export async function beginRollingReboot(
   context: RebootContext,
-  { who = '', dryRun, stay = false, timeout = STEP_TIMEOUT_MS }: RollingRebootCommand,
+  { who = '', dryRun, stay = false, timeout, excludeMigrations }: RollingRebootCommand,
   last: NodeId,
 ): Promise<PlanResult> {
   const { view, services } = context.coordinator;
@@ -56,7 +56,8 @@ export async function beginRollingReboot(
     begun: 0,
     services: services.index.services.flatMap(({ id }) => (services.entry(id)?.owner === 0 ? [] : id)),
     stay,
-    timeout,
+    timeout: timeout ?? STEP_TIMEOUT_MS,
+    isFixed: isFixedLimit({ timeout, excludeMigrations }),
   };
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   const objection =
@@ -95,12 +96,11 @@ export async function cancelRollingReboot({
 export async function advanceRollingReboot(context: RebootContext): Promise<void> {
   const record = rollingReboot(context.ledger());
   if (record?.state !== 'running') return;
-  const { who, since, begun, stay, timeout, migratedAt = since } = record;
+  const { who, since, begun, stay, timeout, isFixed = true, migratedAt = since } = record;
   const update = (change: Partial<RollingRebootRecord>): Promise<boolean> =>
     context.store(ROLLING_REBOOT, { ...record, ...change });
   const fail = async (failed: string): Promise<void> => void (await update({ state: 'failed', failed }));
   const elapsed = (step: string): Millis => context.elapsed(`${since} ${begun} ${step}`);
-  const isFixed = isFixedLimit(timeout);
   const idle = context.clock.wall() - migratedAt;
   // The time limits restart in each view, and do not run at all without quorum or under an older coordinator.
   const isOutdated = idle > (begun + 1) * (STEPS_PER_NODE * timeout + FIRST_CHECKS_MS);
