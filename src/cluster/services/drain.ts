@@ -7,7 +7,6 @@
 
 import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { by } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { toRun } from '#src/conditions/remedies.ts';
 import type { Ending } from '#src/conditions/types.ts';
@@ -15,12 +14,12 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { canceledMove } from '#src/resources/rules/canceled-move.ts';
-import { colocated, frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
+import { frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
 import { hasFailedToMigrate, isMigrating } from '#src/resources/rules/migrating.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { heldByCancellation } from './canceled-drain.ts';
 import { disableWhenClean, needsCleanup } from './clean-up.ts';
 import type { ServiceController } from './controller.ts';
 import { createEvacuations, type EvacuationDeps, type Evacuations } from './evacuations.ts';
@@ -135,8 +134,8 @@ export function createDrain(deps: DrainDeps): Drain {
     if (entry.state !== 'started') return { kind: 'busy' };
     const pinned = frozenAbove(services.index, service.id);
     if (pinned !== undefined) return stays(pinned, advise`its dependents can be moved too`);
-    const canceled = planIfCanceled(service, node, standby);
-    if (canceled !== undefined) return canceled;
+    const held = heldByCancellation(services.index, service, { id: node, name: nameOf(node) }, standby);
+    if (held !== undefined && !standby.isPreview) return stays(held.why, held.ends);
     const others = services.moveRanks(service.id).filter((rank) => rank.node !== node);
     if (others.some(({ eligible }) => eligible)) return { kind: 'move' };
     // The command itself would end the retry delays.
@@ -146,20 +145,6 @@ export function createDrain(deps: DrainDeps): Drain {
     if (followsDependency(service, node, standby, others)) return { kind: 'busy' };
     const why = `no other node can take it: ${others.map(describeRank).join('; ')}`;
     return stays(why, advise`another node can take it; to stop it instead, run: ${picket('disable', id)}`);
-  }
-
-  /** A canceled migration holds the guest, and the services that share its node, until the command is repeated. */
-  function planIfCanceled(service: ServiceConfig, node: NodeId, standby: Standby): Plan | undefined {
-    if (standby.isPreview || standby.reboot?.reset !== undefined) return undefined;
-    for (const { id } of colocated(services.index, service)) {
-      const entry = services.entry(id);
-      const canceled = entry?.owner === node ? (entry.migration?.canceled ?? canceledMove(entry)) : undefined;
-      if (canceled === undefined) continue;
-      const why = `${id === service.id ? 'its migration' : `the migration of ${id}`} was canceled${by(canceled.who)}`;
-      const again = picket(standby.reboot === undefined ? 'standby' : 'reboot', nameOf(node));
-      return stays(why, { ...advise`to move it, run: ${again}`, manual: true });
-    }
-    return undefined;
   }
 
   /** Whether the service only waits for a dependency that is about to move, and will then move with it. */

@@ -14,6 +14,8 @@ import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
+import { heldByCancellation } from '#src/cluster/services/canceled-drain.ts';
+import type { Left } from '#src/cluster/services/drain.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
@@ -21,6 +23,8 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
+import { newEntry } from '#src/resources/rules/service-record.ts';
 import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
 
 export interface DirectiveStatusInput extends DrainEstimateInput {
@@ -126,19 +130,39 @@ export function restrictionWarnings(input: DirectiveStatusInput): readonly Condi
   return [...frozenBy, ...standbys];
 }
 
-function standbyWaits(
+/** Only the coordinator can determine which services can move. Other members know only of canceled migrations. */
+function leftByLedger(
   node: NodeId,
   name: string,
-  { since }: DirectiveRecord,
-  input: DirectiveStatusInput,
-): readonly Condition[] {
-  const { config, ledger, left } = input;
-  const estimate = drainEstimate(input, node);
-  // Only the coordinator can determine which services can move. Other members list all that remain.
+  standby: DirectiveRecord,
+  { config, ledger }: DirectiveStatusInput,
+): Left {
   const remaining = config.services.filter(
     ({ id, only }) => only !== node && serviceEntry(ledger, id)?.owner === node,
   );
-  const { moving, stays } = left?.(node) ?? { moving: remaining.map(({ id }) => id), stays: [] };
+  if (remaining.length === 0) return { moving: [], stays: [] };
+  const index = createServiceIndex(
+    config.services,
+    (one) => serviceEntry(ledger, one.id) ?? newEntry(one, 0),
+  );
+  const stays = remaining.flatMap((service) => {
+    const isRunning = index.entry(service.id)?.state === 'started';
+    const held = isRunning ? heldByCancellation(index, service, { id: node, name }, standby) : undefined;
+    return held === undefined ? [] : { service: service.id, ...held };
+  });
+  const moving = remaining.flatMap(({ id }) => (stays.some(({ service }) => service === id) ? [] : id));
+  return { moving, stays };
+}
+
+function standbyWaits(
+  node: NodeId,
+  name: string,
+  standby: DirectiveRecord,
+  input: DirectiveStatusInput,
+): readonly Condition[] {
+  const { since } = standby;
+  const estimate = drainEstimate(input, node);
+  const { moving, stays } = input.left?.(node) ?? leftByLedger(node, name, standby, input);
   return [
     ...(moving.length === 0
       ? []

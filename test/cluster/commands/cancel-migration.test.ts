@@ -78,8 +78,8 @@ test('a drain leaves the guest, also under a new coordinator, until the standby 
   await restrict(world, 'standby');
   await inTransfer(world);
   expect((await cancel(world)).message).toContain('run: picket standby node1');
-  expect(waitsOn(world, 1)).toContain(
-    `${A} cannot move off node1, which is in standby: its migration was canceled by root`,
+  expect([1, 2].map((node) => waitsOn(world, node))).toEqual(
+    Array(2).fill(`${A} cannot move off node1, which is in standby: its migration was canceled by root`),
   );
   world.host(1).restartDaemon();
   await staysAt(world, '1');
@@ -94,6 +94,7 @@ test('a guest that waits in a drain is skipped', async () => {
   await inTransfer(world);
   expect(serviceOn(world, 2, 'service:b').state).toBe('started');
   expect((await cancel(world, 2, 'b')).code).toBe('SUCCESS');
+  expect(waitsOn(world, 2)).toMatch(/waiting for service:a to move.*\nservice:b cannot move off node1/);
   await staysAt(world, '2 1');
 });
 

@@ -1,0 +1,31 @@
+/** Why a service stays on a node in standby after a canceled migration. Every member can derive this from its ledger. */
+
+import type { DirectiveRecord } from '#src/cluster/ledger/directive-records.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { by } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Ending } from '#src/conditions/types.ts';
+import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import { canceledMove } from '#src/resources/rules/canceled-move.ts';
+import { colocated } from '#src/resources/rules/dependents.ts';
+import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
+
+/** A canceled migration holds the guest, and the services that share its node, until the command is repeated. */
+export function heldByCancellation(
+  index: ServiceIndex,
+  service: ServiceConfig,
+  node: Pick<NodeConfig, 'id' | 'name'>,
+  { reboot }: Pick<DirectiveRecord, 'reboot'>,
+): { readonly why: string; readonly ends: Ending } | undefined {
+  if (reboot?.reset !== undefined) return undefined;
+  for (const { id } of colocated(index, service)) {
+    const entry = index.entry(id);
+    const canceled =
+      entry?.owner === node.id ? (entry.migration?.canceled ?? canceledMove(entry)) : undefined;
+    if (canceled === undefined) continue;
+    const why = `${id === service.id ? 'its migration' : `the migration of ${id}`} was canceled${by(canceled.who)}`;
+    const again = picket(reboot === undefined ? 'standby' : 'reboot', node.name);
+    return { why, ends: { ...advise`to move it, run: ${again}`, manual: true } };
+  }
+  return undefined;
+}
