@@ -47,9 +47,13 @@ describe('a live migration', () => {
     const { hosts } = fixture;
     await hosts.guest('g1').ticks();
     const cut = await cutMigrationAt(hosts.lab, phase);
-    await migrate(await hosts.control('n1'), 'n2');
+    const control = await hosts.control('n1');
+    const result = await control.service({ verb: 'migrate', service: 'vm:g1', node: 'n2' });
     expect(await cut.happened()).toBe(true);
     const owner = await onlyCopy(hosts);
+    expect(result).toMatchObject({ code: owner === 'n2' ? 'SUCCESS' : 'RELO', owner });
+    await hosts.watch.seenOn('g1', owner);
+    expect(hosts.watch.places('g1')).toEqual(owner === 'n2' ? ['n1', 'n2'] : ['n1']);
     // If nothing was sent, the migration may be repeated over the second link.
     if (!phase.startsWith('prepare')) expect(owner).toBe(phase === 'confirm' ? 'n2' : 'n1');
     expect(await hosts.boots('g1')).toBe(1);
