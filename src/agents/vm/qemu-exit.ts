@@ -4,7 +4,10 @@ import { parseRecord } from '../process-record.ts';
 
 type Proc = Pick<Files, 'read' | 'list'>;
 
-/** The kernel sets this flag in do_exit before it releases the memory. The thread never returns to user mode. */
+/**
+ * The kernel sets this flag in do_exit before it releases the memory. The thread never returns to user mode. I/O that it
+ * has already submitted can still complete.
+ */
 const PF_EXITING = 0x4;
 /** Field numbers in /proc/PID/stat; see proc(5). */
 const [FLAGS, THREADS] = [9, 20];

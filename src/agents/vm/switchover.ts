@@ -14,9 +14,12 @@
  * - After a lost reply from the target, libvirt resumes the source and writes no such entry. If that QEMU is destroyed or
  *   crashes later, the entry has another reason. The same applies if a restarted libvirt kills it.
  * - `virsh resume` cannot run in between, because the migration's job excludes it until QEMU is gone.
- * - No write is in flight, and no image lock is held. QEMU drains, flushes and inactivates its disks before it sends the
- *   end of the memory stream (migration_completion), and libvirt releases its leases when the CPUs stop. A plain
- *   `virsh migrate` relies on that too, and resumes the target even earlier.
+ * - No write is in flight, and no image lock is held. The exit does not prove that, because the kernel waits for
+ *   asynchronous I/O and closes the files only later. But QEMU drains, flushes and inactivates its disks before it sends
+ *   the end of the memory stream (migration_completion), and the migration fails if that fails. libvirt releases its
+ *   leases when the CPUs stop. A plain `virsh migrate` relies on that too, and resumes the target even earlier.
+ * - A disk with cache='unsafe' is the exception, and libvirt migrates it nevertheless. QEMU never flushes it, so a killed
+ *   QEMU can still write its dirty pages while it exits. Such a guest is therefore not resumed early.
  * - The proof is stored in the handover note before it is reported. If picketd crashes or its reply is lost, the next
  *   probe reports the handover once the guest is off.
  * - The proof allows only the resume. The operation continues until QEMU is gone, and the probes wait for it. The
@@ -25,7 +28,7 @@
  * - Xen has no such process, and a cluster in which the source must resume the target has no use for the proof. There,
  *   and whenever a part of the proof is missing, the guest stays paused until a probe reports the handover.
  */
-import { type Cancel, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { subscribe } from '#src/libvirt/lifecycle-events.ts';
 import type { Guest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
@@ -42,7 +45,7 @@ export async function watchSwitchover(guest: Guest): Promise<Cancel> {
   const { switchover, coordinatorResumes, ports, log } = operation;
   const { clock, files } = ports;
   if (switchover === undefined || coordinatorResumes !== true || !isLocalQemu(uri)) return () => {};
-  const qemu = await qemuOf(files, name);
+  const qemu = (await flushesDisks(files, name)) ? await qemuOf(files, name) : undefined;
   const began = clock.wall();
   const over = new AbortController();
   let pausedAt: Millis | undefined;
@@ -79,6 +82,12 @@ export async function watchSwitchover(guest: Guest): Promise<Cancel> {
     over.abort();
     unsubscribe();
   };
+}
+
+/** libvirt's status file has the running definition, including the disks that were attached later. */
+async function flushesDisks(files: Files, name: string): Promise<boolean> {
+  const status = await readTextOrEmpty(files, `/run/libvirt/qemu/${name}.xml`);
+  return status !== '' && !status.includes(" cache='unsafe'");
 }
 
 /** libvirt does not translate these entries. Their time is in UTC. */

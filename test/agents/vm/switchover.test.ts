@@ -19,6 +19,9 @@ const [RUNS, EXITS] = [0x40_0180, 0x40_018c];
 const stat = (id: number, flags: number, threads = 2, start = 500): string =>
   `${id} (CPU 0) (x) S 1 70 70 0 -1 ${flags} 0 0 0 0 0 0 0 0 20 0 ${threads} 0 ${start} 0\n`;
 
+const statusFile = (cache: string): string =>
+  `<domstatus><domain><devices><disk><driver name='qemu' cache='${cache}'/></disk></devices></domain></domstatus>`;
+
 type Entries = Readonly<Record<string, string | Error | undefined>>;
 
 const qemu = (main: number, other: number, threads = 2): Entries => ({
@@ -49,9 +52,14 @@ function eventSource(): { readonly dial: Commands['dial']; suspend(guest: string
 }
 
 /** Watches a migration up to the pause of `suspended`. */
-async function watched(fields: Partial<Operation> = {}, suspended = 'g') {
+async function watched(fields: Partial<Operation> = {}, suspended = 'g', status = statusFile('none')) {
   const { operation: scripted, advance } = scriptLibvirt({});
-  let entries: Entries = { '/run/libvirt/qemu/g.pid': '70', ...qemu(RUNS, RUNS), [LOG]: STARTED };
+  let entries: Entries = {
+    '/run/libvirt/qemu/g.pid': '70',
+    '/run/libvirt/qemu/g.xml': status,
+    ...qemu(RUNS, RUNS),
+    [LOG]: STARTED,
+  };
   const { files, commands, clock } = scripted.ports;
   const { dial, suspend } = eventSource();
   const steps: string[] = [];
@@ -109,6 +117,15 @@ it.each([
   await change(process);
   expect(steps).toEqual(['paused', 'handed over']);
   expect(await note()).toEqual({ role: 'source', guest: 'running', gone: true });
+});
+
+it.each([
+  ['QEMU never flushes one of its disks', statusFile('unsafe')],
+  ['its cache modes are unknown', ''],
+])('a guest is not handed over early if %s', async (_case, status) => {
+  const { steps, change } = await watched({}, 'g', status);
+  await change({ [LOG]: MIGRATED, ...qemu(EXITS, EXITS) });
+  expect(steps).toEqual(['paused']);
 });
 
 it.each([
