@@ -22,9 +22,10 @@ export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', re
       // This is only the initial rate. After a reboot, all resources start their resyncs together.
       `resync-rate ${Math.ceil(rate / 3)}M;`,
       `c-max-rate ${rate}M;`,
-      // A guest's writes wait behind this data, which takes about 10 ms.
+      // A guest's writes wait behind this data, which takes about 10 ms at the full speed of the link. DRBD applies the
+      // target to each resource, so 30 concurrent resyncs make that 250 ms.
       `c-fill-target ${Math.ceil(rate / 120)}M;`,
-      // DRBD slows down to this rate while a guest uses the disk.
+      // DRBD slows down to this rate while a guest uses the disk. A resync that is already slower is not throttled.
       `c-min-rate ${Math.max(10, Math.round(rate / 20))}M;`,
     ],
     net: [`max-buffers ${buffers};`],
