@@ -15,7 +15,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
-import { hasFailedToMigrate, isMigrating } from '#src/resources/rules/migrating.ts';
+import { hasFailedToMigrate, isMigrating, keepsFailingToMigrate } from '#src/resources/rules/migrating.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -57,8 +57,8 @@ export interface Drain extends Pick<Evacuations, 'retry'> {
   /** The services that would stay if an operator put the node in standby now. */
   preview(node: NodeId, stop: boolean): readonly Stays[];
   /**
-   * When a guest was last migrating off the node in this view, monotonic ms. Automatic retries are ignored, because
-   * they can continue forever.
+   * When a guest was last migrating off the node in this view, monotonic ms. Only its first few attempts are
+   * considered, because automatic retries can continue forever.
    */
   migratedAt(node: NodeId): Millis | undefined;
   /**
@@ -188,7 +188,7 @@ export function createDrain(deps: DrainDeps): Drain {
   function migratedAt(node: NodeId): Millis | undefined {
     const isActive = deps.config().services.some(({ id }) => {
       const entry = services.entry(id);
-      return isMigrating(entry) && entry.owner === node && !hasFailedToMigrate(entry);
+      return isMigrating(entry) && entry.owner === node && !keepsFailingToMigrate(entry);
     });
     if (isActive) migrationTimes.set(node, clock.now());
     return migrationTimes.get(node);

@@ -168,6 +168,16 @@ test('a host that shuts down does not wait for the migrations from another host 
   expectNoRestart(world);
 });
 
+test('a reboot waits for the retry of a failed migration, but not for endless retries', async () => {
+  const world = await stuckGuest(65_000, 3);
+  const failure = (): string | null | undefined => statusOf(world, 2).nodes[0]?.reboot?.failed;
+  void restrict(world, { verb: 'reboot', node: 'node1', timeout: 40_000, excludeMigrations: true });
+  await world.run(185_000);
+  expect(failure()).toBeNull();
+  await world.run(65_000);
+  expect(failure()).toContain('service:a');
+});
+
 test('a host that shuts down stops a guest whose migration has failed to every other node', async () => {
   const world = await stuckGuest(2 * MINUTE, 3);
   void world.host(1).leave();
