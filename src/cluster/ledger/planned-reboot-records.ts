@@ -20,7 +20,7 @@ export interface RollingRebootRecord extends Pick<RollingRebootStatus, 'who' | '
   readonly timeout: Millis;
   /** False if the limit restarts after each migration. Earlier releases omit the field, and have only fixed limits. */
   readonly isFixed?: boolean;
-  /** When guests were last seen migrating, wall-clock ms. It is updated at most once per `timeout`. */
+  /** When the sequence last waited for a migration or a resync, wall-clock ms. It is updated at most once per `timeout`. */
   readonly migratedAt?: Millis;
 }
 

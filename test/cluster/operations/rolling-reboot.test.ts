@@ -7,6 +7,7 @@ import { asked, isWhole, prefers, runningCluster, statusOf } from '#test/cluster
 import {
   expectNoRestart,
   guest,
+  guestOnDrbd,
   guestOnEachNode,
   places,
   powerLosses,
@@ -75,6 +76,39 @@ test('stops if a node does not come back', async () => {
   world.host(1).powerOff();
   await ends(world, 'failed');
   expect(waitsOn(world, 2)).toContain('node1 has not rejoined yet (timed out');
+});
+
+/** The resync after the first reboot begins at 95 %, and advances by `step` per minute. Each limit is 70 s. */
+async function slowResync(step: number, isFixed = false): Promise<World> {
+  const world = await runningCluster({ nodes: 2, services: [guestOnDrbd('a')] });
+  await rebootAll(world, { timeout: 70_000, excludeMigrations: !isFixed });
+  await world.until('it reboots', () => world.host(1).losses > 0);
+  let began: number | undefined;
+  Object.defineProperty(world.drbd.devices[0], 'resync', {
+    get: () => (began === undefined ? undefined : 95 + (step * (world.now - began)) / 60_000),
+    set(percent: number | undefined) {
+      began = percent === undefined ? undefined : (began ?? world.now);
+    },
+  });
+  return world;
+}
+
+test('the default timeout does not expire while a resync makes progress', async () => {
+  // The resync takes 10 minutes, which is also longer than the sequence may be interrupted.
+  const world = await slowResync(0.5);
+  await world.run(10 * 60_000);
+  expect(waitsOn(world, 2)).toContain('resync in progress');
+  expect(waitsOn(world, 2)).not.toContain('has stopped');
+  await world.until('node2 reboots', () => world.host(2).losses > 0, 200_000);
+});
+
+test.each([
+  ['has stalled', 0, false],
+  ["exceeds an operator's timeout", 0.1, true],
+])('stops if a resync %s', async (_, step, isFixed) => {
+  const world = await slowResync(step, isFixed);
+  await ends(world, 'failed');
+  expect(waitsOn(world, 2)).toMatch(/has stopped: .*resync in progress.*timed out/);
 });
 
 test.each(['a cancellation', 'a power outage'])('does not continue after %s', async (what) => {

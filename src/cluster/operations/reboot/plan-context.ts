@@ -8,6 +8,7 @@ import type { RebootCommands } from '#src/cluster/operations/reboot/commands.ts'
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import type { OperationTracker } from '../tracker.ts';
+import type { ResyncProgress } from './resync-progress.ts';
 
 export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly coordinator: CoordinatorParts;
@@ -26,4 +27,5 @@ export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'n
   readonly unencrypted?: readonly UnencryptedMigration[];
   /** The time since this function was first called with that step in this view. */
   readonly elapsed: (step: string) => number;
+  readonly resyncProgress: ResyncProgress;
 }

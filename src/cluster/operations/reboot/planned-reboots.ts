@@ -19,6 +19,7 @@ import type { CoordinatorParts } from '../coordinator-parts.ts';
 import { advanceDrill, beginDrill } from './drill.ts';
 import { planReboot } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
+import { createResyncProgress } from './resync-progress.ts';
 import { advanceRollingReboot, beginRollingReboot, cancelRollingReboot } from './rolling-reboot.ts';
 
 export interface PlannedRebootsDeps
@@ -52,6 +53,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
       ledger,
       store: async (key, value) => isCurrent() && membership().agreement.replicate(new Map([[key, value]])),
       reboot: async (step) => (isCurrent() ? deps.reboot(step) : viewChanged()),
+      resyncProgress: createResyncProgress(deps),
       elapsed(step) {
         const since = steps.get(step) ?? clock.now();
         steps.set(step, since);

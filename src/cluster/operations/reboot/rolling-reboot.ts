@@ -109,18 +109,21 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   const obstacle = rollingObstacle(context.config(), context.ledger(), record);
   if (obstacle?.kind === 'failed') return fail(obstacle.why);
   if (obstacle !== undefined) {
-    if (!isFixed && hasMigrations(context.config(), context.ledger())) {
-      if (idle >= timeout && !isOutdated) await update({ migratedAt: context.clock.wall() });
-      return;
-    }
-    // The default limit restarts with each guest that has returned.
+    const isMigrating = !isFixed && hasMigrations(context.config(), context.ledger());
+    const resynced =
+      isFixed || obstacle.kind !== 'recovery' ? 0 : context.resyncProgress(`${since} ${begun}`);
+    if ((isMigrating || resynced > 0) && idle >= timeout && !isOutdated)
+      return void (await update({ migratedAt: context.clock.wall() }));
+    if (isMigrating) return;
+    // The default limit restarts with each guest that has returned, and whenever a resync has advanced.
     const { index } = context.coordinator.services;
     const away = index.services.filter(({ id }) => {
       const entry = index.entry(id);
       return entry !== undefined && awayFrom(entry) !== undefined;
     });
+    const progress = isFixed ? '' : `${away.length} ${resynced}`;
     // The reboot directive limits the drain itself.
-    if (obstacle.kind !== 'drain' && elapsed(`${obstacle.kind} ${isFixed ? '' : away.length}`) >= timeout)
+    if (obstacle.kind !== 'drain' && elapsed(`${obstacle.kind} ${progress}`) >= timeout)
       await fail(`${obstacle.why} (timed out after ${duration(timeout)})`);
     return;
   }
