@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { lastOutput } from '#test/lab/picket.ts';
+import { until } from '#test/lab/until.ts';
 import { ifThorough } from '#test/thorough.ts';
 import {
   bootAgain,
@@ -23,6 +24,7 @@ const GUESTS = guestsXml(
   'name="web0" migrate_unsafe="1"',
   'name="filed" path="/run/definitions"',
   'name="win" shutdown_timeout="1s"',
+  'name="auto" shutdown_timeout="1s"',
   'name="vault"',
 );
 /** Each host has its own logs and certificate authority of swtpm. */
@@ -148,6 +150,31 @@ test.skipIf(missing)('the TPM and the UEFI variables move with the guest', async
   ).toContain('marker');
   await picketOk(hosts, 'n1', 'disable', 'vm:win');
 });
+
+thoroughTest(
+  'the UEFI variables of a guest with automatic firmware selection survive a failover',
+  async () => {
+    const variables = '/var/lib/libvirt/qemu/nvram/auto_VARS.fd';
+    const auto = await hosts.libvirt.addGuest('auto', { memory: 64 });
+    await editXml(auto, (xml) => xml.replace('<os>', "<os firmware='efi'>"));
+    await auto.define('n2');
+    await picketOk(hosts, 'n1', 'enable', 'vm:auto', 'n2');
+    const copies = `grep -rhF auto_VARS.fd ${hosts.lab.disk('n1')}/guests | cut -sf2`;
+    const decoded = `for copy in $(${copies}); do echo $copy | base64 -d | gzip -dc; done`;
+    // A version arrives before its ledger record, so only the second version proves that the first one was recorded.
+    for (const text of ['marker1', 'marker2']) {
+      // The firmware leaves this part of the file, its event log, unchanged.
+      await shell('n2', `printf ${text} | dd of=${variables} bs=1 seek=262200 conv=notrunc status=none`);
+      const check = async () => (await shell('n1', `${decoded} | grep -ao ${text}; true`)) || undefined;
+      await until(`n1 has stored ${text}`, check, 60_000, undefined, 500);
+    }
+    await crash(hosts, 'n2');
+    await hosts.startedOn('vm:auto', 'n1');
+    expect.soft(await shell('n1', `tail -c +262201 ${variables} | head -c 6`)).toBe('marker');
+    await picketOk(hosts, 'n1', 'disable', 'vm:auto');
+    await bootAgain(hosts, 'n2');
+  },
+);
 
 thoroughTest('status warns of a definition that the peer cannot run, and a repair there lasts', async () => {
   const image = '/var/lib/libvirt/tools.iso';
