@@ -33,6 +33,8 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
 export const LAB_ONLY_TESTS: readonly string[] = [
   'alerts/ntfy',
   'blackout',
+  'create/command',
+  'create/hardware',
   'enable-fast-failover',
   'init-fencing',
   'node-add',

@@ -259,6 +259,17 @@ describe('guest create', () => {
       guestCreate('new', { disk: 'spare', moreDisks: ['vg0/spare'] }),
       'specified twice',
     ],
+    ['an ISO as a location', guestCreate('new', { location: CDROMS.cdrom }), 'use --cdrom'],
+    [
+      'a password in a location',
+      guestCreate('new', { location: 'http://a:b@mirror/' }),
+      'cannot contain credentials',
+    ],
+    [
+      'a quote that GRUB would alter',
+      guestCreate('new', { location: 'http://mirror/', extraArgs: "a='b'" }),
+      'single quotes',
+    ],
     ['--pxe for virt-install', guestCreate('new', { extra: ['--pxe'] }), 'option "pxe" cannot be used'],
     ['an empty image', create, 'is empty', image('')],
     ['a compressed image', create, 'is compressed', image('\xfd7zXZ\0')],

@@ -45,6 +45,15 @@ export function buildAll(options: BuildOptions): {
   };
 }
 
+const SUGGESTED = [
+  // From Debian 13 on, each fence agent has its own package, and fence-agents installs all of them.
+  ...['ipmitool', 'fence-agents-common | fence-agents', 'resource-agents'],
+  ...['libvirt-daemon-system', 'libvirt-clients'],
+  // `picket guest create` uses these packages, and only its option --location uses the second group.
+  ...['virt-install | virtinst', 'qemu-utils', 'xorriso', 'ovmf'],
+  ...['curl', 'grub-pc-bin', 'grub-efi-amd64-bin', 'mtools'],
+];
+
 const SUMMARY = 'high-availability resource manager for small clusters of virtualization hosts';
 const DESCRIPTION = [
   'One daemon runs on each of two to sixteen hosts. A failed host is fenced before',
@@ -93,8 +102,7 @@ function buildDeb(options: BuildOptions): string {
     `Installed-Size: ${run(options, ['du', '-sk', '--apparent-size', tree]).split('\t')[0]}`,
     'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
     'Recommends: iputils-ping, iputils-arping',
-    // From Debian 13 on, each fence agent has its own package, and fence-agents installs all of them.
-    'Suggests: ipmitool, fence-agents-common | fence-agents, resource-agents, libvirt-daemon-system, libvirt-clients',
+    `Suggests: ${SUGGESTED.join(', ')}`,
     'Section: admin',
     'Priority: optional',
     `Description: ${SUMMARY}`,

@@ -6,9 +6,17 @@ import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { completeDefinition, generateDefinition, type Hardware, isCreatedBy } from './guest-definition.ts';
+import {
+  bootsUnsigned,
+  completeDefinition,
+  type Definition,
+  generateDefinition,
+  type Hardware,
+  isCreatedBy,
+} from './guest-definition.ts';
 import { type DiskRequest, digestOf, planGuestDisks } from './guest-disks.ts';
 import type { Drives } from './guest-drives.ts';
+import { type Installer, planInstaller } from './guest-installer.ts';
 import { copiedMedium, type Medium, mediaDirectory, planMedia } from './guest-media.ts';
 import { type CloudInit, planSeed } from './guest-seed.ts';
 import { nodesOfDomain, takeInventory } from './inventory.ts';
@@ -21,6 +29,7 @@ export interface GuestRequest
   extends Hardware,
     DiskRequest,
     CloudInit,
+    Installer,
     Pick<GuestAddCommand, 'attributes' | 'force'> {
   /** Absolute paths on the local node. The guest boots from the first CD while its disk is empty. */
   readonly cdrom?: string;
@@ -59,7 +68,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
   if (!isOwn) {
     const detected = await disks.firmware();
     const definition = await generateDefinition(local, nodes, name, request, detected);
-    const media = await planGuestMedia(local, nodes, name, request);
+    const media = await planGuestMedia(local, nodes, name, request, definition);
     const check = await client.guests.add({ ...addition, dryRun: true, definition: definition.xml });
     if (!check.ok) {
       const causes = check.problems.length > 0 ? check.problems : [check.message];
@@ -128,17 +137,27 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
   return { steps, warnings, result };
 }
 
-async function planGuestMedia(
+export async function planGuestMedia(
   local: Node,
   nodes: readonly Node[],
   guest: string,
   request: GuestRequest,
+  definition: Definition,
 ): Promise<Omit<Drives, 'disks'> & Pick<Plan, 'steps'>> {
-  const { cdrom, moreCdroms = [], imageCheck } = request;
+  const { location, cdrom, moreCdroms = [], imageCheck } = request;
   const directory = mediaDirectory(guest);
   const cdroms: Medium[] = [];
   const nextPath = (): string =>
     `${directory}/${cdroms.length === 0 ? 'install' : `cdrom-${cdroms.length + 1}`}.iso`;
+  if (location !== undefined) {
+    if (parseDomain(definition.xml)?.arch !== 'x86_64')
+      fail('--location supports only x86_64. Use --cdrom or --pxe');
+    if (!bootsUnsigned(definition))
+      fail(
+        '--location does not work with Secure Boot. Specify --firmware uefi instead of --boot uefi, or use --cdrom',
+      );
+    cdroms.push(await planInstaller(local, nextPath(), definition.firmware, request));
+  }
   for (const source of cdrom === undefined ? moreCdroms : [cdrom, ...moreCdroms])
     cdroms.push(await copiedMedium(local, source, nextPath(), imageCheck));
   const seed = await planSeed(local, guest, `${directory}/cloud-init.iso`, request);
@@ -153,7 +172,7 @@ function markerOf(request: GuestRequest): string {
   const media = ['disk', 'image', 'cdrom', 'userData', 'metaData', 'networkConfig'] as const;
   const hardware = ['memory', 'vcpus', 'cpu', 'network', 'osinfo', 'bus', 'extra'] as const;
   // A command without these options must still recognize a guest that an earlier release created.
-  const added = (['moreDisks', 'moreCdroms', 'sshKey', 'firmware', 'pxe'] as const)
+  const added = (['moreDisks', 'moreCdroms', 'sshKey', 'firmware', 'pxe', 'location', 'extraArgs'] as const)
     .filter((field) => [request[field] ?? []].flat().length > 0)
     .map((field) => [field, request[field]]);
   return digestOf([...[...media, ...hardware].map((field) => request[field]), ...added]);

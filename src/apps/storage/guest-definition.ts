@@ -35,6 +35,7 @@ const RESERVED = [
   'cdrom',
   'location',
   'pxe',
+  'extra-args',
   'install',
   'reinstall',
   'cloud-init',
@@ -156,6 +157,12 @@ function withFirmware(
 
 function supportsUefi(capabilities: XmlNode | undefined): boolean {
   return find(capabilities, 'os', 'enum', 'value').some(({ text }) => text === 'efi');
+}
+
+/** Whether the firmware starts a boot loader that has no signature. */
+export function bootsUnsigned({ xml, firmware }: Definition): boolean {
+  const features = find(readTree(xml), 'os', 'firmware', 'feature');
+  return firmware === 'bios' || features.some(({ attributes }) => attributes['enabled'] === 'no');
 }
 
 /** Returns the value of `--cpu` for the best model and features that all nodes support. */

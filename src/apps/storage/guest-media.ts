@@ -9,7 +9,7 @@ import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf, UNLIMITED } 
 import { type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
 
-const IMAGES = '/var/lib/libvirt/images';
+export const IMAGES = '/var/lib/libvirt/images';
 export const MEDIA_DIRECTORY: string = `${IMAGES}/picket`;
 
 export function mediaDirectory(guest: string): string {

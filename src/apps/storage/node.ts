@@ -44,6 +44,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   drbdadm: 'drbd-utils',
   lvm: 'lvm2',
   lvmlockd: 'lvm2-lockd',
+  mformat: 'mtools',
   'mkfs.gfs2': 'gfs2-utils',
   'qemu-img': 'qemu-utils',
   virsh: 'libvirt-clients',

@@ -30,7 +30,7 @@ auto_time 1
 `;
 
 /** The installed package is a bundle, so the hook requires the sources. */
-const PICKET_WITH_POOL = `/usr/lib/picket/bin/node --import ${import.meta.dirname}/pool-hook.ts ${ROOT}/src/apps/cli/picket.ts`;
+export const PICKET_WITH_POOL: string = `/usr/lib/picket/bin/node --import ${import.meta.dirname}/pool-hook.ts ${ROOT}/src/apps/cli/picket.ts`;
 
 export async function createCloudHosts(): Promise<CloudHosts> {
   installPackages(['virtinst', 'xorriso', 'ovmf', 'qemu-utils', 'fdisk']);

@@ -242,10 +242,15 @@ function guestRequest(
   { disk: sizes = [], useDisk, cdrom: [cdrom, ...moreCdroms] = [], ...options }: CreateOptions,
   extra: readonly string[],
 ): GuestRequest {
-  const hasSource = (options.image ?? cdrom ?? options.pxe) !== undefined;
+  const hasSource = (options.image ?? cdrom ?? options.pxe ?? options.location) !== undefined;
   const [disk, ...moreDisks] = useDisk ?? (hasSource ? sizes : []);
   if (disk === undefined)
-    throw new CliError('specify --disk together with --image, --cdrom or --pxe, or specify --use-disk', 2);
+    throw new CliError(
+      'specify --disk together with --image, --cdrom, --pxe or --location, or specify --use-disk',
+      2,
+    );
+  if (options.extraArgs !== undefined && options.location === undefined)
+    throw new CliError('--extra-args requires --location', 2);
   const attributes = guestAttributes(options);
   return {
     ...options,
@@ -272,6 +277,13 @@ function declareGuest(guest: Command, run: Run): void {
     .option('--image <file>', 'disk image to copy to the first disk, in any format that qemu-img reads', file)
     .option('--cdrom <file>', 'ISO image of an installer or of drivers; repeatable', each(file))
     .option('--pxe', 'boot from the network while the disk is empty')
+    .addOption(
+      new Option(
+        '--location <url>',
+        'installation tree of a Linux distribution, as for virt-install',
+      ).conflicts(['image', 'pxe']),
+    )
+    .option('--extra-args <text>', 'kernel parameters for the installer of --location')
     .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
     .addOption(
       new Option('--use-disk <name>', 'use an existing disk and its data; repeatable')
