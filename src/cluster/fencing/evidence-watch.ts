@@ -147,12 +147,13 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     began.set(node.id, since);
     const isOpen = (): boolean => !stopped.aborted && isSilentSince(node.id, since) && isCandidate(node.id);
     let hasSessions = false;
-    let reason = 'its kernel responds';
+    let reason = 'the check did not finish in time';
     // A TLS handshake takes longer than the probe of the kernel.
     devices.connect(node.name);
     for (let round = 0; round < MAX_ROUNDS && isOpen(); round += 1) {
       let wait = ROUND_PAUSE;
-      if (!(await responds(node)) && isOpen()) {
+      if (await responds(node)) reason = 'its kernel responds';
+      else if (isOpen()) {
         if (!hasSessions && !takeBudget(node.id)) {
           reason = `its BMC has already been read ${BUDGET} times in the last minute`;
           break;
