@@ -3,6 +3,10 @@ import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import { type Advice, messageOf } from '#src/conditions/advise.ts';
 
+/** A member also lacks an active view while another node joins or leaves. */
+export const NO_VIEW =
+  'the membership is changing, or this node has not joined yet. Try again, or see picket status';
+
 export function result(code: ResultCode, message: string | Advice): CommandResult {
   return { code, ...(typeof message === 'string' ? { message } : messageOf(message)), owner: null };
 }

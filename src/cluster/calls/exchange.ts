@@ -12,7 +12,7 @@ import {
 } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { conforms, invalidPath } from '#src/cluster/base/validation.ts';
 import { parseJson, sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -76,8 +76,7 @@ export function createExchange(
     },
     async forward(name, argument) {
       const coordinator = view()?.members.find(({ id }) => id === view()?.epoch.proposer);
-      if (coordinator === undefined)
-        return result('QUORUM', 'this node has not joined a view yet; see picket status');
+      if (coordinator === undefined) return result('QUORUM', NO_VIEW);
       const reply = await call(coordinator, name, argument);
       if (!(reply instanceof Error)) return reply;
       // After an invalid reply the command may have been executed, so it must not be repeated automatically.

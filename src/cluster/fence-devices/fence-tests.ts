@@ -8,6 +8,7 @@ import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { NO_VIEW } from '#src/cluster/base/result.ts';
 import { type FenceTestRecord, fenceTestKey } from '#src/cluster/ledger/last-fence-test.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -121,8 +122,7 @@ export function createFenceTests(deps: FenceTestsDeps): FenceTests {
       }
       const { agreement } = deps.membership();
       const view = agreement.activeView;
-      if (view === undefined)
-        return refusal('QUORUM', 'this node has not joined a view yet; see picket status');
+      if (view === undefined) return refusal('QUORUM', NO_VIEW);
       if (!agreement.isCoordinator) {
         const forwarded = deps.rpc().forward('fence-test', command);
         return tracked(

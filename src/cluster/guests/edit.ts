@@ -9,6 +9,7 @@ import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { NO_VIEW } from '#src/cluster/base/result.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -78,8 +79,7 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
     });
     const kept = guestsOf(config()).get(name);
     if (kept === undefined) return missing('NOSERVICE', notManaged(name, [...guestsOf(config()).keys()]));
-    if (deps.members().length === 0)
-      return missing('QUORUM', 'this node has not joined a view yet; see picket status');
+    if (deps.members().length === 0) return missing('QUORUM', NO_VIEW);
     if (guestRecord(ledger(), name) === undefined) await synchronize(name);
     const record = guestRecord(ledger(), name);
     const obstacle = definedByFile(kept);

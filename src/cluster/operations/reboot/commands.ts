@@ -10,7 +10,7 @@ import type { RebootStep } from '#src/cluster/base/call-schemas.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { result } from '#src/cluster/base/result.ts';
+import { NO_VIEW, result } from '#src/cluster/base/result.ts';
 import { directive, failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
@@ -210,8 +210,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       const node = deps.config().nodes.find((one) => one.name === name);
       if (node === undefined) return result('NODE', `there is no node ${name} in cluster.xml`);
       const view = deps.membership().agreement.activeView;
-      if (view === undefined)
-        return result('QUORUM', 'this node has not joined a view yet; see picket status');
+      if (view === undefined) return result('QUORUM', NO_VIEW);
       const target = view.members.find(({ id }) => id === node.id)?.incarnation;
       if (target === undefined) return result('INVAL', `cannot reboot ${node.name}: it is not a member`);
       const first = await sendWithRetry(
