@@ -1,7 +1,7 @@
 /** `disk attach`, `disk create --attach` and `guest cdrom` on the model. crashes.test.ts interrupts them. */
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import { serialOf } from '#src/apps/storage/disk-attach.ts';
+import { serialOf } from '#src/apps/storage/guest-drives.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { addDisk } from '#src/config/add-disk.ts';

@@ -25,6 +25,7 @@ test.each(DESIGNS)(
     const world = await populatedWorld(design);
     await succeed(world, guestCreate('new', { moreDisks: [GIB, GIB] }));
     const names = ['new', 'new-disk2', 'new-disk3'];
+    expect(world.hosts[0].definitions.get('new')?.match(/(?<=<serial>)[^<]+/g)).toEqual(names);
     expect(names.map((name) => [...new Set(contentsOf(world, name))])).toEqual([
       [`copy of ${IMAGE}`],
       ['zeros'],

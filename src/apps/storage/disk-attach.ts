@@ -8,7 +8,7 @@ import { checksum } from '#src/wire/checksum.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
-import { diskXml, freeTarget } from './guest-drives.ts';
+import { diskXml, freeTarget, serialOf } from './guest-drives.ts';
 import {
   attachmentsOf,
   choosePool,
@@ -37,12 +37,6 @@ type Creation = Omit<Placement, 'domain'> & { readonly size: number };
 
 const DEVICE_FILE = '/run/picket-storage.device';
 
-/** The serial number identifies the disk in the guest's /dev/disk/by-id. virtio limits it to 20 characters. */
-export function serialOf(name: string): string {
-  if (/^[\w.-]{1,20}$/.test(name)) return name;
-  return `${name.replaceAll(/[^\w.-]/g, '_').slice(0, 13)}-${checksum(name).slice(0, 6)}`;
-}
-
 /** With `creation`, the disk is created first. */
 export async function planDiskAttach(
   cluster: Cluster,
@@ -69,7 +63,7 @@ export async function planDiskAttach(
         )
       : { dev: known.target, bus: known.bus };
   const serial = serialOf(existing?.name ?? name);
-  const element = diskXml(disk.path, target).replace('</disk>', `<serial>${serial}</serial></disk>`);
+  const element = diskXml({ path: disk.path, serial }, target);
   const edit = (xml: string): string => (driveIn(xml) === undefined ? withDevice(xml, element) : xml);
   const isStored = driveIn(guest.stored) !== undefined;
   const planned = driveIn(isStored ? guest.stored : await checkDefinition(cluster, guest, edit));

@@ -17,7 +17,7 @@ import {
 import { type DiskRequest, digestOf, planGuestDisks } from './guest-disks.ts';
 import type { Drives } from './guest-drives.ts';
 import { type Installer, planInstaller } from './guest-installer.ts';
-import { copiedMedium, type Medium, mediaDirectory, planMedia } from './guest-media.ts';
+import { copiedMedium, type Medium, mediaDirectory, planMedia, sizeOfFile } from './guest-media.ts';
 import { type CloudInit, planSeed } from './guest-seed.ts';
 import { nodesOfDomain, takeInventory } from './inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from './node.ts';
@@ -58,6 +58,9 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
   const nodes = nodesOfDomain(inventory, domain);
   if (!nodes.includes(local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
 
+  // virt-install and the host checks take a while, so a mistyped path is reported first.
+  const { cdrom = [], moreCdroms = [] } = request;
+  for (const file of isOwn ? [] : [cdrom, moreCdroms].flat()) await sizeOfFile(local, file);
   const disks = await planGuestDisks(inventory, nodes, name, request, isOwn);
   const { depend: storage, ...service } = disks.service;
   const depend = [...storage, request.attributes?.['depend']].filter((one) => one !== undefined);
@@ -98,7 +101,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
       async run() {
         await local.write(
           DEFINITION_FILE,
-          completeDefinition(definition, marker, { ...media, disks: disks.paths() }),
+          completeDefinition(definition, marker, { ...media, disks: disks.drives() }),
           0o600,
         );
         await local.run(['virsh', 'define', '--file', DEFINITION_FILE]);
@@ -131,8 +134,8 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     message: `Guest ${name} is running on ${listed(owners)}`,
     service: id,
     node: owners[0],
-    disk: disks.paths()[0],
-    disks: disks.paths(),
+    disk: disks.drives()[0]?.path,
+    disks: disks.drives().map(({ path }) => path),
   });
   return { steps, warnings, result };
 }

@@ -3,6 +3,7 @@ import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { hasTag, isIncomplete, RESERVED, type SurveyedNode } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
+import { type DiskDrive, serialOf } from './guest-drives.ts';
 import { imageCopy } from './guest-media.ts';
 import { type Firmware, firmwareOfDisk, firmwareOfImage } from './images/firmware.ts';
 import {
@@ -32,7 +33,7 @@ export interface GuestDisks {
   /** How the guest's service refers to the disks. */
   readonly service: Pick<GuestAddCommand, 'drbd' | 'volumes'> & { readonly depend: readonly string[] };
   /** The paths are final once the steps have run. */
-  paths(): readonly string[];
+  drives(): readonly DiskDrive[];
   /** Returns undefined if the first disk is new and empty, or cannot be read. */
   firmware(): Promise<Firmware | undefined>;
   release(): Promise<void>;
@@ -107,7 +108,11 @@ export async function planGuestDisks(
       ...(volumes.length > 0 && { volumes }),
       depend: [...new Set(services.flatMap(({ attributes }) => attributes?.['depend'] ?? []))],
     },
-    paths: () => disks.map(({ path }) => path),
+    drives: () =>
+      wanted.map(({ name }, index) => ({
+        path: disks[index]?.path ?? '',
+        serial: serialOf(found[index]?.name ?? name),
+      })),
     async firmware() {
       const { local } = inventory;
       const [first] = found;

@@ -1,5 +1,6 @@
 /** The `<disk>` elements of a guest's definition. */
 import { escaped } from '#src/config/add-guest.ts';
+import { checksum } from '#src/wire/checksum.ts';
 
 export interface Target {
   readonly dev: string;
@@ -20,10 +21,21 @@ function letters(index: number): string {
 
 const targetXml = ({ dev, bus }: Target): string => `<target dev="${dev}" bus="${bus}"/>`;
 
+/** The serial number identifies the disk in the guest's /dev/disk/by-id. virtio limits it to 20 characters. */
+export function serialOf(name: string): string {
+  if (/^[\w.-]{1,20}$/.test(name)) return name;
+  return `${name.replaceAll(/[^\w.-]/g, '_').slice(0, 13)}-${checksum(name).slice(0, 6)}`;
+}
+
+export interface DiskDrive {
+  readonly path: string;
+  readonly serial: string;
+}
+
 /** With a host cache, a migration or failover would lose writes. */
-export function diskXml(path: string, target: Target): string {
+export function diskXml({ path, serial }: DiskDrive, target: Target): string {
   const [type, source] = path.startsWith('/dev/') ? ['block', 'dev'] : ['file', 'file'];
-  return `<disk type="${type}" device="disk"><driver name="qemu" type="raw" cache="none" io="native"/><source ${source}="${escaped(path)}"/>${targetXml(target)}</disk>`;
+  return `<disk type="${type}" device="disk"><driver name="qemu" type="raw" cache="none" io="native"/><source ${source}="${escaped(path)}"/>${targetXml(target)}<serial>${serial}</serial></disk>`;
 }
 
 /** Without a path, the drive is empty. */
@@ -37,9 +49,9 @@ function mediumXml(device: 'cdrom' | 'disk', path: string | undefined, target: T
   return `<disk type="file" device="${device}"><driver name="qemu" type="raw"/>${source}${targetXml(target)}<readonly/></disk>`;
 }
 
-/** The paths of a new guest's drives. The guest boots from the first disk, or else from the first CD. */
+/** A new guest's drives. The guest boots from the first disk, or else from the first CD. */
 export interface Drives {
-  readonly disks: readonly string[];
+  readonly disks: readonly DiskDrive[];
   readonly cdroms: readonly string[];
   /** The cloud-init data. */
   readonly seed: string | undefined;
@@ -52,7 +64,7 @@ export function drivesXml({ disks, cdroms, seed }: Drives, bus: string, cdromBus
     used.push(target.dev);
     return target;
   }
-  const first = disks.slice(0, 1).map((path) => diskXml(path, next(bus)));
+  const first = disks.slice(0, 1).map((disk) => diskXml(disk, next(bus)));
   // The installer is sdb on every guest, as the manual states.
   used.push('sda');
   // Cloud kernels may lack a SATA driver, or load it too late for cloud-init. A SATA disk cannot be read-only.
@@ -62,7 +74,7 @@ export function drivesXml({ disks, cdroms, seed }: Drives, bus: string, cdromBus
     ...first,
     // A CD drive cannot be added to a running guest, so every guest gets one.
     ...(cdroms.length > 0 ? cdroms : [undefined]).map((path) => cdromXml(path, next(cdromBus))),
-    ...disks.slice(1).map((path) => diskXml(path, next(bus))),
+    ...disks.slice(1).map((disk) => diskXml(disk, next(bus))),
     ...(seed === undefined ? [] : [seedXml(seed)]),
   ].join('\n');
 }

@@ -82,7 +82,7 @@ async function define(
   const definition = await generateDefinition(nodes[0], nodes, name, request);
   const media = await planGuestMedia(nodes[0], nodes, name, request, definition);
   await runAll(media.steps);
-  const disks = contents.map((_, index) => `/run/luns/${name}${index}`);
+  const disks = contents.map((_, index) => ({ path: `/run/luns/${name}${index}`, serial: `disk${index}` }));
   // The lab's block devices are not in /dev.
   const xml = completeDefinition(definition, 'test', { ...media, disks }).replaceAll(
     /type="file"([^\n]*<source )file(="\/run\/luns)/g,
