@@ -70,8 +70,11 @@ export interface Agent {
   readonly unitOf?: (resource: Operation['resource']) => string | undefined;
   /** Prerequisites that must be maintained on every node that may run the resource. */
   readonly prerequisites?: Prerequisites;
-  /** Timing from the installed agent (OCF metadata). Falls back to `timing`. */
-  timingOf?(operation: Operation): Promise<AgentTiming>;
+  /**
+   * Timing that depends on the resource or on the installed agent (OCF metadata). Falls back to `timing`. `op` is set if
+   * that operation is about to run.
+   */
+  timingOf?(operation: Operation, op?: 'start' | 'stop'): Promise<AgentTiming>;
 }
 
 /**

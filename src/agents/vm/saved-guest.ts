@@ -12,8 +12,6 @@ import { uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
 import { guestSettings } from './settings.ts';
 
-/** Time to write a large memory image to a slow disk. The operation's deadline still applies. */
-const LONG_MS: Millis = 30 * 60_000;
 const POLL_MS: Millis = 200;
 
 /**
@@ -76,7 +74,7 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
   const snapshot = snapshotDirectory(guest);
   if (snapshot === undefined) return;
   const image = `${snapshot}/${guest.name}`;
-  const answer = await guest.call(['save', guest.name, image], Math.min(limit, LONG_MS));
+  const answer = await guest.call(['save', guest.name, image], limit);
   if (answer.kind === 'done') return;
   log.warn({ reason: answer.message }, 'cannot save the guest; shutting it down instead');
   if (answer.kind === 'silent' && (await isSavedAfterAll(guest))) return;

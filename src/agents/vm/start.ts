@@ -18,6 +18,7 @@ import { guestSettings } from './settings.ts';
 import { runStatusProgram } from './status-program.ts';
 import { strayGuest } from './stray-guest.ts';
 import { endJob, JOB_TIMEOUT_MS } from './stuck-job.ts';
+import { pagingTime } from './timing.ts';
 
 /** How long to wait for libvirt, which may be restarting. */
 const LIBVIRT_MS: Millis = 10_000;
@@ -80,7 +81,8 @@ async function afterMigration(guest: Guest, observation: Observation): Promise<O
 async function clearObstacles(guest: Guest, observation: Observation): Promise<Observation | string> {
   const { log, ports } = guest.operation;
   const began = ports.clock.now();
-  for (let now = observation; ; now = await guest.observe()) {
+  const freeing = pagingTime(guestSettings(guest.operation.resource.attributes));
+  for (let now = observation; ; now = await queryWithRetry(guest, freeing)) {
     if (now.kind === 'silent') return now.message;
     if (now.kind === 'absent') return now;
     const kind = kindOf(now.domain);
@@ -97,7 +99,7 @@ async function clearObstacles(guest: Guest, observation: Observation): Promise<O
     } else {
       // A paused guest is never resumed here: the disks may have been written on another node since it was paused.
       log.warn({ state: description }, 'destroying a leftover instance of the guest before starting it');
-      const answer = await guest.call(['destroy', guest.name], 30_000);
+      const answer = await guest.call(['destroy', guest.name], 30_000 + freeing);
       if (answer.kind === 'silent') return `the guest is ${description}; ${answer.message}`;
       await guest.wait(POLL_MS);
     }

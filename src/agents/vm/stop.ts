@@ -10,14 +10,14 @@ import { type DomainKind, type GuestState, judgeState, kindOf, stateText } from 
 import { endMigration } from './end-migration.ts';
 import { type Guest, type Observation, openGuest } from './guest.ts';
 import { isMovedExternally, MOVED_EXTERNALLY } from './moved-externally.ts';
+import { isExiting, qemuOf } from './qemu-exit.ts';
 import { findQemu } from './qemu-process.ts';
 import { saveGuest } from './saved-guest.ts';
 import { type GuestSettings, guestSettings } from './settings.ts';
 import { isLocalQemu, strayGuest } from './stray-guest.ts';
 import { endJob, JOB_TIMEOUT_MS } from './stuck-job.ts';
+import { DESTROY_MS, pagingTime, transferTime } from './timing.ts';
 
-/** Time allowed for destroying a guest. libvirt waits 10 s for a hung QEMU and then kills it. */
-export const DESTROY_MS: Millis = 45_000;
 const POLL_MS: Millis = 1_000;
 /** Longer than libvirt's 30 s timeout for acquiring a guest's job lock. */
 const JOB_LOCK_MS: Millis = 35_000;
@@ -66,6 +66,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   );
   const { clock } = operation.ports;
   const began = clock.now();
+  const hasExited = await watchExit(guest);
   let observation = await guest.observe();
   await discardManagedSave(guest, observation);
   let seen = false;
@@ -101,28 +102,35 @@ export async function stopGuest(operation: Operation, resident = false): Promise
     if (kind === 'running' && !ready && !isOutdated()) {
       const end = await endMigration(guest);
       ready = end === 'none';
-      if (ready && !isForced() && !isOutdated())
-        await saveGuest(
-          graceful,
-          Math.max(timeBeforeDestroy(guest) - settings.shutdownTimeout, guest.left() / 3),
-        );
+      if (ready && !isForced() && !isOutdated()) await saveGuest(graceful, timeForSave(guest, settings));
       unanswered = typeof end === 'object' ? unanswered + 1 : 0;
       // If this fails twice while libvirt itself responds, an unanswered QEMU request is blocking it, so stop retrying.
       if (unanswered < 2) continue;
     }
     const orderly = !isOutdated() && ((kind === 'running' && ready) || kind === 'passing');
     if (orderly && (await button.press(kind === 'running'))) continue;
-    if (settings.noKill && kind !== 'copy' && !isOutdated())
-      return failed(noKillMessage(observation, settings));
-    if (orderly) operation.log.warn({}, 'the guest did not shut down in time; destroying it');
+    // An incoming copy has never run, and a guest whose QEMU has exited has nothing left to lose.
+    const isIdle = kind === 'copy' || (kind === 'passing' && (await hasExited()));
+    if (settings.noKill && !isIdle && !isOutdated()) return failed(noKillMessage(observation, settings));
+    if (orderly && !isIdle) operation.log.warn({}, 'the guest did not shut down in time; destroying it');
     const answer = await guest.call(['destroy', guest.name], DESTROY_MS);
-    // An incoming copy has never run, and a guest may have finished its shutdown at the last moment.
-    const isHarmless = kind === 'copy' || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
+    // A guest may have finished its shutdown at the last moment.
+    const isHarmless = isIdle || (answer.kind === 'refused' && (isOff(answer) || isAbsent(answer)));
     if (isHarmless) continue;
     // A destroy that fails or times out is reported too, because it may still take effect.
     if (isOutdated()) report(OUTDATED);
     else report(orderly ? button.failure() : whyNoShutdown(kind, observation));
   }
+}
+
+/**
+ * Returns a check of whether the guest's current QEMU has stopped executing. libvirt waits only 40 s for QEMU to free
+ * its memory (virProcessKillPainfullyDelay), and can then leave the guest `in shutdown` until it is destroyed.
+ */
+async function watchExit({ uri, name, operation }: Guest): Promise<() => Promise<boolean>> {
+  const { files } = operation.ports;
+  const qemu = isLocalQemu(uri) ? await qemuOf(files, name) : undefined;
+  return async () => qemu !== undefined && isExiting(files, qemu);
 }
 
 /** During a Xen job, libvirt reports an incoming copy, which has never run, as off. */
@@ -157,6 +165,12 @@ function kindForStop({ migrationEnded }: Operation, domain: GuestState): DomainK
 /** Time available for a clean shutdown. With a short configured timeout, less is reserved for the destroy. */
 function timeBeforeDestroy(guest: Guest): Millis {
   return Math.max(guest.left() - DESTROY_MS, guest.left() / 2);
+}
+
+/** Leaves time to shut down after a failed save. With a short configured timeout, less is reserved for that. */
+function timeForSave(guest: Guest, settings: GuestSettings): Millis {
+  const spare = timeBeforeDestroy(guest) - settings.shutdownTimeout;
+  return Math.max(spare - pagingTime(settings), Math.min(spare, transferTime(settings)), guest.left() / 3);
 }
 
 /**

@@ -1,7 +1,6 @@
 /** The `vm` type: a libvirt guest, controlled with virsh. */
 
-import type { Agent, AgentTiming, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
-import { durationOf } from '#src/agents/attributes.ts';
+import type { Agent, GuestAction, Operation, OperationResult } from '#src/agents/agent.ts';
 import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
 import type { Cancel } from '#src/host/ports.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
@@ -19,21 +18,9 @@ import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
 import { prepareGuest } from './prepare.ts';
-import { SHUTDOWN_TIMEOUT_MS } from './settings.ts';
 import { startGuest } from './start.ts';
-import { DESTROY_MS, stopGuest } from './stop.ts';
-
-/** Additional time for a stop that saves the guest's memory to disk. */
-const SAVE_MS = 600_000;
-
-const TIMING: AgentTiming = {
-  startTimeout: 300_000,
-  stopTimeout: SHUTDOWN_TIMEOUT_MS + DESTROY_MS,
-  monitors: [
-    { depth: 0, interval: 10_000, timeout: 30_000 },
-    { depth: 10, interval: 30_000, timeout: 60_000 },
-  ],
-};
+import { stopGuest } from './stop.ts';
+import { TIMING, timingOf } from './timing.ts';
 
 type WatchGuest = (operation: Operation, changed: Listener) => Cancel;
 
@@ -95,7 +82,7 @@ export function createVmAgent(): Agent {
       timeout: migrationTimeout,
     },
     disks: () => [],
-    timingOf: async (operation) => timingOf(operation),
+    timingOf,
   };
 }
 
@@ -105,12 +92,6 @@ function withoutSnapshot({ resource, ...operation }: Operation): Operation {
 
 function savesMemory(attributes: Readonly<Record<string, string>>): boolean {
   return (attributes['snapshot']?.trim() ?? '') !== '';
-}
-
-function timingOf({ resource: { attributes } }: Operation): AgentTiming {
-  const saving = savesMemory(attributes) ? SAVE_MS : 0;
-  const shutdown = durationOf(attributes, 'shutdown_timeout', SHUTDOWN_TIMEOUT_MS);
-  return { ...TIMING, stopTimeout: shutdown + DESTROY_MS + saving };
 }
 
 async function controlGuest(operation: Operation, action: GuestAction): Promise<OperationResult> {

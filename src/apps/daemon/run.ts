@@ -68,7 +68,7 @@ interface RequestHandlers {
 /** The time allowed for cleanup during a restart. */
 const END_MS = 5_000;
 const STATUS_MS = 5_000;
-/** The time for stopping the remaining services after the last migration. It equals TimeoutStopSec in picket.service. */
+/** The time for stopping the remaining services after the last guest has left. It equals TimeoutStopSec in picket.service. */
 const STOP_TIMEOUT_MS = 15 * 60_000;
 /** The number of systemd restarts that indicates a persistent problem. */
 const OFTEN = 3;
@@ -279,12 +279,14 @@ function startHousekeeping({ clock, notify }: Host, node: Node): void {
   });
 }
 
-/** Keeps systemd from killing the daemon while guests migrate off this node. A stalled migration is canceled. */
+/** Keeps systemd from killing the daemon while guests migrate or stop. A stalled migration is canceled. */
 function extendStopTimeout({ clock, notify }: Host, node: Node): () => void {
   const extend = (): void => {
     const { services, node: name } = node.status();
-    if (services.some(({ owner, state, frozen }) => owner === name && state === 'migrating' && !frozen))
-      notify.extendTimeout(STOP_TIMEOUT_MS);
+    const isMigrating = services.some(
+      ({ owner, state, frozen }) => owner === name && state === 'migrating' && !frozen,
+    );
+    if (isMigrating || node.guests.lifecycle.isStopping()) notify.extendTimeout(STOP_TIMEOUT_MS);
     cancel = clock.after(STATUS_MS, extend);
   };
   let cancel = clock.after(STATUS_MS, extend);

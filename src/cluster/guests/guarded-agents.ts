@@ -14,6 +14,10 @@ export interface GuestLifecycle {
   migrate(operation: Operation, run: Run): Promise<OperationResult>;
   /** Admits an incoming live migration for as long as the ledger records it. */
   prepare(operation: Operation, run: Run): Promise<OperationResult>;
+  /** Sets `memory` to the guest's last measured size, on which its default timeouts depend. */
+  withSize(operation: Operation): Operation;
+  /** Whether a guest's stop is in progress and within its timeout. Retries are ignored, because they can continue forever. */
+  isStopping(): boolean;
 }
 
 /** Without `guestsDirectory` (on a simulated node) nothing is stored, so the agents are returned unchanged. */
@@ -36,10 +40,12 @@ export function guardGuests(
 
 function guard(agent: Agent, lifecycle: () => GuestLifecycle): Agent {
   const { migration } = agent;
+  const sized = (operation: Operation): Operation => lifecycle().withSize(operation);
   return {
     ...agent,
-    start: (operation) => lifecycle().start(operation, (given) => agent.start(given)),
-    stop: (operation) => lifecycle().stop(operation, (given) => agent.stop(given)),
+    start: (operation) => lifecycle().start(operation, (given) => agent.start(sized(given))),
+    stop: (operation) => lifecycle().stop(operation, (given) => agent.stop(sized(given))),
+    timingOf: async (operation, op) => agent.timingOf?.(sized(operation), op) ?? agent.timing,
     ...(migration !== undefined && {
       migration: {
         ...migration,

@@ -32,6 +32,8 @@ export interface GuestLifecycleDeps {
   readonly notes: GuestNotes;
   /** The cluster's definition of a guest, if there is one. Never rejects. */
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
+  /** The last measured size of a guest, if there is one. */
+  readonly memoryMiB: (guest: string) => number | undefined;
   readonly synchronizer: Pick<Synchronizer, 'sync' | 'exclusive'>;
   readonly peers: Pick<Peers, 'collect'>;
   /** Returns the name of another member whose libvirt runs the guest, if any responds that it does. Never rejects. */
@@ -62,6 +64,8 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
   const { clock } = ports;
   /** The guests that the hook admits for an incoming live migration. */
   const incoming = new Set<string>();
+  /** The deadlines of the stops in progress, by guest. A failed stop keeps an expired entry. */
+  const stopDeadlines = new Map<string, Millis>();
 
   async function update({ resource: { name }, service, cancel }: Operation): Promise<SyncResult> {
     const lastOwner = serviceEntry(deps.ledger(), service)?.lastOwner ?? 0;
@@ -124,6 +128,7 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     async start(operation, run) {
       const { name } = operation.resource;
       const began = clock.now();
+      stopDeadlines.delete(name);
       await notes.admit(name, 'start');
       try {
         // If the guest is the only resource of its service, the coordinator has probed for it
@@ -142,8 +147,10 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
       const { name } = operation.resource;
       // The disks in use must be recorded now, because libvirt no longer reports them once the guest is off.
       void synchronizer.sync(name, 'flush');
-      const result = await run(operation);
+      if (!stopDeadlines.has(name)) stopDeadlines.set(name, clock.now() + operation.timeout);
+      const result = await run(operation).finally(() => stopDeadlines.set(name, -Infinity));
       if (!result.ok) return result;
+      stopDeadlines.delete(name);
       await waitAtMost(clock, FLUSH_WAIT, synchronizer.sync(name, 'flush'));
       return result;
     },
@@ -168,8 +175,13 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
       const stored = parseDomain((await deps.storedDefinition(resource.name)) ?? '');
       if (stored === undefined) return run(operation);
       const memory = stored.hugePages ? '' : String(Math.ceil(stored.memoryKiB / 1024));
-      return run({ ...operation, resource: { ...resource, attributes: { ...resource.attributes, memory } } });
+      return run(withMemory(operation, memory));
     },
+    withSize(operation) {
+      const size = deps.memoryMiB(operation.resource.name);
+      return size === undefined ? operation : withMemory(operation, String(size));
+    },
+    isStopping: () => [...stopDeadlines.values()].some((deadline) => clock.now() < deadline),
     follow() {
       void notes.managed(deps.config());
       const guests = guestsOf(deps.config());
@@ -181,6 +193,10 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
       }
     },
   };
+}
+
+function withMemory({ resource, ...operation }: Operation, memory: string): Operation {
+  return { ...operation, resource: { ...resource, attributes: { ...resource.attributes, memory } } };
 }
 
 function refused(reason: string): OperationResult {

@@ -153,10 +153,12 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     const record = guestRecord(ledger(), guest);
     return record && store.obtain(record.digest);
   };
+  const sizes = new Map<string, number>();
   const meter = createMemoryMeter({
     ports,
     stored: storedDefinition,
     live: (guest) => liveXml.get(guest),
+    foundSize: (guest, memoryMiB) => sizes.set(guest, memoryMiB),
     foundUnmanaged(found) {
       unmanagedXml = found;
     },
@@ -210,6 +212,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     notes,
     storedDefinition,
+    memoryMiB: (guest) => sizes.get(guest),
     synchronizer,
     peers,
     runsOn: async (guest) => (await askOthers(guest, START_TIMEOUT)).find(({ runs }) => runs)?.node,

@@ -18,6 +18,8 @@ export interface MemoryMeterDeps {
   readonly stored: (guest: string) => Promise<string | undefined>;
   /** The XML of a managed guest that is running here. */
   readonly live: (guest: string) => string | undefined;
+  /** Receives the size of each managed guest. */
+  readonly foundSize?: (guest: string, memoryMiB: number) => void;
   /** Receives the XML of the unmanaged guests that are running here, by name. */
   readonly foundUnmanaged?: (guests: ReadonlyMap<string, string>) => void;
 }
@@ -34,7 +36,13 @@ function reserveMiB(totalMiB: number): number {
   return Math.min(totalMiB / 4, 512 + totalMiB / 32);
 }
 
-export function createMemoryMeter({ ports, stored, live, foundUnmanaged }: MemoryMeterDeps): MeasureMemory {
+export function createMemoryMeter({
+  ports,
+  stored,
+  live,
+  foundSize,
+  foundUnmanaged,
+}: MemoryMeterDeps): MeasureMemory {
   /** The sizes from the previous measurement, by XML, so that an idle node parses nothing. */
   let parsed = new Map<string, Size | undefined>();
   let previous = parsed;
@@ -66,7 +74,9 @@ export function createMemoryMeter({ ports, stored, live, foundUnmanaged }: Memor
     const next = (await definedSize(guest)) ?? configured;
     // A running guest keeps its size until it is restarted with a smaller definition.
     const current = sizeOf(live(name));
-    return current !== undefined && current.memoryKiB > next.memoryKiB ? current : next;
+    const size = current !== undefined && current.memoryKiB > next.memoryKiB ? current : next;
+    foundSize?.(name, mebibytes([size]));
+    return size;
   }
 
   async function unmanagedSizes(guests: ReadonlyMap<string, KeptGuest>): Promise<readonly Size[]> {

@@ -153,14 +153,18 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     };
   }
 
-  async function timing(service: string, resource: ResourceConfig): Promise<AgentTiming> {
+  async function timing(
+    service: string,
+    resource: ResourceConfig,
+    op?: 'start' | 'stop',
+  ): Promise<AgentTiming> {
     const agent = deps.registry.find(resource.type);
     if (agent === undefined) return { startTimeout: 0, stopTimeout: 0, monitors: [] };
-    return effectiveTiming(await ownTiming(agent, service, resource), resource.actions);
+    const request = agent.timingOf?.(operation(service, resource, OVERDUE_MS, never), op);
+    return effectiveTiming(await ownTiming(agent, request), resource.actions);
   }
 
-  async function ownTiming(agent: Agent, service: string, resource: ResourceConfig): Promise<AgentTiming> {
-    const request = agent.timingOf?.(operation(service, resource, OVERDUE_MS, never));
+  async function ownTiming(agent: Agent, request: Promise<AgentTiming> | undefined): Promise<AgentTiming> {
     if (request === undefined) return agent.timing;
     return within(clock, OVERDUE_MS, request, () => agent.timing).catch(() => agent.timing);
   }
@@ -230,7 +234,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
     run: async (op, resource, work) => {
       const agent = deps.registry.find(resource.type);
       if (agent === undefined) return failure(noAgent(resource), false);
-      const { startTimeout, stopTimeout } = await timing(work.service, resource);
+      const { startTimeout, stopTimeout } = await timing(work.service, resource, op);
       const timeout = op === 'start' ? startTimeout : stopTimeout;
       const result = await perform(resource, work, timeout, (marked) => agent[op](marked));
       untouched[op === 'start' ? 'started' : 'stopped'](work.service, resource.id, result);

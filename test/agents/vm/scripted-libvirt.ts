@@ -9,10 +9,14 @@ import { SILENT } from '#test/host/silent-log.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
 
 /**
- * Standard output, an error, or a timeout (`late`). `code` is libvirt's error number, which only the local libvirt
- * reports.
+ * Standard output, an error, a timeout (`late`), or a slow success (`takes`). `code` is libvirt's error number, which
+ * only the local libvirt reports.
  */
-export type Reply = string | { readonly error: string; readonly code?: number } | { readonly late: true };
+export type Reply =
+  | string
+  | { readonly error: string; readonly code?: number }
+  | { readonly late: true }
+  | { readonly takes: Millis };
 
 /** Replies by virsh command or program. Each is used once, and the last repeats. Functions run at call time. */
 export type Script = Readonly<Record<string, readonly (Reply | ((now: Millis, line: string) => Reply))[]>>;
@@ -22,6 +26,11 @@ export const SILENCE = { error: 'failed to connect to the hypervisor' } as const
 
 /** The duration of one virsh call. */
 const CALL_MS = 20;
+
+function durationOf(reply: Reply, timeout: Millis): Millis {
+  if (typeof reply === 'string' || 'error' in reply) return CALL_MS;
+  return 'takes' in reply ? Math.min(reply.takes, timeout) : timeout;
+}
 
 export interface ScriptedLibvirt {
   readonly agent: ReturnType<typeof createVmAgent>;
@@ -60,11 +69,12 @@ export function scriptLibvirt(
     const answers = left.get(verb) ?? [''];
     const next = (answers.length > 1 ? answers.shift() : answers[0]) ?? '';
     const answer = typeof next === 'function' ? next(timeline.now, line) : next;
-    const isLate = typeof answer === 'object' && 'late' in answer;
-    await pause(clock, isLate ? timeout : CALL_MS, cancel);
+    await pause(clock, durationOf(answer, timeout), cancel);
     if (cancel?.aborted === true) return { kind: 'cancelled', stdout: '', stderr: '' };
     if (typeof answer === 'string') return { kind: 'exited', code: 0, stdout: answer, stderr: '' };
-    if ('late' in answer) return { kind: 'timed-out', stdout: '', stderr: '' };
+    if ('takes' in answer && answer.takes < timeout)
+      return { kind: 'exited', code: 0, stdout: '', stderr: '' };
+    if (!('error' in answer)) return { kind: 'timed-out', stdout: '', stderr: '' };
     const refused = { kind: 'exited', code: 1, stdout: '', stderr: `error: ${answer.error}\n` } as const;
     return answer.code === undefined ? refused : { ...refused, refusal: answer.code };
   }

@@ -1,6 +1,7 @@
 /** The checks before a guest starts: a guest that is running in libvirt on another node is not started. */
 import { expect, test } from 'vitest';
-import type { Operation } from '#src/agents/agent.ts';
+import type { Operation, OperationResult } from '#src/agents/agent.ts';
+import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestLifecycle } from '#src/cluster/guests/lifecycle.ts';
 import { virshPorts } from '#test/libvirt/ports.ts';
@@ -27,6 +28,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
     synchronizer: { sync: async () => ({ outdated, problems: [] }), exclusive: async () => undefined },
     peers: { collect: async () => unrecorded },
     storedDefinition: async () => undefined,
+    memoryMiB: () => undefined,
     runsOn: async () => there,
     ports: {
       ...virshPorts(async () => ({ kind: 'exited', code: 0, stdout: '<domain/>', stderr: '' }) as never),
@@ -90,4 +92,39 @@ test.each([
     return { ok: true };
   });
   expect(seen).toEqual([{ memory }]);
+});
+
+test('the timeouts of a guest follow its measured size', async () => {
+  const lifecycle = createGuestLifecycle({ memoryMiB: () => 65_536, ports: {} } as never);
+  const agent = createVmAgent();
+  const agents = guardGuests(
+    { agents: { types: ['vm'], find: () => agent }, guestsDirectory: '/guests' },
+    () => lifecycle,
+  );
+  expect(await agents.find('vm')?.timingOf?.(START, 'start')).toMatchObject({
+    startTimeout: 428_000,
+    stopTimeout: 293_000,
+  });
+});
+
+test("a stop postpones systemd's timeout, unless it is overdue or a retry", async () => {
+  let now = 0;
+  const lifecycle = createGuestLifecycle({
+    synchronizer: { sync: async () => {} },
+    ports: { clock: { now: () => now, after: () => () => {} } },
+  } as never);
+  const seen: boolean[] = [];
+  const stop = (takes: number, result: OperationResult) =>
+    lifecycle.stop({ ...START, timeout: 1_000 }, async () => {
+      now += takes;
+      seen.push(lifecycle.isStopping());
+      return result;
+    });
+  await stop(999, { ok: true });
+  await stop(1_000, { ok: true });
+  await stop(1, { ok: false, reason: 'no_kill', timedOut: false });
+  expect(lifecycle.isStopping()).toBe(false);
+  await stop(1, { ok: true });
+  await stop(1, { ok: true });
+  expect(seen).toEqual([true, false, true, false, true]);
 });
