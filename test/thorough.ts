@@ -70,6 +70,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guests-recovery',
   'guests-released',
   'guests-source-dies',
+  'guests-stalled-migration',
   'guests-target-dies',
   'at-3am-lost',
   'installation',

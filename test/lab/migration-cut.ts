@@ -37,14 +37,26 @@ export interface MigrationCut {
 }
 
 /** Arms the cut of lan0 for the next migration between n1 and n2, in either direction. */
-export async function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<MigrationCut> {
+export function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<MigrationCut> {
+  return filter(
+    lab,
+    `iifname { "lan0n1", "lan0n2" } ether type @cut drop
+    iifname { "lan0n1", "lan0n2" } ${PHASES[phase]} add @cut { ether type } ${phase === 'confirm' ? 'accept' : 'drop'}`,
+  );
+}
+
+/** Drops only the large packets of the memory stream, on every network. Resolves with the function that ends the fault. */
+export async function dropMigrationData(lab: Lab): Promise<MigrationCut['heal']> {
+  return (await filter(lab, `${PHASES.memory} drop`)).heal;
+}
+
+async function filter(lab: Lab, rules: string): Promise<MigrationCut> {
   const nft = ['ip', 'netns', 'exec', `${await readFile(`${lab.directory}/prefix`, 'utf8')}sw`, 'nft'];
   const input = `table bridge migration {
   set cut { type ether_type; flags dynamic; size 4; }
   chain forward {
     type filter hook forward priority 0; policy accept;
-    iifname { "lan0n1", "lan0n2" } ether type @cut drop
-    iifname { "lan0n1", "lan0n2" } ${PHASES[phase]} add @cut { ether type } ${phase === 'confirm' ? 'accept' : 'drop'}
+    ${rules}
   }
 }
 `;
