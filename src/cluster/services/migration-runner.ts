@@ -96,7 +96,7 @@ interface Attempt {
 }
 
 const TAKEN_OVER: Attempt = {
-  reason: 'the coordinator changed during the migration',
+  reason: 'the membership changed during the migration',
   begun: true,
   blameless: true,
 };
