@@ -7,30 +7,49 @@ import type { MigrationEstimate } from '#src/api/types/status.ts';
 import { concurrentMigrations } from '#src/config/migration-limits.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { ASSUMED_LINK } from '#src/preflight/guests/link-budget.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 
-/** `memory` has the figures of the source. `percentDone` returns the progress of a migration that has begun. */
+export interface Progress {
+  readonly percent: number;
+  readonly elapsed: Millis;
+}
+
+/** Before this, the setup of a migration dominates its rate. */
+const MEASURABLE_MS: Millis = 5_000;
+
+/** `memory` has the figures of the source. `progressOf` applies to a migration that has begun. */
 export function estimateMigrations(
   { maxParallel }: Pick<ClusterConfig, 'maxParallel'>,
   guests: readonly ServiceConfig[],
   memory: NodeMemory | undefined,
-  percentDone: (service: string) => number = () => 0,
+  progressOf: (service: string) => Progress | undefined = () => undefined,
 ): MigrationEstimate | undefined {
-  const transfers = guests.map((guest) => ({
-    mib: (memory?.needs[guest.id] ?? 0) * (1 - percentDone(guest.id) / 100),
-    limit: Number(startOrder(guest).at(-1)?.attributes['migrate_bandwidth']) || Infinity,
-  }));
+  const transfers = guests.map((guest) => {
+    const { percent = 0, elapsed = 0 } = progressOf(guest.id) ?? {};
+    const size = memory?.needs[guest.id] ?? 0;
+    const done = (size * percent) / 100;
+    const limit = Number(startOrder(guest).at(-1)?.attributes['migrate_bandwidth']) || Infinity;
+    const isMeasurable = done > 0 && elapsed >= MEASURABLE_MS && limit === Infinity;
+    return { mib: size - done, limit, rates: isMeasurable ? [(done * 1_000) / elapsed] : [] };
+  });
   const total = sum(transfers.map(({ mib }) => mib));
   if (total <= 0) return undefined;
-  const onLink = total / (memory?.migrationMiBps ?? ASSUMED_LINK.budget);
+  const slots = Math.min(concurrentMigrations(maxParallel), guests.length);
+  // A switch, a tunnel or the CPU can be slower than the network card.
+  const rates = transfers.flatMap((transfer) => transfer.rates);
+  const measured = rates.length > 0 ? (sum(rates) / rates.length) * slots : Infinity;
+  const budget = memory?.migrationMiBps ?? ASSUMED_LINK.budget;
+  const onLink = total / Math.min(budget, measured);
   const limited = transfers.map(({ mib, limit }) => mib / limit);
-  const seconds = Math.max(onLink, ...limited, sum(limited) / concurrentMigrations(maxParallel));
+  const seconds = Math.max(onLink, ...limited, sum(limited) / slots);
   return {
     duration: Math.ceil(seconds) * 1_000,
     memoryMiB: Math.ceil(total),
     bandwidthMiBps: Math.round(total / seconds),
-    ...(memory?.migrationMiBps === undefined && { assumedLinkMbps: ASSUMED_LINK.megabits }),
+    ...(memory?.migrationMiBps === undefined &&
+      budget <= measured && { assumedLinkMbps: ASSUMED_LINK.megabits }),
   };
 }
 

@@ -13,6 +13,8 @@ import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 export interface DrainEstimateInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
+  /** Wall-clock ms. */
+  readonly now: Millis;
   /** The services that remain on a node in standby; undefined except on the coordinator. */
   readonly left?: ((node: NodeId) => Left) | undefined;
   /** The progress of a migration that began at `since` (wall-clock ms); undefined while it is unknown. */
@@ -21,7 +23,7 @@ export interface DrainEstimateInput {
 }
 
 export function drainEstimate(
-  { config, ledger, left, progress, canMigrate }: DrainEstimateInput,
+  { config, ledger, now, left, progress, canMigrate }: DrainEstimateInput,
   node: NodeId,
 ): MigrationEstimate | undefined {
   const memory = standbyDirective(ledger, node) && memoryOf(ledger, node);
@@ -36,6 +38,8 @@ export function drainEstimate(
   });
   return estimateMigrations(config, guests, memory, (id) => {
     const migration = serviceEntry(ledger, id)?.migration;
-    return (migration && progress?.(id, migration.since)?.percent) ?? 0;
+    return (
+      migration && { percent: progress?.(id, migration.since)?.percent ?? 0, elapsed: now - migration.since }
+    );
   });
 }

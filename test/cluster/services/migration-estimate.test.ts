@@ -24,6 +24,8 @@ test.each([
     'about 100 s (39.1 GiB at 400 MiB/s)',
   ],
   ['migrations in progress', 1_000, ['', ''], 75, 'about 5 s (4.9 GiB at 1000 MiB/s)'],
+  ['a link that is slower than its card', 1_000, ['', ''], 5, 'about 3 min (18.6 GiB at 100 MiB/s)'],
+  ['an unknown link that is slow', undefined, ['', ''], 1, 'about 16 min (19.3 GiB at 20 MiB/s)'],
 ])('the estimate for %s', (_, migrationMiBps, limits, percent, text) => {
   const planned = limits.map((limit, index) => guest(`g${index}`, { migrate_bandwidth: limit }));
   const { services } = createWorld(1, { nodes: 2, services: planned }).config;
@@ -32,7 +34,7 @@ test.each([
     { maxParallel: 8 },
     services,
     { needs, ...(migrationMiBps && { migrationMiBps }) },
-    () => percent,
+    () => ({ percent, elapsed: 10_000 }),
   );
   expect(estimate && estimateText(estimate)).toBe(text);
 });
