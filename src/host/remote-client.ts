@@ -9,6 +9,7 @@ import {
   type RemoteHost,
   type RemoteReply,
   type RemoteRequest,
+  type RunOptions,
 } from './remote-port.ts';
 import { whenEnded } from './shell.ts';
 
@@ -22,7 +23,10 @@ export interface RemoteConnection extends RemoteHost {
 /** Resolves when the helper is ready. If the program exits, the code of the HostError is its exit code. */
 export async function openRemoteHost({ file, args, env }: Program): Promise<RemoteConnection> {
   const child = spawn(file, [...args], { env: { ...env }, stdio: 'pipe' });
-  const pending = new Map<number, PromiseWithResolvers<unknown>>();
+  const pending = new Map<
+    number,
+    PromiseWithResolvers<unknown> & { readonly onProgress: RunOptions['onProgress'] }
+  >();
   const keepalive = setInterval(() => child.stdin.write('\n'), KEEPALIVE_MS);
   let gone: HostError | undefined;
   let lastId = 0;
@@ -36,10 +40,14 @@ export async function openRemoteHost({ file, args, env }: Program): Promise<Remo
     child.unref();
   }
 
-  async function response(id: number, timeout: Millis | undefined): Promise<unknown> {
+  async function response(
+    id: number,
+    timeout: Millis | undefined,
+    onProgress?: RunOptions['onProgress'],
+  ): Promise<unknown> {
     if (gone !== undefined) throw gone;
     const result = Promise.withResolvers<unknown>();
-    pending.set(id, result);
+    pending.set(id, { ...result, onProgress });
     const timer =
       timeout &&
       setTimeout(() => end(new HostError('ETIMEDOUT', `timed out after ${timeout / 1_000} s`)), timeout);
@@ -49,10 +57,10 @@ export async function openRemoteHost({ file, args, env }: Program): Promise<Remo
     });
   }
 
-  function send(request: RemoteRequest): Promise<unknown> {
+  function send(request: RemoteRequest, onProgress?: RunOptions['onProgress']): Promise<unknown> {
     const id = ++lastId;
     child.stdin.write(`${JSON.stringify({ id, ...request })}\n`);
-    return response(id, request.action === 'run' ? request.timeout : REPLY_MS);
+    return response(id, request.action === 'run' ? request.timeout : REPLY_MS, onProgress);
   }
 
   whenEnded(child, ({ code, message }) => end(new HostError(String(child.exitCode ?? code), message)));
@@ -60,13 +68,18 @@ export async function openRemoteHost({ file, args, env }: Program): Promise<Remo
     // Other lines come from a login script.
     const reply = parseJson<RemoteReply | null>(line);
     const result = reply && pending.get(reply.id);
-    if (reply?.error === undefined) result?.resolve(reply?.value);
+    if (reply?.progress !== undefined) result?.onProgress?.(reply.progress);
+    else if (reply?.error === undefined) result?.resolve(reply?.value);
     else result?.reject(new HostError('EIO', reply.error));
   });
   await response(0, REPLY_MS);
   const base64 = (data: Uint8Array): string => Buffer.from(data).toString('base64');
   return {
-    run: async (argv, options) => (await send({ action: 'run', argv, ...options })) as Exit,
+    run: async (argv, { onProgress, ...options }) =>
+      (await send(
+        { action: 'run', argv, ...options, reportsProgress: onProgress !== undefined },
+        onProgress,
+      )) as Exit,
     async read(path, offset) {
       const data = await send({ action: 'read', path, offset });
       return typeof data === 'string' ? Buffer.from(data, 'base64') : undefined;

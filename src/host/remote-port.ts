@@ -15,6 +15,8 @@ export interface RunOptions {
   readonly input?: string;
   /** A program without a timeout is terminated when the connection is lost. Any other program is allowed to finish. */
   readonly timeout?: Millis;
+  /** Receives each line of the standard output while the program runs. A carriage return also ends a line. */
+  readonly onProgress?: (line: string) => void;
 }
 
 export interface Exit {
@@ -29,7 +31,10 @@ export const CHUNK_BYTES: number = 4 << 20;
 
 /** Each message is a line of JSON, with file contents in base64. An empty line is a keepalive. */
 export type RemoteRequest =
-  | ({ readonly action: 'run'; readonly argv: readonly string[] } & RunOptions)
+  | ({ readonly action: 'run'; readonly argv: readonly string[]; readonly reportsProgress: boolean } & Omit<
+      RunOptions,
+      'onProgress'
+    >)
   | { readonly action: 'read'; readonly path: string; readonly offset: number }
   | { readonly action: 'write'; readonly path: string; readonly data: string; readonly mode: number }
   | { readonly action: 'append'; readonly path: string; readonly data: string };
@@ -39,6 +44,8 @@ export interface RemoteReply {
   readonly id: number;
   readonly value?: unknown;
   readonly error?: string;
+  /** A line for `onProgress`. The final reply follows later. */
+  readonly progress?: string;
 }
 
 export const KEEPALIVE_MS: Millis = 10_000;

@@ -32,8 +32,11 @@ export async function serveRemoteHost(): Promise<void> {
   process.stdout.removeAllListeners('error').on('error', () => lines.close());
   for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, () => lines.close());
 
-  async function execute(request: RemoteRequest): Promise<unknown> {
-    if (request.action === 'run') return run(request.argv, request, gone.signal);
+  async function execute(request: RemoteRequest & { readonly id: number }): Promise<unknown> {
+    if (request.action === 'run') {
+      const onProgress = (progress: string): void => reply({ id: request.id, progress });
+      return run(request.argv, request.reportsProgress ? { ...request, onProgress } : request, gone.signal);
+    }
     if (request.action === 'read') return read(request.path, request.offset);
     const data = Buffer.from(request.data, 'base64');
     if (request.action === 'append') return files.append(request.path, data, { sync: true });
@@ -60,10 +63,10 @@ export async function serveRemoteHost(): Promise<void> {
 
 async function run(
   [file = '', ...args]: readonly string[],
-  { input = '', timeout }: RunOptions,
+  { input = '', timeout, onProgress }: RunOptions,
   gone: AbortSignal,
 ): Promise<Exit> {
-  const { exitCode, code, signal, stdout, stderr } = await execa(file, args, {
+  const child = execa(file, args, {
     input,
     env: { PATH: USUAL_PATH, LC_ALL: 'C', HOME: '/root' },
     extendEnv: false,
@@ -74,6 +77,8 @@ async function run(
     forceKillAfterDelay: false,
     ...(timeout === undefined ? { cancelSignal: gone } : { timeout }),
   });
+  if (onProgress !== undefined) createInterface({ input: child.stdout }).on('line', onProgress);
+  const { exitCode, code, signal, stdout, stderr } = await child;
   if (code === 'ENOENT') return { code: NOT_FOUND, stdout: '', stderr: '' };
   return exitCode === undefined
     ? { code: -1, stdout: '', stderr: `terminated by ${signal ?? code}` }

@@ -155,6 +155,15 @@ const CASES: readonly Case[] = [
     command: diskAttach('spare', 'web'),
     contents: { spare: ['data of spare', 'data of spare'] },
   },
+  ...Object.entries({ 'RAID 1': { segmentType: 'raid1' }, 'DRBD 9': { drbdVersion: 9 } }).map(
+    ([name, settings]) => ({
+      name: `disk grow (${name})`,
+      design: 'drbd' as const,
+      prepare: (world: World) => void Object.assign(world, settings),
+      command: diskGrow('web', '3G'),
+      contents: { web: ['data of web', 'data of web'] },
+    }),
+  ),
   { name: 'guest cdrom', design: 'drbd', command: guestCdrom('web', '/root/installer.iso'), contents: {} },
   { name: 'guest cdrom --eject', design: 'drbd', command: guestCdrom('web'), contents: {} },
   {

@@ -8,12 +8,13 @@ import type { Survey } from '#src/apps/storage/designs/design.ts';
 import { imageCopy } from '#src/apps/storage/guest-media.ts';
 import { firmwareOfDisk, firmwareOfImage } from '#src/apps/storage/images/firmware.ts';
 import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
+import { createClock } from '#src/host/clock.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';
 
 const cwd = mkdtempSync(`${tmpdir()}/picket-images-`);
 const image = `${cwd}/image`;
-const survey = { local: realNode('n1'), guests: [] } as Partial<Survey> as Survey;
+const survey = { local: realNode('n1'), guests: [], clock: createClock() } as Partial<Survey> as Survey;
 const shell = (script: string) => must(['sh', '-ec', script], { cwd });
 const plan = (imageCheck?: boolean) => imageCopy(survey, image, 20 * 2 ** 30, imageCheck);
 

@@ -24,6 +24,8 @@ test.each<[string, (world: World) => void, string]>([
   ['a linear volume', () => {}, '+5G'],
   ['a volume whose previous and new metadata overlap', () => {}, '+1M'],
   ['a RAID volume', (world) => Object.assign(world, { segmentType: 'raid1' }), '+1G'],
+  ['a thin volume', (world) => Object.assign(world, { segmentType: 'thin' }), '+1G'],
+  ['a volume of DRBD 9', (world) => Object.assign(world, { drbdVersion: 9 }), '+1G'],
   [
     'a volume that an operator has extended',
     (world) => {
@@ -52,6 +54,25 @@ test('a guest that has migrated during the zeroing is resized on its new node', 
   }
   expect(await run(world, diskGrow('web', '3G'), { observe })).toMatchObject({ ok: true });
   expect(target.running.get('web')).toBeGreaterThanOrEqual(3 * GIB);
+});
+
+test('DRBD 9 resyncs only one block', async () => {
+  const world: World = { ...(await populatedWorld()), drbdVersion: 9 };
+  const size = connectedReplicas(world, 'web')[0]?.metadata.size ?? 0;
+  const { changes } = await succeed(world, diskGrow('web', '9G'));
+  expect(changes.filter((line) => / resize (?!.*--assume-clean)/.test(line))).toEqual([
+    expect.stringContaining(`--size=${(size + 4096) / 512}s`),
+  ]);
+  expect(world.hosts[0].running.get('web')).toBeGreaterThanOrEqual(9 * GIB);
+});
+
+test('a shared volume is extended on the node to which it has moved during the zeroing', async () => {
+  const world = await populatedWorld('clvm');
+  const volume = volumeAt(world, world.hosts[0], 'shared/web');
+  const observe = (): void => void Object.assign(volume, { activeOn: ['node2'] });
+  const { changes } = await run(world, diskGrow('web', '3G'), { observe });
+  expect(changes).toContainEqual(expect.stringContaining('node2: lvm lvextend'));
+  expect(volume).toMatchObject({ size: 3 * GIB, stale: [] });
 });
 
 test('nothing is zeroed once DRBD has grown automatically', async () => {

@@ -128,8 +128,10 @@ export function copiesOf({ hosts, sharedGroup, sharedFiles }: World, name: strin
   ].filter((one) => one !== undefined);
 }
 
-/** What a guest could read from a DRBD disk without having written it. */
+/** What a guest could read from a volume without having written it. */
 export function exposedIn(world: World, name: string): readonly string[] {
+  const shared = world.sharedGroup?.volumes.get(name);
+  if (shared !== undefined) return (shared.stale ?? []).map(({ kind }) => kind);
   return world.hosts.flatMap(({ groups }) => {
     const { stale = [], metadata } = groups.get('vg0')?.volumes.get(name) ?? {};
     const size = metadata?.disk === 'UpToDate' ? metadata.size : 0;

@@ -1,18 +1,22 @@
 /** The plans of the storage commands on the kernel's DRBD, without a daemon. Each test continues from the previous one. */
-import { readFile, writeFile } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { basename } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
 import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
-import { type Cluster, createNode } from '#src/apps/storage/node.ts';
+import { type Cluster, createNode, fail } from '#src/apps/storage/node.ts';
 import { physicalDisksOf } from '#src/apps/storage/physical-disks.ts';
 import { execute, type Plan } from '#src/apps/storage/plan.ts';
+import { readLvm } from '#src/apps/storage/tools/lvm.ts';
+import { planExtension } from '#src/apps/storage/zeroed-extents.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
 import { must } from '#test/lab/run.ts';
 import { clusterXml, read } from '#test/whatif/support.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';
+import { moduleFiles, obtainKernel } from './image/debian.ts';
 import { createVmLab, type VmLab } from './lab.ts';
 import { cable } from './network.ts';
 
@@ -217,4 +221,60 @@ test('a copy that is detached between the extension and the resize returns witho
 test('the speed of the link and the serial number of the disk are detected', async () => {
   expect(await shell(lab, 'n2', 'drbdsetup show data')).toMatch(/c-max-rate\s+24576k/);
   expect(await physicalDisksOf(cluster.local, '/dev/big/huge')).toEqual(['serial number sparse']);
+});
+
+describe('the extension of a volume reads as zeros', () => {
+  beforeAll(async () => {
+    const files = await moduleFiles(await obtainKernel(), [
+      'dm-raid',
+      'raid0',
+      'raid1',
+      'raid10',
+      'dm-cache-smq',
+      'dm-integrity',
+    ]);
+    for (const [index, file] of files.entries())
+      await cp(file, `${lab.shared}/dm/${100 + index}-${basename(file)}`);
+    await shell(
+      lab,
+      'n1',
+      `for module in /shared/dm/*; do insmod $module || true; done; mkdir /run/disks; mount -t tmpfs none /run/disks
+      for i in 1 2 3 4; do truncate -s 40M /run/disks/$i; losetup /dev/loop$i /run/disks/$i; done`,
+    );
+  });
+
+  test.each([
+    '--stripes 3',
+    '--type raid1',
+    '--type raid1 --raidintegrity y',
+    '--type raid5 --stripes 2',
+    '--type raid10 --stripes 2',
+    '--type cache --cachedevice /dev/loop4 --cachesize 16M',
+  ])('%s', async (layout) => {
+    await shell(
+      lab,
+      'n1',
+      `vgremove --yes --force mixed || true; yes OLD-GUEST | head -c 40M | tee /dev/loop[1-4] >/dev/null; sync
+      vgcreate --yes -s 1M mixed /dev/loop[1-4]; lvcreate --yes --name data --size 6M ${layout} mixed
+      while lvs --noheadings -o raid_sync_action mixed/data | grep -qE 'resync|recover'; do sleep 1; done`,
+    );
+    const node = {
+      ...cluster.local,
+      ...(await readLvm(cluster.local)),
+      drbdVersion: undefined,
+      definitions: [],
+      resources: [],
+    };
+    const volume = node.volumes.find(({ id }) => id === 'mixed/data') ?? fail('the volume is missing');
+    const { zero, extend } = await planExtension(cluster.clock, node, volume, volume.size + 7 * MIB);
+    await zero?.(log);
+    await extend();
+    const added = await shell(
+      lab,
+      'n1',
+      `dd if=/dev/mixed/data of=/run/added bs=1M iflag=direct,skip_bytes skip=${volume.size}; stat -c %s /run/added`,
+    );
+    expect(Number(added)).toBeGreaterThanOrEqual(7 * MIB);
+    await shell(lab, 'n1', `cmp -n ${Number(added)} /run/added /dev/zero`);
+  });
 });

@@ -80,6 +80,31 @@ export function defineStorageScenarios(
     expect(drives).toContain('cdrom-rescue');
   }
 
+  /** Runs a script on the guest's node, with the path of its first disk in `$disk`. */
+  async function withDisk(script: string): Promise<string> {
+    return run(
+      `disk=$(virsh domblklist web0 | awk '$1 == "vda" { print $2 }'); ${script}`,
+      await ownerOf('web0'),
+    );
+  }
+
+  /** Leaves data in all of the free space, as removed disks would. */
+  async function soilFreeSpace(): Promise<void> {
+    const fill = (path: string): string =>
+      `yes OLD-GUEST | dd of=${path} bs=1M iflag=fullblock oflag=direct 2>&1 | grep 'No space left'`;
+    const inGroup = (group: string): string =>
+      `lvcreate --yes --name old --extents 100%FREE ${group}; ${fill(`/dev/${group}/old`)}; lvremove --yes ${group}/old`;
+    if (design === 'gfs2') await run(`${fill('/images/old')}; rm /images/old; sync`);
+    else if (design === 'clvm') await withDisk(`group=$(echo $disk | cut -d/ -f3); ${inGroup('$group')}`);
+    else await Promise.all(lab.nodes.map((node) => run(inGroup('vg0'), node)));
+  }
+
+  function expectZeros(start: number, end: number): Promise<string> {
+    return withDisk(
+      `dd if=$disk bs=1M iflag=direct,skip_bytes skip=${start} | cmp -n ${end - start} - /dev/zero`,
+    );
+  }
+
   test('four commands take two bare hosts to a guest that migrates', async () => {
     await initCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
@@ -92,20 +117,24 @@ export function defineStorageScenarios(
     expect(await fixture.boots('web0')).toBe(1);
   });
 
-  test('the disk grows while the guest runs, and the guest migrates with its new size', async () => {
+  test('the disk grows by zeros while the guest runs, and the guest migrates with its new size', async () => {
+    const previous = await capacityOf('web0');
+    await soilFreeSpace();
     await execute(lab, 'picket disk grow web0 64M --yes');
     const capacity = await capacityOf('web0');
     expect(capacity).toBeGreaterThanOrEqual(64 * MIB);
+    await expectZeros(previous, capacity);
     await inSync();
     await run('picket migrate web0');
     await nextTick(lab, 'web0');
     expect(await capacityOf('web0')).toBe(capacity);
+    await expectZeros(previous, capacity);
     expect(await boots('web0')).toBe(1);
   });
 
   test('the running guest gets a second disk and a CD, and migrates with both', async () => {
     await execute(lab, 'picket disk create second --size 8M --attach web0 --yes');
-    await run('xorrisofs -o /run/rescue.iso /etc/hostname; picket guest cdrom web0 /run/rescue.iso --yes');
+    await run('xorrisofs -o /run/rescue.iso /etc/passwd; picket guest cdrom web0 /run/rescue.iso --yes');
     await inSync();
     await run('picket migrate web0');
     await nextTick(lab, 'web0');

@@ -3,9 +3,10 @@ import { parseJson } from '#src/host/json.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import type { Survey } from './designs/design.ts';
 import { requireComplete } from './images/container-check.ts';
+import { convertImage } from './images/convert.ts';
 import { COPY_AGAIN, type ImageFile } from './images/image-file.ts';
 import { requireRawImage, requireUnpacked } from './images/raw-check.ts';
-import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf, UNLIMITED } from './node.ts';
+import { copyFile, fail, fileSystemAt, filesAt, type Node, namesOf } from './node.ts';
 import { type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
 
@@ -70,7 +71,7 @@ async function readInfo({ node, path }: ImageFile): Promise<ImageInfo> {
 
 /** Checks the image, and returns a function that plans its copy to a zeroed disk. */
 export async function imageCopy(
-  { local, guests }: Survey,
+  { local, guests, clock }: Survey,
   image: string,
   size: number,
   imageCheck = true,
@@ -104,21 +105,12 @@ export async function imageCopy(
       `${image} holds a disk of ${sizeText(needed)}, which exceeds ${sizeText(size)}. Specify at least --disk ${Math.ceil(needed / MIB)}M`,
     );
   if (imageCheck && format !== 'raw') await requireComplete(file, format, needed);
-  const convert = [
-    'qemu-img',
-    'convert',
-    '-n',
-    '--target-is-zero',
-    '-t',
-    'none',
-    '-f',
-    format,
-    '-O',
-    'raw',
-    image,
-  ];
-  return (path) => [
-    { text: `Copy ${image} to ${path}`, run: () => local.run([...convert, path], UNLIMITED) },
+  const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
+  return (target) => [
+    {
+      text: `Copy ${image} to ${target}`,
+      run: (report) => convertImage(clock, local, { source: image, target, options, size: needed }, report),
+    },
   ];
 }
 

@@ -2,9 +2,12 @@
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Report } from './plan.ts';
-import { sizeText } from './values.ts';
+import { MIB, sizeText } from './values.ts';
 
 const INTERVAL_MS: Millis = 10_000;
+const FIRST_CHUNK = 1024 * MIB;
+/** A chunk that takes less time is followed by a larger one. */
+const QUICK_MS: Millis = 2_000;
 
 /** Returns a function that takes the bytes that remain of `total`. `later` is the size of the disks that follow. */
 export function progressMeter(
@@ -26,4 +29,22 @@ export function progressMeter(
       speed > 0 ? `, ${sizeText(speed * 1_000)}/s, ${duration(remaining / speed)} remaining${overall}` : '';
     report(`${Math.max(0, Math.floor(100 * (1 - remaining / total)))} % of ${sizeText(total)}${time}`);
   };
+}
+
+/** Divides the work of a program that reports no progress into chunks. The range is in bytes. */
+export async function inChunks(
+  clock: Clock,
+  report: Report,
+  { start, end }: { readonly start: number; readonly end: number },
+  work: (offset: number, length: number) => Promise<unknown>,
+): Promise<void> {
+  const meter = progressMeter(clock, report, end - start);
+  let chunk = FIRST_CHUNK;
+  for (let offset = start; offset < end; ) {
+    meter(end - offset);
+    const [began, length] = [clock.now(), Math.min(chunk, end - offset)];
+    await work(offset, length);
+    offset += length;
+    if (clock.now() - began < QUICK_MS) chunk *= 4;
+  }
 }

@@ -1,31 +1,38 @@
 /**
  * Extends a logical volume with extents that were zeroed in a temporary volume. They cannot be zeroed after the
- * extension, because DRBD starts to use the added space whenever it reconnects.
+ * extension, because a guest can use the added space as soon as it restarts or DRBD reconnects. Copies and parity of
+ * zeros are also zeros, so it does not matter how LVM arranges these extents.
  */
 import type { Clock } from '#src/host/ports.ts';
 import { INCOMPLETE, OWNED, type SurveyedNode } from './designs/design.ts';
-import { fail } from './node.ts';
+import { fail, type Node } from './node.ts';
 import type { Report } from './plan.ts';
 import {
   createVolume,
   groupOn,
   lvmReport,
+  readVolumes,
   removeVolume,
   requireNoSnapshots,
   requireSpace,
   tagVolume,
   type Volume,
-  volumeSize,
 } from './tools/lvm.ts';
+import { layoutOf, segmentsOf } from './volume-layout.ts';
 import { zeroVolume } from './zeroing.ts';
 
 const GROWING = 'picket_growing';
 const ZEROED = 'picket_zeroed';
 
 export interface Extension {
-  /** Absent for a thin, striped, cached or RAID volume, whose extents only LVM can arrange. */
+  /** Absent for a thin or VDO volume, whose added space reads as zeros. */
   readonly zero?: (report: Report) => Promise<void>;
-  extend(): Promise<void>;
+  /** In a shared volume group, `holder` is the node that has the volume's lock. */
+  extend(holder?: Node): Promise<void>;
+}
+
+export function temporaryName({ name }: Volume): string {
+  return `${name}.growing`;
 }
 
 /** Throws unless the volume can grow to that size. */
@@ -36,51 +43,46 @@ export async function planExtension(
   size: number,
 ): Promise<Extension> {
   const group = groupOn(node, volume.group);
-  const name = `${volume.name}.growing`;
+  const name = temporaryName(volume);
   const id = `${volume.group}/${name}`;
   const leftover = node.volumes.find((one) => one.id === id);
-  const lvextend = ['lvm', 'lvextend', '--size', `${size}b`, volume.id];
+  // After a migration, the lock is shared. LVM could refresh the other nodes only through dlm_controld.
+  const locking = group?.isShared === true ? ['--lockopt', 'shupdate,norefresh'] : [];
+  const lvextend = ['lvm', 'lvextend', ...locking, '--size', `${size}b`, volume.id];
   requireNoSnapshots(node, volume);
   if (leftover?.tags.includes(GROWING) === false) fail(`${id} already exists on ${node.name}. Rename it`);
-  requireSpace(node, group, size - volume.size - (leftover?.size ?? 0));
-  const segments = await segmentsOf(node, volume.id);
-  if (segments.some(({ type }) => type !== 'linear'))
-    return { extend: async () => void (await node.run(lvextend)) };
+  const layout = await layoutOf(node, volume.group, volume.name);
+  if (layout === undefined) return { extend: async (holder = node) => void (await holder.run(lvextend)) };
+  const { disks, stripes } = layout;
   const extent = group?.extent ?? 1;
-  const added = Math.ceil(size / extent) * extent - volume.size;
+  const perDisk = Math.ceil((size - volume.size) / extent / stripes) * extent;
+  const needed = perDisk * disks.length;
+  requireSpace(node, group, needed - (leftover?.size ?? 0));
 
   return {
     async zero(report) {
-      if (leftover?.size === added && leftover.tags.includes(ZEROED)) return;
+      if (leftover?.size === needed && leftover.tags.includes(ZEROED)) return;
       if (leftover !== undefined) await removeVolume(node, id);
-      // As with lvextend, the volume stays on its disk if that has room.
-      const disk = (await lvmReport(node, 'pv', ['pv_name', 'pv_free'])).find(
-        (row) => segments.at(-1)?.range.startsWith(`${row.pv_name}:`) && Number(row.pv_free) >= added,
+      const rows = await lvmReport(node, 'pv', ['pv_name', 'pv_free']);
+      // As with lvextend, the volume stays on its disks if they have room.
+      const hasRoom = disks.every((disk) =>
+        rows.some((row) => row.pv_name === disk && Number(row.pv_free) >= perDisk),
       );
-      await createVolume(node, volume.group, name, added, [OWNED, INCOMPLETE, GROWING], disk?.pv_name);
+      await createVolume(node, volume.group, name, needed, [OWNED, INCOMPLETE, GROWING], {
+        stripes: disks.length,
+        disks: hasRoom ? disks : [],
+      });
       await zeroVolume(clock, node, id, { report });
       await tagVolume(node, id, ZEROED, true);
     },
-    async extend() {
-      if ((await volumeSize(node, volume.id)) !== volume.size)
+    async extend(holder = node) {
+      if ((await readVolumes(node)).find((one) => one.id === volume.id)?.size !== volume.size)
         fail(`${volume.id} was resized on ${node.name} while this command was running`);
-      const ranges = (await segmentsOf(node, id)).map(({ range }) => range);
+      // Each node may have its own name for a shared disk.
+      const ranges = (await segmentsOf(holder, id)).flatMap((segment) => segment.ranges);
       // The content of discarded extents is undefined.
       await node.run(['lvm', 'lvremove', '--yes', '--config', 'devices/issue_discards=0', id]);
-      await node.run([...lvextend, '--alloc', 'normal', ...ranges]);
+      await holder.run([...lvextend, '--alloc', 'normal', ...ranges]);
     },
   };
-}
-
-/** The `range` of a linear segment has the form `/dev/sdb:100-199`. */
-async function segmentsOf(
-  node: SurveyedNode,
-  id: string,
-): Promise<readonly { readonly type: string; readonly range: string }[]> {
-  const text = await node.run(['lvm', 'lvs', '--noheadings', '-o', 'segtype,seg_pe_ranges', id]);
-  const segments = [...text.matchAll(/^ *(\S+) *(\S*)/gm)].map(([, type = '', range = '']) => ({
-    type,
-    range,
-  }));
-  return segments.length > 0 ? segments : fail(`cannot parse the output of lvs on ${node.name}`);
 }

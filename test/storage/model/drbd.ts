@@ -130,7 +130,9 @@ export const DRBD_CHANGES: Programs = {
   'drbdsetup resize'({ world, host, last, has, value }) {
     const both = connectedReplicas(world, definitionOf(host, `minor-${last}`).name);
     if (both.every(({ resource }) => resource.role !== 'Primary')) refuse('Need one Primary node to resize');
-    for (const { resource } of both) resource.limit = Number.parseInt(value('--size'), 10) * 512 || undefined;
+    const limit = Number.parseInt(value('--size'), 10) * 512 || undefined;
+    if (world.drbdVersion === 9 && limit === both[0]?.metadata.size) return;
+    for (const { resource } of both) resource.limit = limit;
     resize(both, has('--assume-clean'));
   },
   'drbdsetup verify'({ world, host, last }) {

@@ -30,7 +30,14 @@ const freeIn = ({ size, volumes }: Group): number =>
 const report = (kind: string, rows: readonly object[]): string =>
   JSON.stringify({ report: [{ [kind]: rows }] });
 
-const extentsOf = (id: string, { size }: Volume): string => `${id}:0-${size / EXTENT - 1}`;
+const extentsOf = (id: string, { size }: Volume): string => `/dev/${id}:0-${size / EXTENT - 1}`;
+const layoutOf = ({ segmentType }: World, id: string) => (id.endsWith('/web') ? segmentType : undefined);
+
+function segmentOf({ world, host, last }: Call): string {
+  if (layoutOf(world, last) === 'thin') return 'thin';
+  if (layoutOf(world, last) === 'raid1') return 'raid1 web_rimage_0:0-9 web_rimage_1:0-9';
+  return `linear ${extentsOf(last, volumeAt(world, host, last.replace(/_rimage_\d$/, '')))}`;
+}
 
 function allocate(call: Call, group: Group, current = 0): number {
   const size = Math.ceil(Number.parseInt(call.value('--size'), 10) / EXTENT) * EXTENT;
@@ -64,20 +71,20 @@ export const LVM_QUERIES: Programs = {
         vg_partial: '0',
       })),
     ),
-  'lvm lvs': ({ world, host, last, has }) =>
-    has('--noheadings')
-      ? `  ${world.segmentType ?? 'linear'} ${extentsOf(last, volumeAt(world, host, last))}\n`
+  'lvm lvs': (call) =>
+    call.has('--noheadings')
+      ? `  ${segmentOf(call)}\n`
       : report(
           'lv',
-          [...groupsOf(world, host)].flatMap(([group, { volumes }]) =>
+          [...groupsOf(call.world, call.host)].flatMap(([group, { volumes }]) =>
             [...volumes].map(([name, volume], index) => ({
               vg_name: group,
               lv_name: name,
               lv_size: String(volume.size),
               lv_tags: volume.tags.join(),
               lv_dm_path: `/dev/mapper/${group}-${name}`,
-              lv_kernel_minor: String(volume.activeOn.includes(host.name) ? index : -1),
-              lv_device_open: isOpen(host, `/dev/${group}/${name}`) ? '1' : '0',
+              lv_kernel_minor: String(volume.activeOn.includes(call.host.name) ? index : -1),
+              lv_device_open: isOpen(call.host, `/dev/${group}/${name}`) ? '1' : '0',
               origin: volume.origin ?? '',
             })),
           ),
@@ -154,9 +161,13 @@ export const LVM_CHANGES: Programs = {
   'lvm lvextend'(call) {
     const [id = '', extents] = call.operands;
     const [volume, group] = [volumeAt(call.world, call.host, id), groupOf(call, id.split('/')[0])];
-    const start = volume.size;
+    if (volume.activeOn.length > 0 && !volume.activeOn.includes(call.host.name))
+      refuse('LV locked by other host');
+    const [start, layout] = [volume.size, layoutOf(call.world, id)];
     volume.size = allocate(call, group, start);
-    if (extents?.endsWith(`:0-${(volume.size - start) / EXTENT - 1}`) === false)
+    if (layout === 'thin') return;
+    const copies = layout === 'raid1' ? 2 : 1;
+    if (extents?.endsWith(`:0-${(copies * (volume.size - start)) / EXTENT - 1}`) === false)
       refuse('Insufficient free space');
     if (extents === undefined || extents !== group.zeroed)
       volume.stale = [...(volume.stale ?? []), { start, end: volume.size, kind: 'deleted data' }];

@@ -23,7 +23,7 @@ export function refuse(message: string): never {
 }
 
 const TAKES_VALUE =
-  /^--?(activate|addtag|alloc|config|deltag|length|lockopt|maxdepth|name|offset|printf|setautoactivation|size|step|type)$/;
+  /^--?(activate|addtag|alloc|config|deltag|length|lockopt|maxdepth|name|offset|printf|setautoactivation|size|step|stripes|type)$/;
 
 export function parseCall(world: World, host: Host, args: readonly string[]): Call {
   const values = (option: string): string[] =>

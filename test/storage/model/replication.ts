@@ -36,7 +36,9 @@ export function resize(both: readonly Replica[], isAssumedClean = false): void {
     if (previous.start < previous.end)
       volume.stale = [...(volume.stale ?? []), { ...previous, kind: 'previous metadata' }];
     if (!isAssumedClean && size > metadata.size)
-      volume.stale = (volume.stale ?? []).filter(({ kind }) => kind !== 'previous metadata');
+      volume.stale = (volume.stale ?? [])
+        .map((one) => (one.kind === 'previous metadata' ? { ...one, start: Math.max(one.start, size) } : one))
+        .filter(({ start, end }) => start < end);
     if (size < metadata.size) volume.content = 'truncated';
     Object.assign(metadata, { size, end: volume.size });
   }
@@ -128,5 +130,5 @@ export function kernelFile(world: World, host: Host, path: string): string | und
       verified === undefined ? [network, ''] : ['VerifyS', `\tverified: ${verified.toFixed(1)}%\n`];
     return ` ${minor}: cs:${state}\n    ns:0 oos:${metadata.outOfSync / 1024}\n${progress}`;
   });
-  return `version: 8.4.11 (api:1/proto:86-101)\n${blocks.join('')}`;
+  return `version: ${world.drbdVersion === 9 ? '9.2.14' : '8.4.11'} (api:1/proto:86-101)\n${blocks.join('')}`;
 }

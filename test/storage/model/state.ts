@@ -102,8 +102,9 @@ export interface World {
   longestPing?: number;
   /** The speed that the network cards report, in Mbit/s. */
   linkSpeed?: number;
-  /** The segment type of all volumes, if it is not linear. */
-  segmentType?: string;
+  /** The layout of the volume `web`, if it is not linear. */
+  segmentType?: 'raid1' | 'thin';
+  drbdVersion?: 9;
 }
 
 export function bareHost(name: string): Host {

@@ -101,7 +101,7 @@ export const SYSTEM_CHANGES: Programs = {
     const { metadata } = volumeAt(world, host, value('if'));
     const block = Buffer.alloc(4096);
     if (metadata?.end === (Number(value('skip')) + 1) * 4096) {
-      block.writeUInt32BE(0x8374026c, 60);
+      block.writeUInt32BE(world.drbdVersion === 9 ? 0x8374026d : 0x8374026c, 60);
       block.writeUInt32BE((metadata.end - usableSize({ size: metadata.end })) / 512, 64);
     }
     putFile(host.files, value('of'), block.toString('latin1'));
@@ -129,7 +129,8 @@ export const SYSTEM_CHANGES: Programs = {
   },
   fallocate(call) {
     const file = fileAt(call, call.last);
-    file.size = Math.max(file.size, Number(call.value('--length')));
+    if (!call.has('--keep-size'))
+      file.size = Math.max(file.size, Number(call.value('--offset')) + Number(call.value('--length')));
     file.content ||= 'zeros';
   },
   'mkfs.gfs2'({ world, host, last }) {

@@ -1,7 +1,7 @@
 /** Disks that are logical volumes in a shared volume group. */
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { Node } from '../node.ts';
-import { onEach, type Step } from '../plan.ts';
+import { onEach, type Step, settled } from '../plan.ts';
 import {
   createVolume,
   type Group,
@@ -14,6 +14,7 @@ import {
   type Volume,
 } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
+import { planExtension, temporaryName } from '../zeroed-extents.ts';
 import { zeroVolume } from '../zeroing.ts';
 import {
   type Disk,
@@ -84,7 +85,32 @@ function poolOf({ local, clock }: Survey, group: SharedGroup): Pool {
   };
 }
 
-function diskOf({ nodes, local }: Survey, group: SharedGroup, volume: Volume): Disk {
+/** The guest may have moved since the plan was made. */
+async function activeNow(nodes: readonly Node[], id: string): Promise<readonly Node[]> {
+  const volumes = await settled(nodes.map(readVolumes));
+  return nodes.filter((_, index) => volumes[index]?.some((one) => one.id === id && one.isActive));
+}
+
+async function extension(
+  { nodes, local, clock }: Survey,
+  volume: Volume,
+  size: number,
+): Promise<readonly Step[]> {
+  const { id, group } = volume;
+  // An interrupted command may have left the temporary volume locked by another node.
+  const node =
+    nodes.find(({ volumes }) =>
+      volumes.some((one) => one.id === `${group}/${temporaryName(volume)}` && one.isActive),
+    ) ?? local;
+  const { zero, extend } = await planExtension(clock, node, volume, size);
+  return [
+    ...(zero === undefined ? [] : [{ text: `Zero the space to be added to ${id}`, run: zero }]),
+    { text: `Extend ${id}`, run: async () => extend((await activeNow(nodes, id))[0]) },
+  ];
+}
+
+function diskOf(survey: Survey, group: SharedGroup, volume: Volume): Disk {
+  const { nodes, local } = survey;
   const { id, name, size } = volume;
   const volumeOn = (node: Node): Volume | undefined =>
     nodes.find((one) => one.id === node.id)?.volumes.find((one) => one.id === id);
@@ -108,15 +134,10 @@ function diskOf({ nodes, local }: Survey, group: SharedGroup, volume: Volume): D
     currentSize: async (node) => Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`])),
     async growth(wanted) {
       requireNoSnapshots(local, volume);
-      requireSpace(local, group, wanted - size);
-      // After a migration, the lock is shared. LVM could refresh the other nodes only through dlm_controld.
-      const extend = ['lvm', 'lvextend', '--lockopt', 'shupdate,norefresh', '--size', `${wanted}b`, id];
       return [
-        ...onEach(wanted > size ? [holder] : [], `Extend ${id}`, () => holder.run(extend)),
-        // The target of a migration may have activated the volume since the plan was made.
+        ...(wanted > size ? await extension(survey, volume, wanted) : []),
         ...onEach(nodes, `Refresh the size of ${id}`, async (node) => {
-          if ((await readVolumes(node)).some((one) => one.id === id && one.isActive))
-            await node.run(['lvm', 'lvchange', '--refresh', id]);
+          if ((await activeNow([node], id)).length > 0) await node.run(['lvm', 'lvchange', '--refresh', id]);
         }),
       ];
     },

@@ -1,7 +1,15 @@
 /** Grows the volumes of a DRBD resource, and then its device. */
+import type { Millis } from '#src/host/ports.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
 import { onEach, type Step, settled, waitFor } from '../plan.ts';
-import { deviceSize, metadataStart, readCounters, statusOf, withMetadata } from '../tools/drbd.ts';
+import {
+  copyProblem,
+  deviceSize,
+  metadataStart,
+  readCounters,
+  statusOf,
+  withMetadata,
+} from '../tools/drbd.ts';
 import type { Volume } from '../tools/lvm.ts';
 import { type Extension, planExtension } from '../zeroed-extents.ts';
 import { zeroVolume } from '../zeroing.ts';
@@ -18,8 +26,19 @@ import {
 /** A copy whose volume is already large enough has no extension. */
 type Side = Copy & { readonly volume: Volume } & Partial<Extension>;
 
+/** The unit of DRBD's bitmap. */
+const BLOCK = 4096;
+/** The peer first writes its whole bitmap, which is 32 MiB for each TiB. */
+const METADATA_MS: Millis = 600_000;
+
 const minorOf = (copy: Copy): number => minorsOf(copy)[0] ?? -1;
 const sizeOn = (copy: Copy): Promise<number> => deviceSize(copy, minorOf(copy));
+const resizeTo = (copy: Copy, size: number): readonly string[] => [
+  'drbdsetup',
+  'resize',
+  String(minorOf(copy)),
+  `--size=${size / 512}s`,
+];
 
 export async function planGrowth(
   cluster: Cluster,
@@ -74,8 +93,8 @@ export async function planGrowth(
       ? []
       : [{ text: `Extend the volume of ${name} on ${namesOf(small)}`, run: extendAll }]),
   ];
-  // The steps that avoid the resync depend on how DRBD 8.4 resizes.
-  if (copies.some(({ drbdVersion }) => drbdVersion !== 8))
+  // The steps that avoid the resync differ between DRBD 8.4 and 9.
+  if (new Set(copies.map(({ drbdVersion }) => drbdVersion)).size > 1)
     return [
       ...extension,
       {
@@ -108,21 +127,34 @@ function metadataRemoval(cluster: Cluster, resource: Resource, sides: readonly S
       fail(`the size of DRBD ${name} changed while this command was running`);
   }
 
-  async function move(): Promise<void> {
-    const source = await currentSource(cluster, resource);
-    start = await sizeOn(source);
+  async function moveInPlace(source: Copy): Promise<void> {
     // The peer follows asynchronously, so only a command on each node proves that its metadata has moved.
     for (const side of sides.toSorted((a, b) => Number(a.id === source.id) - Number(b.id === source.id))) {
       // An outdated size would shrink the device.
       await requireUnchanged();
-      await side.run([
-        'drbdsetup',
-        'resize',
-        String(minorOf(side)),
-        `--size=${start / 512}s`,
-        '--assume-clean',
-      ]);
+      await side.run([...resizeTo(side, start), '--assume-clean']);
     }
+  }
+
+  /** DRBD 9 aborts a resize that keeps the size (change_cluster_wide_device_size), so it must add and resync one block. */
+  async function moveWithOneBlock(source: Copy): Promise<void> {
+    await requireUnchanged();
+    start += BLOCK;
+    await source.run(resizeTo(source, start));
+    for (const side of sides)
+      await waitFor(cluster.clock, METADATA_MS, async () =>
+        (await sizeOn(side)) >= start &&
+        (await readCounters(side, name, minorsOf(side))).outOfSync === 0 &&
+        copyProblem(await statusOf(side, name)) === undefined
+          ? undefined
+          : `DRBD ${name} has not moved its metadata on ${side.name}; see journalctl -k there`,
+      );
+  }
+
+  async function move(): Promise<void> {
+    const source = await currentSource(cluster, resource);
+    start = await sizeOn(source);
+    await (source.drbdVersion === 8 ? moveInPlace(source) : moveWithOneBlock(source));
     await settled(sides.map(recordSize));
     end = Math.min(...(await settled(sides.map((side) => metadataStart(side, side.volume.id)))));
   }

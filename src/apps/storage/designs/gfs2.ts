@@ -2,8 +2,10 @@
  * Disks that are raw files in the `picket` directory of a GFS2 file system. The tags of NAME.raw are stored in NAME.tags,
  * which is written first and removed last.
  */
+import type { Clock } from '#src/host/ports.ts';
 import { type FileEntry, fail, fileSystemAt, filesAt, type Node, UNLIMITED } from '../node.ts';
 import type { Step } from '../plan.ts';
+import { inChunks } from '../progress.ts';
 import { sizeText } from '../values.ts';
 import {
   type Disk,
@@ -15,6 +17,7 @@ import {
 } from './design.ts';
 
 interface FileSystem {
+  readonly clock: Clock;
   readonly node: Node;
   readonly mountpoint: string;
   readonly directory: string;
@@ -25,7 +28,7 @@ interface FileSystem {
 }
 
 export async function gfs2Storage(survey: Survey): Promise<Storage> {
-  const { local: node } = survey;
+  const { local: node, clock } = survey;
   const pools: Pool[] = [];
   const disks: Disk[] = [];
   for (const { attributes, depend } of sharedResources(survey)) {
@@ -34,7 +37,15 @@ export async function gfs2Storage(survey: Survey): Promise<Storage> {
     const { type, free } = await fileSystemAt(node, mountpoint);
     if (type !== 'gfs2') continue;
     const directory = `${mountpoint}/picket`;
-    const system = { node, mountpoint, directory, free, depend, files: await filesAt(node, directory) };
+    const system = {
+      clock,
+      node,
+      mountpoint,
+      directory,
+      free,
+      depend,
+      files: await filesAt(node, directory),
+    };
     pools.push(poolOf(system));
     const names = system.files.flatMap(
       ({ path }) => /^\/([^/]+)\.(?:raw|tags)$/.exec(path.slice(directory.length))?.[1] ?? [],
@@ -67,8 +78,16 @@ function handleOf(system: FileSystem, name: string): DiskHandle {
   };
 }
 
-/** The space is reserved, because a full file system would pause all guests. fallocate never shrinks a file. */
-function allocation({ node, mountpoint, free, files }: FileSystem, path: string, size: number): Step {
+/**
+ * The space is reserved, because a full file system would pause all guests. GFS2 overwrites the blocks with zeros, so this
+ * can take hours. fallocate never shrinks a file.
+ */
+function allocation(
+  { clock, node, mountpoint, free, files }: FileSystem,
+  path: string,
+  start: number,
+  size: number,
+): Step {
   const needed = size - sizeOf(files, path);
   if (needed > free)
     fail(
@@ -76,8 +95,17 @@ function allocation({ node, mountpoint, free, files }: FileSystem, path: string,
     );
   return {
     text: `Allocate ${sizeText(size)} for ${path}`,
-    async run() {
-      await node.run(['fallocate', '--length', String(size), path], UNLIMITED);
+    async run(report) {
+      const allocate = (offset: number, length: number, ...options: readonly string[]): Promise<string> =>
+        node.run(
+          ['fallocate', ...options, '--offset', String(offset), '--length', String(length), path],
+          UNLIMITED,
+        );
+      // The size changes last, so that a repeated `+10G` has the same base.
+      await inChunks(clock, report, { start, end: size }, (offset, length) =>
+        allocate(offset, length, '--keep-size'),
+      );
+      await allocate(size - 1, 1);
       await node.run(['sync', path], UNLIMITED);
     },
   };
@@ -101,7 +129,7 @@ function poolOf(system: FileSystem): Pool {
         ...handle,
         steps: [
           { text: `Create ${path}`, run: createFile },
-          allocation(system, path, size),
+          allocation(system, path, 0, size),
           ...(fill?.(path) ?? []),
         ],
       };
@@ -124,7 +152,7 @@ async function diskOf(system: FileSystem, name: string): Promise<Disk> {
     pathsOn: () => [path],
     isUsedBy: () => false,
     currentSize: async (node) => sizeOf(await filesAt(node, path), path),
-    growth: async (wanted) => (wanted > size ? [allocation(system, path, wanted)] : []),
+    growth: async (wanted) => (wanted > size ? [allocation(system, path, size, wanted)] : []),
     removal: async () => [
       {
         text: `Delete ${path}`,

@@ -16,8 +16,8 @@ export interface DrbdState {
 }
 
 export const DRBD_DIRECTORY = '/etc/drbd.d';
-/** The second one marks the metadata of an attached disk. */
-const SUPERBLOCK_MAGICS = [0x8374026b, 0x8374026c];
+/** These mark the metadata of DRBD 8.4, of its attached disks, and of DRBD 9. */
+const SUPERBLOCK_MAGICS = [0x8374026b, 0x8374026c, 0x8374026d];
 
 export async function readDrbd(node: Node): Promise<DrbdState> {
   // The syntax of the configuration depends on the version of the kernel module.
@@ -93,7 +93,7 @@ export async function deviceSize(node: Node, minor: number): Promise<number> {
   return Number((await node.text(`/sys/block/drbd${minor}/size`)) ?? 0) * 512;
 }
 
-/** The offset at which the internal metadata of DRBD 8.4 begins. Throws unless the volume ends with its superblock. */
+/** The offset at which the internal metadata begins. Throws unless the volume ends with its superblock. */
 export async function metadataStart(node: Node, id: string): Promise<number> {
   const block = Math.floor((await volumeSize(node, id)) / 4096) - 1;
   const copy = '/run/picket-drbd-superblock';

@@ -136,10 +136,14 @@ export function createVolume(
   name: string,
   size: number,
   tags: readonly string[],
-  disk?: string,
+  { stripes = 1, disks = [] }: { readonly stripes?: number; readonly disks?: readonly string[] } = {},
 ): Promise<unknown> {
   const tagging = tags.flatMap((tag) => ['--addtag', tag]);
-  const place = disk === undefined ? [group] : [group, disk];
+  const place = [
+    ...(stripes > 1 ? ['--type', 'striped', '--stripes', String(stripes)] : []),
+    group,
+    ...disks,
+  ];
   return node.run(['lvm', 'lvcreate', '--yes', '--name', name, '--size', `${size}b`, ...tagging, ...place]);
 }
 

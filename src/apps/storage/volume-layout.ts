@@ -1,0 +1,50 @@
+/** Determines the physical extents of a logical volume, and how LVM arranges further ones. */
+import { fail, type Node } from './node.ts';
+
+export interface Layout {
+  /** The disks on which the volume ends. LVM takes the same number of extents for each of them. */
+  readonly disks: readonly string[];
+  /** How many of these disks add capacity. The others hold copies or parity. */
+  readonly stripes: number;
+}
+
+interface Segment {
+  readonly type: string;
+  /** A range has the form `/dev/sdb:100-199`, or `web_rimage_0:0-99` for a subvolume. */
+  readonly ranges: readonly string[];
+}
+
+export async function segmentsOf(node: Node, id: string): Promise<readonly Segment[]> {
+  const text = await node.run(['lvm', 'lvs', '--all', '--noheadings', '-o', 'segtype,seg_pe_ranges', id]);
+  const segments = (text.match(/\S.*/g) ?? []).map((line) => {
+    const [type = '', ...ranges] = line.trim().split(/\s+/);
+    return { type, ranges };
+  });
+  return segments.length > 0 ? segments : fail(`cannot parse the output of lvs on ${node.name}`);
+}
+
+/** Returns undefined for a thin or VDO volume, which grows without physical extents. */
+export async function layoutOf(node: Node, group: string, name: string): Promise<Layout | undefined> {
+  const { type = '', ranges = [] } = (await segmentsOf(node, `${group}/${name}`)).at(-1) ?? {};
+  if (ranges.length === 0 || type === 'vdo') return undefined;
+  const parts: Layout[] = [];
+  for (const range of ranges) {
+    const device = range.replace(/:\d+-\d+$/, '').replace(/^\[(.*)\]$/, '$1');
+    const part = device.startsWith('/')
+      ? { disks: [device], stripes: 1 }
+      : await layoutOf(node, group, device);
+    if (part === undefined) return undefined;
+    parts.push(part);
+  }
+  return {
+    disks: parts.flatMap(({ disks }) => disks),
+    stripes: dataStripes(type, parts.length) * (parts[0]?.stripes ?? 1),
+  };
+}
+
+function dataStripes(type: string, parts: number): number {
+  if (type === 'raid1' || type === 'mirror') return 1;
+  if (type.startsWith('raid10')) return parts / 2;
+  if (type.startsWith('raid6')) return parts - 2;
+  return /^raid[45]/.test(type) ? parts - 1 : parts;
+}
