@@ -11,7 +11,7 @@ export const EVIDENCE: readonly Sabotage[] = [
     what: 'A stalled daemon is fenced early although its kernel responds.',
     rules: ['L2'],
     patches: [
-      { file: WATCH, find: '!(await responds(node)) && isOpen()', replace: 'isOpen()' },
+      { file: WATCH, find: 'if (await responds(node))', replace: 'if (!isOpen())' },
       {
         file: WATCH,
         find: '(await liveness.signOfLife(node, stopped)) === undefined && isOpen()',
