@@ -1,0 +1,3 @@
+import type { BackupStore } from '../store.ts';
+
+export declare function openDirectoryStore(directory: string): BackupStore;

@@ -1,0 +1,54 @@
+/**
+ * The interfaces of the places that hold backups. A store is accessed from the node that runs the command, and all paths
+ * and sockets are on that node. Failures are thrown as HostError, with the location, the cause and a remedy.
+ */
+import type { Description, FileRole, Manifest, StateFile, StoredDisk } from './manifest.ts';
+
+export interface Transfer {
+  /** Receives the bytes of the disk that remain, as `progressMeter` expects them. */
+  readonly onProgress?: (remaining: number) => void;
+  /** Aborting terminates the copy. The call rejects only after its programs have exited. */
+  readonly signal?: AbortSignal;
+}
+
+/** A read-only NBD export on a Unix socket. */
+export interface NbdDisk extends Pick<StoredDisk, 'target' | 'virtualSize'> {
+  readonly socket: string;
+  readonly exportName: string;
+}
+
+export interface BackupStore {
+  /** For messages and records. It contains no password. */
+  readonly location: string;
+  /** Verifies that the store is usable, so call it before touching the guest. Must be followed by `commit` or `discard`. */
+  begin(guest: string): Promise<BackupWriter>;
+  /** Returns the complete backups of a guest, oldest first. */
+  list(guest: string): Promise<readonly BackupSummary[]>;
+}
+
+export interface BackupSummary {
+  /** The argument for `openBackup` and `picket guest restore`. */
+  readonly source: string;
+  readonly manifest: Manifest;
+}
+
+/** Only one call may be in progress at a time. */
+export interface BackupWriter {
+  /** `name` has only letters, digits, dots, hyphens and underscores. The definition is named DEFINITION_FILE. */
+  addFile(role: FileRole, name: string, data: Uint8Array): Promise<void>;
+  addDisk(disk: NbdDisk, transfer?: Transfer): Promise<void>;
+  /** Writes the manifest. The backup is complete and durable when this resolves. */
+  commit(description: Description): Promise<BackupSummary>;
+  /** Removes what was written, as far as possible. It never rejects, and has no effect after a successful `commit`. */
+  discard(): Promise<void>;
+}
+
+/** A backup whose manifest is valid, and whose files exist. The checksums are verified as the files are read. */
+export interface Backup extends BackupSummary {
+  readFile(file: StateFile): Promise<Uint8Array>;
+  /**
+   * Writes the disk in raw format to an existing block device or file, which reads as zeros and has at least
+   * `virtualSize` bytes. The data is durable when this resolves. After a rejection, the target may hold damaged data.
+   */
+  copyDisk(disk: StoredDisk, path: string, transfer?: Transfer): Promise<void>;
+}
