@@ -17,6 +17,7 @@ import {
   reloadReply,
   requireSuccess,
 } from './replies.ts';
+import { BackupTurn, backupClaimFields, backupReportFields, scheduleName } from './types/backups.ts';
 import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
@@ -538,6 +539,38 @@ const TABLE = {
       access: 'operators',
       summary: 'End the operation of a local process before that process exits',
       request: { pid: clientOperationFields.pid },
+      reply: commandReply,
+    }),
+  },
+  backups: {
+    report: operation({
+      route: 'POST /v1/backups/report',
+      access: 'operators',
+      summary: 'Report the start, the progress or the result of a backup that a local process performs',
+      description: 'The daemon responds immediately, and records the report as soon as the cluster can.',
+      request: backupReportFields,
+      reply: emptyReply,
+      timeout: () => 5_000,
+      check({ guest, schedule, state }) {
+        if (guest === undefined && (schedule === undefined || state === 'running'))
+          refuse(400, 'guest is missing; only the result of a scheduled run has none');
+      },
+    }),
+    claim: operation({
+      route: 'POST /v1/backups/schedules/{schedule}/claim',
+      access: 'operators',
+      summary: 'Claim a run of a backup schedule for this node, and record the schedule',
+      description: 'A refusal also returns status 200; see `turn`.',
+      request: backupClaimFields,
+      reply: json(BackupTurn),
+      timeout: () => 60_000,
+    }),
+    forget: operation({
+      route: 'POST /v1/backups/schedules/{schedule}/forget',
+      access: 'operators',
+      summary: 'Stop expecting backups from a schedule, and clear its warnings',
+      request: { schedule: scheduleName },
+      args: ['schedule'],
       reply: commandReply,
     }),
   },

@@ -189,6 +189,11 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       begin: async () => ({ state: 'done', message: 'the operation may proceed', problems: [] }),
       end: async () => ({ code: 'SUCCESS', message: 'the operation has ended', owner: null }),
     },
+    backups: {
+      report: () => {},
+      claim: async () => ({ turn: 'granted', message: 'this node performs the run' }),
+      forget: async (name) => ({ code: 'SUCCESS', message: `removed the schedule ${name}`, owner: null }),
+    },
     rolling: {
       applyConfig: async () => ({ state: 'done', message: 'version 7 is already active', problems: [] }),
       rotateKey: async () => ({
