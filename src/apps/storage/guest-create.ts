@@ -3,9 +3,9 @@
  * afterward the guest by a marker in its definition.
  */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
-import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { defineGuest, planAddition } from './guest-addition.ts';
 import {
   bootsUnsigned,
   completeDefinition,
@@ -22,7 +22,6 @@ import { type CloudInit, planSeed } from './guest-seed.ts';
 import { nodesOfDomain, takeInventory } from './inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
-import { requireOk, waitUntilStarted } from './services.ts';
 import { sizeText } from './values.ts';
 
 export interface GuestRequest
@@ -36,12 +35,9 @@ export interface GuestRequest
   readonly moreCdroms?: readonly string[];
 }
 
-const DEFINITION_FILE = '/run/picket-storage.domain';
-
 export async function planGuestCreate(cluster: Cluster, name: string, request: GuestRequest): Promise<Plan> {
   const inventory = await takeInventory(cluster);
-  const { local, client, who } = inventory;
-  const { domain, force = false } = request;
+  const { local } = inventory;
   const marker = markerOf(request);
   const defined = inventory.guests.filter((guest) => guest.name === name);
   const managed = guestsOf(cluster.config).get(name);
@@ -55,33 +51,21 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
       steps: [],
       result: success(`Guest ${name} has already been created; see picket why ${managed.service}`),
     };
-  const nodes = nodesOfDomain(inventory, domain);
+  const nodes = nodesOfDomain(inventory, request.domain);
   if (!nodes.includes(local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
 
   // virt-install and the host checks take a while, so a mistyped path is reported first.
   const { cdrom = [], moreCdroms = [] } = request;
   for (const file of isOwn ? [] : [cdrom, moreCdroms].flat()) await sizeOfFile(local, file);
   const disks = await planGuestDisks(inventory, nodes, name, request, isOwn);
-  const { depend: storage, ...service } = disks.service;
-  const depend = [...storage, request.attributes?.['depend']].filter((one) => one !== undefined);
-  const attributes = { ...request.attributes, ...(depend.length > 0 && { depend: depend.join(' ') }) };
-  const addition = { name, who, force, ...service, attributes, ...(domain !== undefined && { domain }) };
+  const addition = planAddition(inventory, name, disks, request);
   const steps: Step[] = [...disks.steps];
   const warnings: string[] = [];
   if (!isOwn) {
     const detected = await disks.firmware();
     const definition = await generateDefinition(local, nodes, name, request, detected);
     const media = await planGuestMedia(local, nodes, name, request, definition);
-    const check = await client.guests.add({ ...addition, dryRun: true, definition: definition.xml });
-    if (!check.ok) {
-      const causes = check.problems.length > 0 ? check.problems : [check.message];
-      fail([`cannot create ${name}:`, ...causes].join('\n  '));
-    }
-    const findings = [
-      ...(check.report?.findings ?? []),
-      ...(check.report?.nodes.flatMap((node) => node.findings) ?? []),
-    ];
-    warnings.push(...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`))));
+    warnings.push(...(await addition.check(definition.xml, 'create')));
     const { type, cpu, vcpus } =
       parseDomain(definition.xml) ?? fail('cannot parse the output of virt-install');
     if (type !== 'kvm') warnings.push('KVM is not available, so the guest will be emulated and slow.');
@@ -98,46 +82,22 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     steps.push({
       text: `Define the guest ${name} (memory: ${sizeText(request.memory)}, vCPUs: ${vcpus}, CPU model: ${cpu.model || cpu.mode}, firmware: ${firmware.toUpperCase()}, disk bus: ${bus})`,
       commits: true,
-      async run() {
-        await local.write(
-          DEFINITION_FILE,
-          completeDefinition(definition, marker, { ...media, disks: disks.drives() }),
-          0o600,
-        );
-        await local.run(['virsh', 'define', '--file', DEFINITION_FILE]);
-        await local.run(['rm', '-f', DEFINITION_FILE]);
-      },
+      run: () =>
+        defineGuest(local, completeDefinition(definition, marker, { ...media, disks: disks.drives() })),
     });
   }
 
-  const id = `${addition.drbd.length > 0 || addition.volumes !== undefined ? 'service' : 'vm'}:${name}`;
-  let owners: readonly string[] = [];
   steps.push(
     {
-      text: `Add ${id} to cluster.xml`,
+      text: `Add ${addition.id} to cluster.xml`,
       async run() {
         await disks.release();
-        requireOk(await client.guests.add({ ...addition, dryRun: false }));
+        await addition.add();
       },
     },
-    {
-      text: `Start ${name}`,
-      async run() {
-        const { code, message } = await client.service({ verb: 'enable', service: id, who });
-        if (code !== 'SUCCESS' && code !== 'RUN') fail(`${message}; see picket why ${id}`);
-        owners = await waitUntilStarted(cluster, id);
-      },
-    },
+    addition.start,
   );
-  const result = () => ({
-    ok: true,
-    message: `Guest ${name} is running on ${listed(owners)}`,
-    service: id,
-    node: owners[0],
-    disk: disks.drives()[0]?.path,
-    disks: disks.drives().map(({ path }) => path),
-  });
-  return { steps, warnings, result };
+  return { steps, warnings, result: addition.result };
 }
 
 export async function planGuestMedia(

@@ -1,7 +1,7 @@
 /** Plans the disks of a new guest. Each new disk has a tag that reserves it for a repetition of the same command. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { hasTag, isIncomplete, RESERVED, type SurveyedNode } from './designs/design.ts';
+import { hasTag, isIncomplete, type NewDisk, RESERVED, type SurveyedNode } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { type DiskDrive, serialOf } from './guest-drives.ts';
 import { imageCopy } from './guest-media.ts';
@@ -34,34 +34,58 @@ export interface GuestDisks {
   readonly service: Pick<GuestAddCommand, 'drbd' | 'volumes'> & { readonly depend: readonly string[] };
   /** The paths are final once the steps have run. */
   drives(): readonly DiskDrive[];
-  /** Returns undefined if the first disk is new and empty, or cannot be read. */
-  firmware(): Promise<Firmware | undefined>;
   release(): Promise<void>;
 }
 
-interface Wanted {
+export interface Wanted {
   readonly name: string;
   /** Undefined for a disk of `--use-disk`. */
   readonly size: number | undefined;
-  readonly image: string | undefined;
+  /** The tag that reserves the disk; see `reservationOf`. */
+  readonly tag: string;
+  /** Checks the source of a new disk's content, and returns a function that plans the copy. */
+  readonly content?: (() => Promise<NewDisk['fill']>) | undefined;
 }
 
-/** `isDefined` means that an interrupted command has already defined the guest with these disks. */
+export function diskName(guest: string, index: number): string {
+  return index === 0 ? guest : `${guest}-disk${index + 1}`;
+}
+
+/** The disks of `picket guest create`. `firmware` returns undefined if the first disk is new and empty, or cannot be read. */
 export async function planGuestDisks(
   inventory: Inventory,
   nodes: readonly SurveyedNode[],
   guest: string,
   request: DiskRequest,
   isDefined: boolean,
+): Promise<GuestDisks & { firmware(): Promise<Firmware | undefined> }> {
+  const wanted = [request.disk, ...(request.moreDisks ?? [])].map((disk, index): Wanted => {
+    if (typeof disk === 'string') return { name: disk, size: undefined, tag: '' };
+    const image = index === 0 ? request.image : undefined;
+    const content =
+      image === undefined ? undefined : () => imageCopy(inventory, image, disk, request.imageCheck);
+    return { name: diskName(guest, index), size: disk, tag: reservationOf([disk, image]), content };
+  });
+  return {
+    ...(await planDisks(inventory, nodes, wanted, request, isDefined)),
+    async firmware() {
+      const { local } = inventory;
+      const first = findDisk(inventory, wanted[0]?.name ?? '');
+      const ofImage = request.image === undefined ? undefined : await firmwareOfImage(local, request.image);
+      if (ofImage !== undefined || first === undefined || isIncomplete(first)) return ofImage;
+      return firmwareOfDisk(local, first.pathsOn(local));
+    },
+  };
+}
+
+/** `isDefined` means that an interrupted command has already defined the guest with these disks. */
+export async function planDisks(
+  inventory: Inventory,
+  nodes: readonly SurveyedNode[],
+  wanted: readonly Wanted[],
+  request: Placement,
+  isDefined: boolean,
 ): Promise<GuestDisks> {
-  const wanted = [request.disk, ...(request.moreDisks ?? [])].map(
-    (disk, index): Wanted =>
-      typeof disk === 'string'
-        ? { name: disk, size: undefined, image: undefined }
-        : index === 0
-          ? { name: guest, size: disk, image: request.image }
-          : { name: `${guest}-disk${index + 1}`, size: disk, image: undefined },
-  );
   const found = wanted.map(({ name }) => findDisk(inventory, name));
   const repeated = found.find((disk, index) => disk !== undefined && found.indexOf(disk) !== index);
   if (repeated !== undefined) fail(`disk ${repeated.name} is specified twice`);
@@ -113,17 +137,10 @@ export async function planGuestDisks(
         path: disks[index]?.path ?? '',
         serial: serialOf(found[index]?.name ?? name),
       })),
-    async firmware() {
-      const { local } = inventory;
-      const [first] = found;
-      const ofImage = request.image === undefined ? undefined : await firmwareOfImage(local, request.image);
-      if (ofImage !== undefined || first === undefined || isIncomplete(first)) return ofImage;
-      return firmwareOfDisk(local, first.pathsOn(local));
-    },
     async release() {
       for (const [index, one] of wanted.entries()) {
         const tags = new Set(found[index]?.tags.flat().filter((tag) => tag.startsWith(RESERVED)));
-        if (created.includes(one)) tags.add(reservationOf(one));
+        if (created.includes(one)) tags.add(one.tag);
         for (const tag of tags) await disks[index]?.setTag(tag, false);
       }
     },
@@ -153,12 +170,11 @@ async function planDisk(
   inventory: Inventory,
   nodes: readonly SurveyedNode[],
   wanted: Wanted,
-  { imageCheck, pool, link }: DiskRequest,
+  { pool, link }: Placement,
 ): Promise<PlannedDisk> {
-  const { name, size, image } = wanted;
-  const tag = reservationOf(wanted);
+  const { name, size, tag } = wanted;
   if (size !== undefined && isNew(inventory, wanted)) {
-    const fill = image === undefined ? undefined : await imageCopy(inventory, image, size, imageCheck);
+    const fill = await wanted.content?.();
     return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, link, fill, tags: [tag] });
   }
   const existing = requireDisk(inventory, name);
@@ -173,8 +189,9 @@ async function planDisk(
   return existingDisk(existing);
 }
 
-function reservationOf({ size, image }: Wanted): string {
-  return `${RESERVED}${digestOf([size, image])}`;
+/** The values identify the size and the content of the disk. */
+export function reservationOf(values: readonly unknown[]): string {
+  return `${RESERVED}${digestOf(values)}`;
 }
 
 export function digestOf(values: readonly unknown[]): string {

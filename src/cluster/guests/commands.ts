@@ -118,7 +118,9 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const planned = plannedGuest(added);
     const empty: HostGuests = { problem: '', guests: [] };
     const replies = await askMembers(deps, 'guests-here', {}, empty);
-    const hosts = replies.map((host) => ({ ...host, guests: [...host.guests, ...planned] }));
+    // For `picket guest import`, the planned definition replaces one that libvirt already has.
+    const isKept = ({ name }: HostGuest): boolean => name !== planned[0]?.name;
+    const hosts = replies.map((host) => ({ ...host, guests: [...host.guests.filter(isKept), ...planned] }));
     const services = guestsOf(config);
     // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);

@@ -1,0 +1,77 @@
+/** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import { listed } from '#src/conditions/format.ts';
+import type { GuestDisks } from './guest-disks.ts';
+import { type Cluster, fail, type Node } from './node.ts';
+import type { Plan, Step } from './plan.ts';
+import { requireOk, waitUntilStarted } from './services.ts';
+
+export type GuestSettings = Pick<GuestAddCommand, 'attributes' | 'domain' | 'force'>;
+
+export interface Addition {
+  /** The ID of the guest's service. */
+  readonly id: string;
+  /** Throws if a node could not run the definition, which must omit the planned disks. Returns the warnings. */
+  check(definition: string, verb: string): Promise<readonly string[]>;
+  /** Adds the guest, which must be defined, to cluster.xml. */
+  add(): Promise<void>;
+  readonly start: Step;
+  /** The notes follow the message, one on each line. */
+  result(notes?: readonly string[]): ReturnType<Plan['result']>;
+}
+
+const DEFINITION_FILE = '/run/picket-storage.domain';
+
+/** `service` is the ID of a service that the guest already has. */
+export function planAddition(
+  cluster: Cluster,
+  name: string,
+  disks: GuestDisks,
+  { attributes: given, domain, force = false }: GuestSettings,
+  service?: string,
+): Addition {
+  const { client, who } = cluster;
+  const { depend: storage, ...resources } = disks.service;
+  const depend = [...new Set([...storage, ...(given?.['depend']?.match(/\S+/g) ?? [])])];
+  const attributes = { ...given, ...(depend.length > 0 && { depend: depend.join(' ') }) };
+  const addition = { name, who, force, ...resources, attributes, ...(domain !== undefined && { domain }) };
+  const id =
+    service ?? `${addition.drbd.length > 0 || addition.volumes !== undefined ? 'service' : 'vm'}:${name}`;
+  let owners: readonly string[] = [];
+  return {
+    id,
+    async check(definition, verb) {
+      const { ok, problems, message, report } = await client.guests.add({
+        ...addition,
+        dryRun: true,
+        definition,
+      });
+      if (!ok) fail([`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  '));
+      const findings = [...(report?.findings ?? []), ...(report?.nodes.flatMap((node) => node.findings) ?? [])];
+      return [...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`)))];
+    },
+    add: async () => requireOk(await client.guests.add({ ...addition, dryRun: false })),
+    start: {
+      text: `Start ${name}`,
+      async run() {
+        const { code, message } = await client.service({ verb: 'enable', service: id, who });
+        if (code !== 'SUCCESS' && code !== 'RUN') fail(`${message}; see picket why ${id}`);
+        owners = await waitUntilStarted(cluster, id);
+      },
+    },
+    result: (notes = []) => ({
+      ok: true,
+      message: [`Guest ${name} is running on ${listed(owners)}`, ...notes].join('\n'),
+      service: id,
+      node: owners[0],
+      disk: disks.drives()[0]?.path,
+      disks: disks.drives().map(({ path }) => path),
+    }),
+  };
+}
+
+export async function defineGuest(node: Node, definition: string): Promise<void> {
+  await node.write(DEFINITION_FILE, definition, 0o600);
+  await node.run(['virsh', 'define', '--file', DEFINITION_FILE]);
+  await node.run(['rm', '-f', DEFINITION_FILE]);
+}
