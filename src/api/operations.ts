@@ -17,7 +17,7 @@ import {
   reloadReply,
   requireSuccess,
 } from './replies.ts';
-import { BackupTurn, backupClaimFields, backupReportFields, scheduleName } from './types/backups.ts';
+import { BackupTurn, backupClaimFields, backupReportFields, backupTarget } from './types/backups.ts';
 import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
@@ -551,26 +551,29 @@ const TABLE = {
       request: backupReportFields,
       reply: emptyReply,
       timeout: () => 5_000,
-      check({ guest, schedule, state }) {
-        if (guest === undefined && (schedule === undefined || state === 'running'))
+      check({ guest, scheduled, state }) {
+        if (guest === undefined && (!scheduled || state === 'running'))
           refuse(400, 'guest is missing; only the result of a scheduled run has none');
       },
     }),
     claim: operation({
-      route: 'POST /v1/backups/schedules/{schedule}/claim',
+      route: 'POST /v1/backups/claim',
       access: 'operators',
       summary: 'Claim a run of a backup schedule for this node, and record the schedule',
       description: 'A refusal also returns status 200; see `turn`.',
       request: backupClaimFields,
       reply: json(BackupTurn),
       timeout: () => 60_000,
+      check({ start, next }) {
+        if (next <= start) refuse(400, 'next must be later than start');
+      },
     }),
-    forget: operation({
-      route: 'POST /v1/backups/schedules/{schedule}/forget',
+    endSchedule: operation({
+      route: 'POST /v1/backups/end-schedule',
       access: 'operators',
       summary: 'Stop expecting backups from a schedule, and clear its warnings',
-      request: { schedule: scheduleName },
-      args: ['schedule'],
+      request: { target: backupTarget },
+      args: ['target'],
       reply: commandReply,
     }),
   },

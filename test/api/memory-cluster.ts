@@ -191,8 +191,8 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     },
     backups: {
       report: () => {},
-      claim: async () => ({ turn: 'granted', message: 'this node performs the run' }),
-      forget: async (name) => ({ code: 'SUCCESS', message: `removed the schedule ${name}`, owner: null }),
+      claim: async ({ guests }) => ({ turn: 'granted', guests, message: 'this node performs the run' }),
+      endSchedule: async (target) => ({ code: 'SUCCESS', message: `ended ${target}`, owner: null }),
     },
     rolling: {
       applyConfig: async () => ({ state: 'done', message: 'version 7 is already active', problems: [] }),

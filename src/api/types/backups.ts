@@ -1,11 +1,10 @@
 /** Backups run outside the daemon. These are the reports that it receives about them, and what the status shows. */
-import * as v from 'valibot';
 import {
   count,
-  described,
   duration,
   type Fields,
   type Infer,
+  flag,
   integer,
   list,
   nullable,
@@ -18,30 +17,21 @@ import {
   time,
 } from './schema.ts';
 
-export const scheduleName = described(
-  v.message(
-    v.pipe(v.string(), v.regex(/^\w[\w.-]{0,63}$/)),
-    'must be a schedule name of 1 to 64 letters, digits, underscores, dots and hyphens',
-  ),
-  'Name of the schedule',
-);
+/** A target has at most one schedule, so it also identifies the schedule. */
+export const backupTarget = text('Where the backups are stored; credentials are removed before it is recorded');
 
 const command = {
-  target: text('Where the backups are stored; credentials are removed before it is recorded'),
+  target: backupTarget,
   pid: count('The process on this node that performs the backup'),
   startTicks: count('Its start time (field 22 of /proc/PID/stat)'),
 };
 
 export type BackupClaim = Fields<typeof backupClaimFields>;
 export const backupClaimFields = {
-  schedule: scheduleName,
-  every: described(
-    v.message(v.pipe(v.number(), v.integer(), v.minValue(60_000)), 'must be at least 60000 (one minute)'),
-    'The longest interval between two runs, in ms',
-  ),
-  due: optional(count('When this run became due, in ms since 1970; by default, half an interval ago')),
-  guests: list(shortText(), 'The guests that the run backs up'),
   ...command,
+  start: count('The latest time at which the schedule was due, in ms since 1970'),
+  next: count('The next time at which it is due'),
+  guests: list(shortText(), 'All guests that the schedule includes'),
 };
 
 export type BackupTurn = Infer<typeof BackupTurn>;
@@ -50,13 +40,14 @@ export const BackupTurn = object({
     ['granted', 'taken', 'unrecorded'],
     '`taken`: skip this run. `unrecorded`: the cluster cannot record the claim now, so run the backup anyway.',
   ),
+  guests: list(text(), 'The guests that have no good backup for this period yet'),
   message: text(),
 });
 
 export type BackupReport = Fields<typeof backupReportFields>;
 export const backupReportFields = {
   guest: optional(shortText('Name of the guest; absent for the result of a whole scheduled run')),
-  schedule: optional(scheduleName),
+  scheduled: optional(flag('The backup is part of a claimed run')),
   state: oneOf(['running', 'done', 'failed']),
   ...command,
   percent: optional(count('With `running`: the progress', 100)),
@@ -74,7 +65,7 @@ export const GuestBackupStatus = object({
       pid: integer(),
       since: time(),
       target: text(),
-      schedule: optional(text('Absent for a manual backup')),
+      scheduled: flag(),
       percent: nullable(number('0 to 100; null while unknown')),
     }),
   ),
@@ -88,7 +79,7 @@ export const GuestBackupStatus = object({
   ),
   lastFailure: nullable(
     object(
-      { at: time(), target: text(), schedule: optional(text('Absent for a manual backup')), error: text() },
+      { at: time(), target: text(), scheduled: flag(), error: text() },
       'The result of the last backup, if it failed',
     ),
   ),
@@ -96,14 +87,15 @@ export const GuestBackupStatus = object({
 
 export type BackupScheduleStatus = Infer<typeof BackupScheduleStatus>;
 export const BackupScheduleStatus = object({
-  name: text(),
-  every: duration('The longest interval between two runs'),
   target: text(),
   node: text('The node of the last run'),
   lastRun: time('When the last run started'),
+  running: flag('That run is still in progress'),
+  next: time('When the run after it is due'),
   guests: list(text()),
-  failed: list(text(), 'The guests whose last backup by this schedule failed'),
-  overdue: list(text(), 'The guests that have had no good backup on this target for 1.5 intervals'),
+  failed: list(text(), 'The guests whose last scheduled backup failed'),
+  error: nullable(text('Why the first of them failed, or else why the last run failed')),
+  overdue: list(text(), 'The guests whose scheduled backup is overdue'),
 });
 
 export type BackupsStatus = Infer<typeof BackupsStatus>;

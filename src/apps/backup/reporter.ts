@@ -6,10 +6,8 @@ import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
 
 export interface ReporterOptions {
-  /** The value of `--to`. The daemon removes credentials from it and from errors. */
+  /** The location of the store. The daemon removes credentials from it and from errors. */
   readonly target: string;
-  /** Absent for a manual backup. */
-  readonly schedule?: string | undefined;
   readonly warn: (message: string) => void;
 }
 
@@ -19,10 +17,13 @@ export interface BackupReporter {
     name: string,
     work: (progress: (fraction: number) => void) => Promise<T>,
   ): Promise<T>;
-  /** Claims the turn of the schedule, and runs `work` unless another run has it. Rejects only if `work` does. */
+  /**
+   * Claims the turn of the schedule, and runs `work` with the guests that are still due, unless the turn is taken. The
+   * list is empty if only the end of the last run failed, such as its pruning. Rejects only if `work` does.
+   */
   scheduled(
-    claim: Pick<BackupClaim, 'schedule' | 'every' | 'due' | 'guests'>,
-    work: () => Promise<void>,
+    claim: Pick<BackupClaim, 'start' | 'next' | 'guests'>,
+    work: (due: readonly string[]) => Promise<void>,
   ): Promise<BackupTurn>;
 }
 
@@ -35,18 +36,19 @@ const LONGEST_ERROR = 4_000;
 
 export function createBackupReporter(
   client: Pick<ControlClient, 'backups'>,
-  { target, schedule, warn }: ReporterOptions,
+  { target, warn }: ReporterOptions,
 ): BackupReporter {
   const { pid } = process;
   const command = { target, pid, startTicks: readProcess(pid)?.startTicks ?? 0 };
   /** Keeps the reports in order, so that no progress arrives after the result. */
   let last = Promise.resolve();
   let hasWarned = false;
+  let scheduled = false;
 
   async function deliver(report: Report): Promise<void> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await client.backups.report({ ...(schedule !== undefined && { schedule }), ...report, ...command });
+        return await client.backups.report({ ...report, ...command, scheduled });
       } catch (error) {
         if (report.state === 'running' || hasWarned) return;
         hasWarned = attempt === RESULT_ATTEMPTS || !isRestarting(error);
@@ -62,7 +64,7 @@ export function createBackupReporter(
   }
 
   async function reported<T>(
-    subject: Pick<Report, 'guest' | 'schedule'>,
+    subject: Pick<Report, 'guest'>,
     work: () => Promise<T>,
     details: (result: T) => Pick<Report, 'consistency'>,
   ): Promise<T> {
@@ -96,13 +98,14 @@ export function createBackupReporter(
         });
       return reported({ guest }, run, ({ consistency }) => ({ consistency }));
     },
-    async scheduled(claim, work) {
+    async scheduled({ start, next, guests }, work) {
       const turn = await client.backups
-        .claim({ ...claim, ...command })
-        .catch((error: unknown): BackupTurn => ({ turn: 'unrecorded', message: errorMessage(error) }));
+        .claim({ start, next, guests, ...command })
+        .catch((error: unknown): BackupTurn => ({ turn: 'unrecorded', guests, message: errorMessage(error) }));
       if (turn.turn === 'taken') return turn;
       if (turn.turn === 'unrecorded') warn(`another node may perform this run too: ${turn.message}`);
-      await reported({ schedule: claim.schedule }, work, () => ({}));
+      scheduled = true;
+      await reported({}, () => work(turn.guests), () => ({}));
       return turn;
     },
   };
