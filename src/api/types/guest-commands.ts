@@ -123,6 +123,7 @@ export const guestAddFields = {
   ),
   dryRun: optional(flag('Only report what would change'), false),
   force: optional(flag('Add the guest even if a node cannot run it')),
+  without: optional(names('Nodes that will receive the disks later, and need not be able to run the guest yet')),
   expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
   who: shortText('Name of the operator who adds the guest, for the record'),
 };

@@ -17,8 +17,10 @@ import {
 export interface Cluster {
   readonly config: ClusterConfig;
   readonly nodes: readonly Node[];
+  /** The nodes that are fenced or have left, if the command works without them. They are not in `nodes`. */
+  readonly absent?: readonly NodeConfig[];
   readonly local: Node;
-  readonly client: Pick<ControlClient, 'status' | 'explain' | 'service' | 'config' | 'guests'>;
+  readonly client: Pick<ControlClient, 'status' | 'explain' | 'service' | 'config' | 'guests' | 'drbd'>;
   readonly clock: Clock;
   readonly random: Random;
   /** The operator, for the history of cluster.xml. */

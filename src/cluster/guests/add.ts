@@ -43,11 +43,15 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   if (report?.on.length === 0 && (xmlfile ?? path) === undefined)
     return refuse(errorsIn(report, [])[0] ?? '', { report });
   const allowed = eligible(deps, command);
+  // A node that has a guest of this name is checked in any case, because that may be another guest.
+  const checked = allowed.filter(
+    (node) => command.without?.includes(node) !== true || report?.on.some((one) => one.node === node),
+  );
   const problems = [
     ...missingAgents(deps, command),
     ...(report === undefined
       ? ['no node returned a report']
-      : [...errorsIn(report, allowed), ...outsideDomain(report, allowed)]),
+      : [...errorsIn(report, checked), ...outsideDomain(report, allowed)]),
   ];
   const edited = addGuest(current.text, edit(command));
   if ('problem' in edited) return refuse(`cannot add the guest to cluster.xml: ${edited.problem}`);

@@ -11,10 +11,8 @@ import { good } from '../setup/change.ts';
 import { asRoot } from '../setup/ports.ts';
 import { printError } from '../terminal.ts';
 import { user } from '../user.ts';
+import { type Access, isChange, requireDispensable } from './access.ts';
 import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
-
-/** `list` skips offline nodes. `change` excludes other storage commands on all nodes. */
-export type Access = 'list' | 'read' | 'change';
 
 const BUSY = '75';
 /** The operation record ends with a killed command, but this lock remains until its last program has finished. */
@@ -34,10 +32,10 @@ export async function withCluster<T>(
     const readConfig = async () => good((await client.config.show()).text);
     const members = status.nodes.filter(({ standing }) => standing === 'member').map(({ name }) => name);
     const configured = (await readConfig()).nodes;
-    for (const { name } of configured.filter((node) => !members.includes(node.name))) {
-      if (access !== 'list')
-        throw new CliError(`${name} is offline, and this command requires all nodes; see picket why ${name}`);
-      printError(`${name} is offline, so its disks are not shown`);
+    const offline = configured.filter((node) => !members.includes(node.name));
+    for (const { name } of offline) {
+      requireDispensable(status.nodes.find((one) => one.name === name) ?? { name, standing: 'never' }, access);
+      if (access === 'list') printError(`${name} is offline, so its disks are not shown`);
     }
     const nodes: Node[] = [];
     // All commands lock the nodes in the same order.
@@ -45,7 +43,7 @@ export async function withCluster<T>(
       const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
       const logins = node.name === status.node ? undefined : loginsTo(node, links);
       const connection =
-        connections.get(node.name) ?? (await connect(node.name, logins, access === 'change'));
+        connections.get(node.name) ?? (await connect(node.name, logins, isChange(access)));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
     }
@@ -56,6 +54,7 @@ export async function withCluster<T>(
     return {
       config: await readConfig(),
       nodes,
+      absent: access === 'list' ? [] : offline,
       local,
       client,
       clock: createClock(),

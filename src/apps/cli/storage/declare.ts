@@ -12,7 +12,7 @@ import { errorMessage } from '#src/host/ports.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest-commands.ts';
 import { CliError } from '../run.ts';
 import { type End, subcommand } from '../subcommand.ts';
-import type { Access } from './connect.ts';
+import type { Access } from './access.ts';
 import type { ResolveOptions } from './resolve-command.ts';
 import type { Planner, Session } from './run-plan.ts';
 

@@ -9,7 +9,8 @@ import { withOperation } from '../rolling/operation.ts';
 import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
-import { type Access, withCluster } from './connect.ts';
+import { type Access, isChange, withoutChange } from './access.ts';
+import { withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;
 
@@ -28,12 +29,12 @@ export function withStorage(
   access: Access,
   work: (session: Session) => Promise<number>,
 ): Promise<number> {
-  if (process.getuid?.() !== 0 || access !== 'change')
+  if (process.getuid?.() !== 0 || !isChange(access))
     return withCluster(client, access, (current) => work({ current }));
   return withOperation(client, { kind: 'storage', command }, options, async ({ enter }) => {
     // The record is taken only with the first step, so that an open prompt does not block the cluster.
     await enter(true);
-    return withCluster(client, options.dryRun === true ? 'read' : access, (current) =>
+    return withCluster(client, options.dryRun === true ? withoutChange(access) : access, (current) =>
       work({ current, beforeStep: enter }),
     );
   });

@@ -1,0 +1,32 @@
+/** Decides which nodes a storage command can do without. */
+import type { NodeStatus } from '#src/api/types/status.ts';
+import { CliError } from '../run.ts';
+
+/**
+ * `list` skips offline nodes. `change` excludes other storage commands on all nodes. The `-degraded` variants also work
+ * without the nodes that are fenced or have left; see `Cluster.absent`.
+ */
+export type Access = 'list' | 'read' | 'read-degraded' | 'change' | 'change-degraded';
+
+export function isChange(access: Access): boolean {
+  return access === 'change' || access === 'change-degraded';
+}
+
+export function withoutChange(access: Access): Access {
+  if (!isChange(access)) return access;
+  return access === 'change' ? 'read' : 'read-degraded';
+}
+
+/** Throws unless the command may run while this node is offline. */
+export function requireDispensable(
+  { name, standing }: Pick<NodeStatus, 'name' | 'standing'>,
+  access: Access,
+): void {
+  if (access === 'read' || access === 'change')
+    throw new CliError(`${name} is offline, and this command requires all nodes; see picket why ${name}`);
+  // Any other node may still be running guests and writing to their disks.
+  if (access !== 'list' && standing !== 'fenced' && standing !== 'left')
+    throw new CliError(
+      `${name} is offline, but is not fenced and has not left the cluster. Run this command again when it is fenced or has rejoined; see picket why ${name}`,
+    );
+}
