@@ -2,13 +2,24 @@
  * manifest.json describes one backup of one guest. Every later release must read it, so only add optional fields, which
  * earlier releases ignore. Increase FORMAT only if earlier releases must refuse the backup.
  */
+import * as v from 'valibot';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import { fail } from '../storage/node.ts';
 
 export const FORMAT = 1;
 export const MANIFEST_FILE = 'manifest.json';
 export const DEFINITION_FILE = 'domain.xml';
+export const CHECKSUM_FILE = 'SHA256SUMS';
+/** The limit for the files other than disks, which are read into memory. The UEFI variables of an ARM guest take 64 MiB. */
+export const LARGEST_STATE_FILE: number = 128 << 20;
+export const USE_ANOTHER = 'Use another backup, or another copy of this one';
 
-export type Consistency = 'frozen' | 'crash-consistent' | 'stopped';
-export type FileRole = 'definition' | 'nvram' | 'tpm';
+const CONSISTENCIES = ['frozen', 'crash-consistent', 'stopped'] as const;
+const ROLES = ['definition', 'nvram', 'tpm'] as const;
+
+export type Consistency = (typeof CONSISTENCIES)[number];
+export type FileRole = (typeof ROLES)[number];
 
 export interface StoredFile {
   /** A name without a directory. */
@@ -35,7 +46,7 @@ export interface ServiceSettings {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/** What the command knows about a backup. The store adds the rest. */
+/** The part of the manifest that the command provides. The store adds the rest. */
 export interface Description {
   readonly cluster: string;
   readonly uuid: string;
@@ -52,11 +63,121 @@ export interface Manifest extends Description {
   readonly disks: readonly StoredDisk[];
 }
 
+/** Such a name is neither a path nor an option, and `sha256sum` does not escape it. */
+const PLAIN_NAME = /^\w[\w.-]{0,127}$/;
+const PLAIN_NAME_RULE = 'must be a file name without a directory';
+
+const matching = (pattern: RegExp, rule: string) => v.message(v.pipe(v.string(), v.regex(pattern)), rule);
+const oneOf = <const T extends string>(values: readonly T[]) =>
+  v.picklist(values, `must be one of ${values.join(', ')}`);
+const object = <E extends v.ObjectEntries>(entries: E) => v.object(entries, 'must be an object');
+const list = <S extends v.GenericSchema>(item: S) => v.array(item, 'must be an array');
+const bytes = (least: number, most: number) =>
+  v.message(
+    v.pipe(v.number(), v.integer(), v.minValue(least), v.maxValue(most)),
+    `must be a whole number from ${least} to ${most}`,
+  );
+
+const label = matching(/^\P{Cc}{1,256}$/u, 'must be a name of 1 to 256 printable characters');
+const name = matching(PLAIN_NAME, PLAIN_NAME_RULE);
+const sha256 = matching(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits in lowercase');
+
+const schema: v.GenericSchema<unknown, Manifest> = object({
+  format: v.literal(FORMAT, `must be ${FORMAT}`),
+  cluster: label,
+  guest: v.pipe(label, v.excludes('/', 'must not contain a slash')),
+  uuid: matching(/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i, 'must be a UUID'),
+  time: v.message(v.pipe(v.string(), v.check(isTime)), 'must be a time such as 2026-01-31T02:00:00.000Z'),
+  consistency: oneOf(CONSISTENCIES),
+  service: object({
+    domain: v.exactOptional(label),
+    attributes: v.pipe(
+      // Valibot's record would also accept an array.
+      v.custom<Record<string, string>>((value) => !Array.isArray(value), 'must be an object'),
+      v.record(
+        matching(/^[A-Za-z_][\w.-]*$/, 'must be the name of an attribute'),
+        v.string('must be a string'),
+        'must be an object',
+      ),
+    ),
+  }),
+  files: list(object({ role: oneOf(ROLES), name, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
+  disks: list(
+    object({
+      target: matching(/^[a-z][a-z\d]{1,31}$/, 'must be a device name such as vda'),
+      format: oneOf(['qcow2', 'raw']),
+      virtualSize: bytes(1, Number.MAX_SAFE_INTEGER),
+      name,
+      size: bytes(1, Number.MAX_SAFE_INTEGER),
+      sha256,
+    }),
+  ),
+});
+
+function isTime(text: string): boolean {
+  return /^\d{4}-/.test(text) && new Date(text).toJSON() === text;
+}
+
+/** Throws unless a store can use the name for one of the guest's files. */
+export function requirePlainName(text: string): void {
+  if (!PLAIN_NAME.test(text) || isReserved(text))
+    fail(`cannot store a file named ${quoted(text)} in a backup. Remove or rename that file`);
+}
+
+function isReserved(text: string): boolean {
+  return text === MANIFEST_FILE || text === CHECKSUM_FILE;
+}
+
+/** Throws if `parseManifest` would refuse the result, so that the fault appears before the backup is needed. */
 export function formatManifest(manifest: Manifest): string {
-  return `${JSON.stringify(manifest, undefined, 2)}\n`;
+  const checked = validate(manifest, (problem) => fail(`cannot write the backup's manifest: ${problem}`));
+  return `${JSON.stringify(checked, undefined, 2)}\n`;
 }
 
 /** `location` names the file in errors. */
-export function parseManifest(text: string, _location: string): Manifest {
-  return JSON.parse(text);
+export function parseManifest(text: string, location: string): Manifest {
+  const refuse = (problem: string): never => fail(`${location} is damaged: ${problem}. ${USE_ANOTHER}`);
+  if (text.trim() === '') refuse('the file is empty');
+  let value: unknown;
+  try {
+    value = JSON.parse(text.replace(/^\uFEFF/, ''));
+  } catch (error) {
+    refuse(`it is not valid JSON (${shortened(oneLine(errorMessage(error)), 200)})`);
+  }
+  if (v.is(v.object({ format: v.pipe(v.number(), v.safeInteger(), v.gtValue(FORMAT)) }), value))
+    fail(
+      `${location} has format ${value.format}, but this version of Picket reads only format ${FORMAT}. Upgrade Picket to the version that made the backup`,
+    );
+  return validate(value, refuse);
+}
+
+function validate(value: unknown, refuse: (problem: string) => never): Manifest {
+  const result = v.safeParse(schema, value, { abortEarly: true });
+  if (!result.success) return refuse(describe(result.issues[0]));
+  const { files, disks } = result.output;
+  const names = [...files, ...disks].map((file) => file.name);
+  const clash = names.find(isReserved) ?? repeated(names);
+  if (clash !== undefined) refuse(`the file name ${clash} is used twice`);
+  const target = repeated(disks.map((disk) => disk.target));
+  if (target !== undefined) refuse(`"disks" lists ${target} twice`);
+  const count = (role: FileRole): number => files.filter((file) => file.role === role).length;
+  if (count('definition') !== 1) refuse('"files" must have exactly one entry with the role definition');
+  if (count('nvram') > 1) refuse('"files" must have at most one entry with the role nvram');
+  return result.output;
+}
+
+function repeated(values: readonly string[]): string | undefined {
+  return values.toSorted().find((value, index, sorted) => value === sorted[index + 1]);
+}
+
+function describe({ path, input, message }: v.BaseIssue<unknown>): string {
+  const keys = (path ?? []).map(({ key }) => (typeof key === 'number' ? `[${key}]` : `.${String(key)}`));
+  const field = keys.length === 0 ? 'the content' : quoted(keys.join('').slice(1));
+  return input === undefined ? `${field} is missing` : `${field} ${message}, but is ${quoted(input)}`;
+}
+
+function quoted(value: unknown): string {
+  // A deeply nested value would overflow the stack.
+  if (typeof value === 'object' && value !== null) return Array.isArray(value) ? 'an array' : 'an object';
+  return shortened(oneLine(JSON.stringify(value)), 80);
 }

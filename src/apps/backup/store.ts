@@ -7,7 +7,7 @@ import type { Description, FileRole, Manifest, StateFile, StoredDisk } from './m
 export interface Transfer {
   /** Receives the bytes of the disk that remain, as `progressMeter` expects them. */
   readonly onProgress?: (remaining: number) => void;
-  /** Aborting terminates the copy. The call rejects only after its programs have exited. */
+  /** Aborting terminates the copy. The call rejects with the signal's reason, after its programs have exited. */
   readonly signal?: AbortSignal;
 }
 
@@ -37,8 +37,11 @@ export interface BackupWriter {
   /** `name` has only letters, digits, dots, hyphens and underscores. The definition is named DEFINITION_FILE. */
   addFile(role: FileRole, name: string, data: Uint8Array): Promise<void>;
   addDisk(disk: NbdDisk, transfer?: Transfer): Promise<void>;
-  /** Writes the manifest. The backup is complete and durable when this resolves. */
-  commit(description: Description): Promise<BackupSummary>;
+  /**
+   * Writes the manifest. The backup is complete and durable when this resolves. A store may first read all disks back
+   * for their checksums, so end the guest's backup job before this call. The progress is that of all disks together.
+   */
+  commit(description: Description, transfer?: Transfer): Promise<BackupSummary>;
   /** Removes what was written, as far as possible. It never rejects, and has no effect after a successful `commit`. */
   discard(): Promise<void>;
 }

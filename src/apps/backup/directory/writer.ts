@@ -1,3 +1,204 @@
-import type { BackupStore } from '../store.ts';
+/**
+ * Writes backups to a directory. A backup gets its final name by an atomic rename once it is durable, so an interruption
+ * leaves only an `incomplete-*` directory, which the guest's next backup removes.
+ */
+import { constants } from 'node:fs';
+import { type FileHandle, mkdir, mkdtemp, open, rename, rm } from 'node:fs/promises';
+import { dirname, join, resolve } from 'node:path';
+import { createClock } from '#src/host/clock.ts';
+import { errorCode, hostError } from '#src/host/host-error.ts';
+import { HostError } from '#src/host/ports.ts';
+import { fail } from '../../storage/node.ts';
+import {
+  CHECKSUM_FILE,
+  FORMAT,
+  formatManifest,
+  MANIFEST_FILE,
+  type Manifest,
+  requirePlainName,
+  type StateFile,
+  type StoredDisk,
+} from '../manifest.ts';
+import { runProgram } from '../programs.ts';
+import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import { convert, qcow2Problem, sha256Of, sha256OfFile, syncPath } from './images.ts';
+import { backupName, checksumLine, guestDirectory, INCOMPLETE, LOCK_FILE, namesIn } from './layout.ts';
+import { listBackups } from './reader.ts';
+import { keepingReserve, requirePrivate, requireReserve, requireTarget, targetFull } from './target.ts';
 
-export declare function openDirectoryStore(directory: string): BackupStore;
+const BUSY = 75;
+
+export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupStore {
+  // An unset shell variable must not select the working directory.
+  if (path === '') fail('the backup target is empty. Specify a directory or a restic repository');
+  const directory = resolve(path);
+  return {
+    location: directory,
+    begin: (guest) =>
+      explaining(directory, undefined, async () => {
+        await requireTarget(directory, fstab);
+        return begin(directory, guest);
+      }),
+    list: (guest) => listBackups(guestDirectory(directory, guest)),
+  };
+}
+
+async function begin(directory: string, guest: string): Promise<BackupWriter> {
+  const parent = guestDirectory(directory, guest);
+  await mkdir(parent, 0o700).catch((error: unknown) => {
+    if (errorCode(error) !== 'EEXIST') throw error;
+  });
+  const lock = await takeLock(parent, guest);
+  let partial: string | undefined;
+  async function discard(): Promise<void> {
+    if (partial !== undefined) await rm(partial, { recursive: true, force: true }).catch(() => {});
+    await lock.close().catch(() => {});
+  }
+  try {
+    for (const name of await namesIn(parent)) if (name.startsWith(INCOMPLETE)) await remove(join(parent, name));
+    await requireReserve(directory);
+    partial = await mkdtemp(join(parent, INCOMPLETE));
+    await requirePrivate(partial);
+    return createWriter(directory, guest, partial, discard);
+  } catch (error) {
+    await discard();
+    throw error;
+  }
+}
+
+/** The lock belongs to the open file, so it lasts until the file is closed or this process dies. */
+async function takeLock(parent: string, guest: string): Promise<FileHandle> {
+  const { O_RDWR, O_CREAT, O_NOFOLLOW } = constants;
+  const file = await open(join(parent, LOCK_FILE), O_RDWR | O_CREAT | O_NOFOLLOW, 0o600);
+  try {
+    const argv = ['flock', '--nonblock', '--conflict-exit-code', String(BUSY), '3'];
+    const { code, reason } = await runProgram(argv, { descriptor: file.fd });
+    if (code === BUSY)
+      fail(`another backup of ${guest} is writing to ${parent}. Try again when it has finished`);
+    if (code !== 0) fail(`cannot lock ${parent}: ${reason}. Use a file system that supports locks`);
+    return file;
+  } catch (error) {
+    await file.close();
+    throw error;
+  }
+}
+
+/**
+ * The rename ensures that a partly removed directory never has the name of a backup, even if its writer is still running
+ * on another node because the file system does not share locks.
+ */
+async function remove(path: string): Promise<void> {
+  const doomed = join(dirname(path), `${INCOMPLETE}removed`);
+  await rm(doomed, { recursive: true, force: true });
+  await rename(path, doomed).catch((error: unknown) => {
+    if (errorCode(error) !== 'ENOENT') throw error;
+  });
+  await rm(doomed, { recursive: true, force: true });
+}
+
+function createWriter(
+  directory: string,
+  guest: string,
+  partial: string,
+  discard: () => Promise<void>,
+): BackupWriter {
+  const files: StateFile[] = [];
+  const disks: Omit<StoredDisk, 'sha256'>[] = [];
+
+  async function write(name: string, data: Uint8Array): Promise<void> {
+    await using file = await open(join(partial, name), 'wx', 0o600);
+    await file.writeFile(data);
+    await file.sync();
+  }
+
+  async function addDisk(disk: NbdDisk, transfer: Transfer): Promise<void> {
+    const { target, virtualSize, socket, exportName } = disk;
+    const name = `${target}.qcow2`;
+    const path = join(partial, name);
+    requirePlainName(name);
+    // qemu-img would create the file with the mode 0644.
+    await write(name, new Uint8Array());
+    // The driver is explicit, because the guest's data may itself look like an image.
+    const server = { type: 'unix', path: socket };
+    const source = { driver: 'raw', file: { driver: 'nbd', server, export: exportName } };
+    const args = ['-O', 'qcow2', `json:${JSON.stringify(source)}`];
+    const { code, reason } = await keepingReserve(createClock(), directory, transfer.signal, (signal) =>
+      convert({ ...transfer, signal, args, target: path, virtualSize }),
+    );
+    if (/No space left on device|Disk quota exceeded/.test(reason) && !reason.includes('while reading'))
+      throw targetFull(directory, reason);
+    if (code !== 0) fail(`cannot copy ${target} of ${guest} to ${directory}: ${reason}`);
+    await using file = await open(path, 'r');
+    await file.sync();
+    await requireReserve(directory);
+    const problem = await qcow2Problem(file, virtualSize);
+    if (problem !== undefined) fail(`the copy of ${target} of ${guest} ${problem}. Run the backup again`);
+    disks.push({ target, format: 'qcow2', virtualSize, name, size: (await file.stat()).size });
+  }
+
+  async function hashDisks(transfer: Transfer): Promise<readonly StoredDisk[]> {
+    const hashed: StoredDisk[] = [];
+    for (const [index, disk] of disks.entries()) {
+      const later = disks.slice(index + 1).reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+      const onProgress = (left: number): void =>
+        transfer.onProgress?.(later + (disk.virtualSize * left) / disk.size);
+      await using file = await open(join(partial, disk.name), 'r');
+      hashed.push({ ...disk, sha256: await sha256OfFile(file, { ...transfer, onProgress }) });
+    }
+    return hashed;
+  }
+
+  async function publish(manifest: Manifest): Promise<string> {
+    const text = Buffer.from(formatManifest(manifest));
+    const listed = [...manifest.files, ...manifest.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
+    await write(CHECKSUM_FILE, Buffer.from(listed.map(checksumLine).join('')));
+    await write(MANIFEST_FILE, text);
+    await syncPath(partial);
+    const parent = dirname(partial);
+    const taken = await namesIn(parent);
+    let count = 1;
+    while (taken.includes(backupName(manifest.time, count))) count++;
+    const source = join(parent, backupName(manifest.time, count));
+    await rename(partial, source);
+    await syncPath(parent);
+    await syncPath(directory);
+    return source;
+  }
+
+  return {
+    addFile: (role, name, data) =>
+      explaining(directory, undefined, async () => {
+        requirePlainName(name);
+        await write(name, data);
+        files.push({ role, name, size: data.length, sha256: sha256Of(data) });
+      }),
+    addDisk: (disk, transfer = {}) => explaining(directory, transfer.signal, () => addDisk(disk, transfer)),
+    commit: (description, transfer = {}) =>
+      explaining(directory, transfer.signal, async () => {
+        const hashed = await hashDisks(transfer);
+        const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks: hashed };
+        const source = await publish(manifest);
+        await discard();
+        return { source, manifest };
+      }),
+    discard,
+  };
+}
+
+async function explaining<T>(
+  directory: string,
+  signal: AbortSignal | undefined,
+  work: () => Promise<T>,
+): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    signal?.throwIfAborted();
+    if (error instanceof HostError) throw error;
+    const code = errorCode(error);
+    if (code === 'ENOSPC') throw targetFull(directory, 'the file system is full');
+    if (code === 'EDQUOT') throw targetFull(directory, 'the disk quota is exceeded');
+    const { message } = hostError(error, `write to ${directory}`);
+    return fail(`${message}. Verify that its file system is mounted, and that root can write to it`);
+  }
+}

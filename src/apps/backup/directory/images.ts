@@ -1,0 +1,76 @@
+/** Copies, inspects and hashes the disk images of a directory backup, in constant memory. */
+import { createHash } from 'node:crypto';
+import { constants } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { type Outcome, type ProgramOptions, runProgram } from '../programs.ts';
+import type { Transfer } from '../store.ts';
+
+const CHUNK_BYTES = 4 << 20;
+const QCOW2_MAGIC = 0x514649fb;
+const EXTERNAL_DATA_FILE = 0x04;
+
+export function sha256Of(data: Uint8Array): string {
+  return createHash('sha256').update(data).digest('hex');
+}
+
+/** The progress is in bytes of the file. */
+export async function sha256OfFile(file: FileHandle, { onProgress, signal }: Transfer): Promise<string> {
+  const { size } = await file.stat();
+  const hash = createHash('sha256');
+  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
+  for (let offset = 0; ; ) {
+    signal?.throwIfAborted();
+    const { bytesRead } = await file.read(buffer, 0, CHUNK_BYTES, offset);
+    if (bytesRead === 0) return hash.digest('hex');
+    hash.update(buffer.subarray(0, bytesRead));
+    offset += bytesRead;
+    onProgress?.(Math.max(0, size - offset));
+  }
+}
+
+/**
+ * Returns why the file is not a self-contained qcow2 image of that size. qemu-img cannot be asked, because some versions
+ * open an external data file even for `qemu-img info`.
+ */
+export async function qcow2Problem(file: FileHandle, virtualSize: number): Promise<string | undefined> {
+  const { buffer: header } = await file.read(Buffer.alloc(80), 0, 80, 0);
+  if (header.readUInt32BE(0) !== QCOW2_MAGIC) return 'is not a qcow2 image';
+  if (header.readUInt32BE(4) !== 3) return 'is not a qcow2 image of version 3';
+  if (header.readBigUInt64BE(8) !== 0n) return 'refers to a backing file';
+  if ((header.readUInt8(79) & EXTERNAL_DATA_FILE) !== 0) return 'refers to an external data file';
+  if (header.readUInt32BE(32) !== 0) return 'is encrypted';
+  const size = header.readBigUInt64BE(24);
+  return size === BigInt(virtualSize) ? undefined : `holds a disk of ${size} bytes instead of ${virtualSize}`;
+}
+
+export interface Copy extends Transfer, Pick<ProgramOptions, 'descriptor'> {
+  /** The options of `qemu-img convert`, followed by the source. */
+  readonly args: readonly string[];
+  /** An absolute path that exists. */
+  readonly target: string;
+  readonly virtualSize: number;
+}
+
+export async function convert({ args, target, virtualSize, onProgress, ...options }: Copy): Promise<Outcome> {
+  // Gigabytes of dirty pages would delay every fsync on the same disk, including those of the ledger.
+  const cache = (await allowsDirectIo(target)) ? 'none' : 'writeback';
+  return runProgram(['qemu-img', 'convert', '-p', '-t', cache, ...args, target], {
+    ...options,
+    onLine(line) {
+      const percent = /\(([\d.]+)\/100%\)/.exec(line)?.[1];
+      if (percent !== undefined) onProgress?.(virtualSize * (1 - Number(percent) / 100));
+    },
+  });
+}
+
+async function allowsDirectIo(path: string): Promise<boolean> {
+  const file = await open(path, constants.O_RDONLY | constants.O_DIRECT).catch(() => undefined);
+  await file?.close();
+  return file !== undefined;
+}
+
+/** qemu-img ignores a failure of its final flush. */
+export async function syncPath(path: string): Promise<void> {
+  await using file = await open(path, 'r');
+  await file.sync();
+}
