@@ -114,6 +114,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'apps/setup/remove-service.ts',
     'preflight/link-use.ts',
   ],
+  'apps/backup/': [
+    ...BASE,
+    'host/',
+    'api/client.ts',
+    'api/client-error.ts',
+    'api/types/',
+    'config/',
+    'libvirt/',
+    'apps/storage/',
+  ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
   'apps/cli/': [
     ...BASE,
@@ -130,6 +140,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'apps/report/',
     'apps/setup/',
     'apps/storage/',
+    'apps/backup/',
   ],
   'apps/web/': [
     ...BASE,
@@ -181,6 +192,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 /** Exceptions: imports that the table above would allow. */
 const MUST_NOT_IMPORT: readonly (readonly [from: string, to: string])[] = [
   ['apps/daemon/', 'apps/storage/'],
+  ['apps/daemon/', 'apps/backup/'],
   ['resources/node/', 'resources/rules/'],
   ['resources/rules/', 'resources/node/'],
 ];
@@ -196,6 +208,8 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'apps/cli/demo': ['*'],
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
   'apps/storage/images/qcow.ts': ['node:zlib'],
+  // A backup streams whole disks through local files, sockets and programs.
+  'apps/backup/': ['*'],
   'api/': ['node:http', 'node:stream'],
   'wire/': ['node:crypto'],
   'fencing/drivers/ipmi/lan/': ['node:crypto'],
