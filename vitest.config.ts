@@ -8,6 +8,7 @@ const PROGRAMS = [
   'test/agents/{ocf,systemd}.test.ts',
   'test/agents/mapped/{address,filesystem,metadata,servers}.test.ts',
   'test/backup/directory-*.test.ts',
+  'test/backup/{restic-store,schedule}.test.ts',
   'test/cli/{check-and-keygen,init-devices,man-and-completion,report,test-command,unprivileged}.test.ts',
   'test/config/{key-file,schema}.test.ts',
   'test/config/import/{fencing,haresources}.test.ts',

@@ -48,11 +48,13 @@ test('the tree contains the required files at the expected paths', () => {
         'usr/lib/picket/dist/koffi.node',
         'usr/lib/picket/packaging/libvirt/picket',
         'usr/lib/picket/packaging/selinux/picket.cil',
+        'usr/lib/picket/packaging/backup.env',
         'usr/lib/firewalld/services/picket.xml',
+        'usr/lib/systemd/system/picket-backup.timer',
         'usr/lib/systemd/system/poweroff.target.d/picket.conf',
         'usr/lib/systemd/system/reboot.target.d/picket.conf',
       ],
-      ...['picket', 'picket-shutdown', 'picket-witness'].map(
+      ...['picket', 'picket-backup', 'picket-shutdown', 'picket-witness'].map(
         (name) => `usr/lib/systemd/system/${name}.service`,
       ),
       ...['usr/lib/sysusers.d/picket.conf', 'usr/share/bash-completion/completions/picket'],

@@ -38,6 +38,8 @@ const PACKAGES = [
   ...['libvirt-daemon', 'libvirt-daemon-driver-qemu', 'libvirt-clients', 'qemu-system-x86', 'binutils'],
   // Guests with snapshots, a TPM and UEFI.
   ...['qemu-utils', 'fdisk', 'swtpm', 'swtpm-tools', 'ovmf'],
+  // Backups.
+  ...['restic', 'libnbd-bin'],
   // Programs that the real resource agents call.
   ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
   // The cluster that Picket takes over from.

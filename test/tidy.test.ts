@@ -219,7 +219,7 @@ const IO_PACKAGES = ['execa', 'pino'];
 /** Only this code may read clocks, set timers or generate random numbers. All other code receives ports. */
 const WORLDLY = ['host/', 'apps/daemon/', 'apps/web/page/main.tsx'];
 /** Only command-line tools and standalone programs may also access `process`. */
-const PROGRAMS = ['apps/cli/', 'apps/witness/', 'apps/web/picket-web.ts'];
+const PROGRAMS = ['apps/cli/', 'apps/backup/open.ts', 'apps/witness/', 'apps/web/picket-web.ts'];
 const CLOCKS = /\bDate\.now\b|\bnew Date\(\)|\bperformance\.now\b|\bprocess\.hrtime\b|\bnode:perf_hooks\b/;
 const TIMERS =
   /(?<![.\w])(?:globalThis\.)?set(?:Timeout|Interval|Immediate)\(|\bnode:timers\b|\bAbortSignal\.timeout\b/;

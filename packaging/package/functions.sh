@@ -107,7 +107,7 @@ after_install() {
 
 restart_daemons() {
   systemctl daemon-reload || return 1
-  for unit in picket picket-shutdown picket-web picket-witness; do
+  for unit in picket picket-backup picket-shutdown picket-web picket-witness; do
     [ ! -f "/etc/systemd/system/$unit.service" ] || [ -L "/etc/systemd/system/$unit.service" ] ||
       say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
   done
@@ -176,7 +176,8 @@ leave() {
     return 1
   fi
   ! has_systemd || systemctl --quiet disable --now picket picket-witness 2>/dev/null || :
-  ! has_systemd || systemctl stop picket-shutdown picket-web 2>/dev/null || :
+  ! has_systemd || systemctl --quiet disable --now picket-backup.timer 2>/dev/null || :
+  ! has_systemd || systemctl stop picket-backup picket-shutdown picket-web 2>/dev/null || :
   # Login links are useless without the web page.
   rm -rf /var/lib/picket-web /var/lib/private/picket-web
   remove_hook
@@ -197,5 +198,5 @@ purge() {
     return 1
   fi
   rm -rf --one-file-system /etc/picket /var/lib/picket /run/picket /var/lib/picket-witness /etc/default/picket-witness \
-    /etc/default/picket-web
+    /etc/default/picket-web /var/cache/picket-backup
 }

@@ -11,6 +11,8 @@ Recommends: iputils
 Suggests: ipmitool
 Suggests: fence-agents-all
 Suggests: resource-agents
+Suggests: restic
+Suggests: libnbd
 AutoReqProv: no
 # The libraries that Node.js needs, under names that are the same in all distributions.
 Requires: libc.so.6(GLIBC_2.28)(64bit)

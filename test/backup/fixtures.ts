@@ -57,7 +57,7 @@ export async function backUp(
   changes: Partial<Description> = {},
   guest = 'web0',
 ): Promise<BackupSummary> {
-  const writer = await store.begin(guest);
+  const writer = await store.begin(guest, changes.cluster ?? DESCRIPTION.cluster);
   try {
     await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
     for (const disk of disks) await writer.addDisk(disk);

@@ -102,7 +102,7 @@ test("LVM's lock services keep running at shutdown until Picket has stopped", as
 
 test
   .skipIf(!works('systemd-analyze', '--version'))
-  .each(['picket.service', 'picket-shutdown.service', 'picket-web.service', 'picket-witness.service'])(
+  .each(['picket.service', 'picket-backup.service', 'picket-shutdown.service', 'picket-web.service', 'picket-witness.service'])(
   'systemd-analyze verifies %s without warnings',
   async (name) => {
     const cluster = await createCluster();

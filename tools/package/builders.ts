@@ -52,6 +52,8 @@ const SUGGESTED = [
   // `picket guest create` uses these packages, and only its option --location uses the second group.
   ...['virt-install | virtinst', 'qemu-utils', 'xorriso', 'ovmf'],
   ...['curl', 'grub-pc-bin', 'grub-efi-amd64-bin', 'mtools'],
+  // `picket guest backup --to restic:` uses these packages.
+  ...['restic', 'libnbd-bin'],
 ];
 
 const SUMMARY = 'high-availability resource manager for small clusters of virtualization hosts';

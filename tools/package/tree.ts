@@ -20,10 +20,14 @@ import { copyRuntime } from './runtime.ts';
 export const ROOT: string = resolve(import.meta.dirname, '../..');
 const HOME = 'usr/lib/picket';
 const DOC = 'usr/share/doc/picket';
-const UNITS = ['picket', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`);
+const UNITS = [
+  ...['picket', 'picket-backup', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`),
+  'picket-backup.timer',
+];
 /** Maps source paths to installed paths. */
 const PLACES: Readonly<Record<string, string>> = {
   bin: `${HOME}/bin`,
+  'packaging/backup.env': `${HOME}/packaging/backup.env`,
   'packaging/drbd': `${HOME}/packaging/drbd`,
   'packaging/libvirt': `${HOME}/packaging/libvirt`,
   'packaging/selinux': `${HOME}/packaging/selinux`,

@@ -1,14 +1,19 @@
 /** Selects the store for the `--to` of a backup and for the SOURCE of a restore. */
 import { openDirectoryBackup } from './directory/reader.ts';
 import { openDirectoryStore } from './directory/writer.ts';
+import { RESTIC_PREFIX } from './restic/location.ts';
+import { openResticBackup } from './restic/reader.ts';
+import { openResticStore } from './restic/writer.ts';
 import type { Backup, BackupStore } from './store.ts';
 
-/** Accesses nothing until the store is used. */
+/** Does not access the store until it is used. */
 export function openStore(to: string): BackupStore {
+  if (to.startsWith(RESTIC_PREFIX)) return openResticStore(to.slice(RESTIC_PREFIX.length), process.env);
   return openDirectoryStore(to);
 }
 
 /** Refuses an incomplete backup, and any damage that is evident without reading the disks. */
 export function openBackup(source: string): Promise<Backup> {
+  if (source.startsWith(RESTIC_PREFIX)) return openResticBackup(source.slice(RESTIC_PREFIX.length), process.env);
   return openDirectoryBackup(source);
 }

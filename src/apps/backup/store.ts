@@ -21,7 +21,7 @@ export interface BackupStore {
   /** For messages and records. It contains no password. */
   readonly location: string;
   /** Verifies that the store is usable, so call it before touching the guest. Must be followed by `commit` or `discard`. */
-  begin(guest: string): Promise<BackupWriter>;
+  begin(guest: string, cluster: string): Promise<BackupWriter>;
   /** Returns the complete backups of a guest, oldest first. */
   list(guest: string): Promise<readonly BackupSummary[]>;
 }

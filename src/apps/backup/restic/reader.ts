@@ -1,0 +1,133 @@
+/** Reads backups from a restic repository. It takes no lock, so it also works if the repository is full or read-only. */
+import { createHash } from 'node:crypto';
+import { open } from 'node:fs/promises';
+import type { Socket } from 'node:net';
+import { buffer } from 'node:stream/consumers';
+import { fail } from '#src/apps/storage/node.ts';
+import { errorMessage, HostError } from '#src/host/ports.ts';
+import { sha256Of } from '../directory/images.ts';
+import { LARGEST_STATE_FILE, MANIFEST_FILE, parseManifest, type StoredDisk, USE_ANOTHER } from '../manifest.ts';
+import type { Backup, Transfer } from '../store.ts';
+import { type Environment, type Repository, refuseSecret, repositoryOf } from './location.ts';
+import { checkRestic, startRestic } from './process.ts';
+import { listBackups, type Part, pathOf, type SavedBackup, selectBackup, sourceOf } from './snapshots.ts';
+import { writeSparse } from './sparse.ts';
+import { readTar, type TarReader } from './tar.ts';
+
+/** The output of one `restic dump`. */
+interface Download extends TarReader {
+  /** Throws the error of restic, if that is why the archive ended. */
+  check(): Promise<void>;
+  /** An idle download does not keep the command from exiting. */
+  setIdle(isIdle: boolean): void;
+  close(): Promise<void>;
+}
+
+/** `source` follows the prefix, and is `REPOSITORY#SELECTOR`. */
+export async function openResticBackup(source: string, environment: Environment): Promise<Backup> {
+  refuseSecret(source);
+  const at = source.includes('#') ? source.lastIndexOf('#') : source.length;
+  const repository = repositoryOf(source.slice(0, at), environment);
+  return readBackup(repository, selectBackup(repository, await listBackups(repository), source.slice(at + 1)));
+}
+
+export async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {
+  const source = sourceOf(repository, saved);
+  const damaged = (cause: string): never => fail(`${source} is damaged: ${cause}. ${USE_ANOTHER}`);
+  const contents = await readSmallFiles(download(repository, saved, saved.index === undefined ? 'archive' : 'index'));
+  const text =
+    contents.get(MANIFEST_FILE) ?? fail(`${source} is incomplete: it has no ${MANIFEST_FILE}. ${USE_ANOTHER}`);
+  const manifest = parseManifest(text.toString(), `${MANIFEST_FILE} of ${source}`);
+  const contentOf = (name: string): Buffer => contents.get(name) ?? damaged(`${name} is missing`);
+  for (const { name, sha256 } of manifest.files)
+    if (sha256Of(contentOf(name)) !== sha256)
+      damaged(`the checksum of ${name} does not match`);
+  for (const { name, format, size, virtualSize } of manifest.disks)
+    if (format !== 'raw' || size !== virtualSize) damaged(`${name} is not a raw image of the disk`);
+  /** restic cannot seek, so the download of one disk continues for the next. */
+  let paused: { readonly archive: Download; readonly next: StoredDisk } | undefined;
+
+  async function* verified(archive: Download, disk: StoredDisk, { onProgress }: Transfer): AsyncGenerator<Buffer> {
+    let member = await archive.next();
+    while (member !== undefined && member.name !== disk.name) member = await archive.next();
+    if (member === undefined) await archive.check();
+    if (member?.size !== disk.size) damaged(`${disk.name} ${member ? 'has the wrong size' : 'is missing'}`);
+    const hash = createHash('sha256');
+    let remaining = disk.size;
+    for await (const chunk of archive.data()) {
+      hash.update(chunk);
+      yield chunk;
+      remaining -= chunk.length;
+      onProgress?.(remaining);
+    }
+    if (remaining > 0) await archive.check();
+    if (remaining > 0) damaged(`${disk.name} is truncated`);
+    if (hash.digest('hex') !== disk.sha256) damaged(`the checksum of ${disk.name} does not match`);
+  }
+
+  return {
+    source,
+    manifest,
+    readFile: async ({ name }) => contentOf(name),
+    async copyDisk(disk, path, transfer = {}) {
+      const { signal } = transfer;
+      signal?.throwIfAborted();
+      const earlier = paused;
+      paused = undefined;
+      earlier?.archive.setIdle(false);
+      const archive = earlier?.next.name === disk.name ? earlier.archive : download(repository, saved, 'archive');
+      signal?.addEventListener('abort', archive.close);
+      try {
+        if (earlier?.archive !== archive) await earlier?.archive.close();
+        const file = await open(path, 'r+');
+        await writeSparse(file, verified(archive, disk, transfer)).finally(() => file.close());
+        signal?.throwIfAborted();
+      } catch (error) {
+        await archive.close();
+        signal?.throwIfAborted();
+        throw error instanceof HostError ? error : fail(`cannot write ${disk.name} to ${path}: ${errorMessage(error)}`);
+      } finally {
+        signal?.removeEventListener('abort', archive.close);
+      }
+      const next = manifest.disks[manifest.disks.findIndex(({ name }) => name === disk.name) + 1];
+      if (next === undefined || paused !== undefined) return archive.close();
+      archive.setIdle(true);
+      paused = { archive, next };
+    },
+  };
+}
+
+function download(repository: Repository, saved: SavedBackup, part: Part): Download {
+  const args = ['dump', '--no-lock', saved[part] ?? '', pathOf(saved.guest, part)];
+  const restic = startRestic(repository, args, ['ignore', 'pipe', 'pipe']);
+  const [stdout, stderr] = [restic.child.stdout, restic.child.stderr] as [Socket, Socket];
+  // Node.js discards the output of a program that has exited, unless the stream has such a listener.
+  stdout.on('readable', () => {});
+  const chunks = stdout[Symbol.asyncIterator]();
+  return {
+    ...readTar(chunks),
+    async check() {
+      while (!(await chunks.next()).done);
+      await checkRestic(repository, 'read from', restic);
+    },
+    setIdle(isIdle) {
+      for (const handle of [restic.child, stdout, stderr]) handle[isIdle ? 'unref' : 'ref']();
+    },
+    close: restic.kill,
+  };
+}
+
+async function readSmallFiles(archive: Download): Promise<ReadonlyMap<string, Buffer>> {
+  const contents = new Map<string, Buffer>();
+  try {
+    for (let member = await archive.next(); member !== undefined; member = await archive.next()) {
+      if (/^[a-z\d]+\.raw$/.test(member.name) || member.size > LARGEST_STATE_FILE) continue;
+      const data = await buffer(archive.data());
+      if (data.length === member.size) contents.set(member.name, data);
+    }
+    await archive.check();
+    return contents;
+  } finally {
+    await archive.close();
+  }
+}

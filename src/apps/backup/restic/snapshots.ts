@@ -1,0 +1,121 @@
+/**
+ * The layout of backups in a repository, which every later release must read.
+ *
+ * A backup is one snapshot, /GUEST.tar, so `restic forget` keeps or removes it as a whole. With a snapshot for each disk,
+ * the first disk of a failed backup would displace that of a good one. The archive ends with the small files and the
+ * manifest. restic cannot seek, so a second snapshot with the same time, /GUEST.index, repeats that end. An index is
+ * saved only after its archive, so any retention policy that keeps an archive also keeps its index.
+ *
+ * The host of both snapshots is the name of the cluster, whichever node saved them.
+ */
+import * as v from 'valibot';
+import { fail } from '#src/apps/storage/node.ts';
+import { backupName } from '../directory/layout.ts';
+import type { Repository } from './location.ts';
+import { queryRestic } from './process.ts';
+
+export type Part = 'archive' | 'index';
+
+export interface BackupName {
+  readonly cluster: string;
+  readonly guest: string;
+  readonly time: Date;
+}
+
+export interface SavedBackup extends BackupName {
+  /** The IDs of the snapshots. */
+  readonly archive: string;
+  readonly index: string | undefined;
+}
+
+export interface Listing {
+  /** Oldest first. */
+  readonly backups: readonly SavedBackup[];
+  /** The message of restic if it skipped a snapshot, which may be the latest backup. */
+  readonly unreadable: string | undefined;
+}
+
+const TAG = 'picket';
+
+const Snapshots = v.nullable(
+  v.array(
+    v.object({
+      id: v.pipe(v.string(), v.hexadecimal()),
+      time: v.string(),
+      hostname: v.optional(v.string(), ''),
+      paths: v.array(v.string()),
+    }),
+  ),
+);
+
+export function pathOf(guest: string, part: Part): string {
+  return part === 'archive' ? `/${guest}.tar` : `/${guest}.index`;
+}
+
+/** The options of `restic backup`. */
+export function snapshotOptions({ cluster, guest, time }: BackupName, part: Part): readonly string[] {
+  return [
+    `--stdin-filename=${pathOf(guest, part)}`,
+    `--host=${cluster}`,
+    `--tag=${TAG}`,
+    `--time=${time.toISOString().slice(0, 19).replace('T', ' ')}`,
+  ];
+}
+
+function timestampOf(time: Date): string {
+  return backupName(time.toISOString(), 1);
+}
+
+export function sourceOf({ prefix }: Repository, { cluster, guest, time }: BackupName): string {
+  return `${prefix}#${cluster}:${guest}/${timestampOf(time)}`;
+}
+
+export async function listBackups(repository: Repository): Promise<Listing> {
+  const { stdout, stderr } = await queryRestic(repository, ['snapshots', '--no-lock', '--json', `--tag=${TAG}`]);
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Snapshots), stdout);
+  if (!parsed.success) fail(`cannot list ${repository.location}: the output of restic snapshots is not valid`);
+  const snapshots = parsed.output ?? [];
+  const keyOf = (host: string, path: string, time: string): string => `${host} ${path} ${Date.parse(time)}`;
+  const ids = new Map(snapshots.map(({ id, hostname, paths, time }) => [keyOf(hostname, paths.join(), time), id]));
+  const backups = snapshots.flatMap(({ id, hostname, paths, time }): readonly SavedBackup[] => {
+    const guest = /^\/([^/]+)\.tar$/.exec(paths.join())?.[1];
+    if (guest === undefined) return [];
+    const index = ids.get(keyOf(hostname, pathOf(guest, 'index'), time));
+    return [{ cluster: hostname, guest, time: new Date(time), archive: id, index }];
+  });
+  return {
+    backups: backups.toSorted((a, b) => a.time.getTime() - b.time.getTime()),
+    unreadable: /^(?:could not load snapshot|Ignoring ).*/m.exec(repository.redact(stderr))?.[0],
+  };
+}
+
+/** `selector` is `[CLUSTER:]GUEST[/TIME]`. TIME is the beginning of a UTC timestamp, and the latest match is selected. */
+export function selectBackup(repository: Repository, { backups, unreadable }: Listing, selector: string): SavedBackup {
+  const { location, prefix } = repository;
+  const [name = '', ...rest] = selector.split('/');
+  const digits = (text: string): string => text.replaceAll(/[-: TZ]/g, '');
+  const time = digits(rest.join('/'));
+  const named = backups.filter(({ cluster, guest }) => name === guest || name === `${cluster}:${guest}`);
+  const matches = named.filter((backup) => digits(timestampOf(backup.time)).startsWith(time));
+  // The command has reported a backup without an index as failed.
+  const selected = matches.findLast(({ index }) => index !== undefined) ?? matches.at(-1);
+  const latest = named.slice(-5).map((backup) => sourceOf(repository, backup));
+  if (unreadable !== undefined && (selected === undefined || time !== digits(timestampOf(selected.time))))
+    fail(
+      `cannot determine the latest backup in ${location}: ${unreadable}. Run restic check` +
+        (latest.length > 0 ? `, or specify one of these backups: ${latest.join(', ')}` : ''),
+    );
+  if (backups.length === 0) fail(`${location} contains no backups of Picket`);
+  if (named.length === 0) {
+    const guests = [...new Set(backups.map(({ guest }) => guest))].sort();
+    const problem = name === '' ? 'no guest is specified' : `${location} contains no backup of ${name}`;
+    fail(`${problem}. Write ${prefix}#GUEST with one of these guests: ${guests.join(', ')}`);
+  }
+  const clusters = new Set(named.map(({ cluster, guest }) => `${prefix}#${cluster}:${guest}`));
+  if (clusters.size > 1)
+    fail(`${location} contains backups of ${name} from several clusters. Specify one: ${[...clusters].join(', ')}`);
+  return (
+    selected ??
+    fail(`${location} contains no backup of ${name} from ${rest.join('/')} (UTC). The latest are: ${latest.join(', ')}`)
+  );
+}

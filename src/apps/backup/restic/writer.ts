@@ -1,0 +1,158 @@
+/** Saves backups in a restic repository, in the layout that snapshots.ts describes. */
+import { createHash } from 'node:crypto';
+import { fail } from '#src/apps/storage/node.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { createClock } from '#src/host/clock.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { sha256Of } from '../directory/images.ts';
+import { checksumLine } from '../directory/layout.ts';
+import {
+  CHECKSUM_FILE,
+  FORMAT,
+  formatManifest,
+  MANIFEST_FILE,
+  type Manifest,
+  requirePlainName,
+  type StateFile,
+  type StoredDisk,
+} from '../manifest.ts';
+import type { BackupStore, BackupSummary, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import { type Environment, type Repository, repositoryOf } from './location.ts';
+import { queryRestic, startProgram } from './process.ts';
+import { readBackup } from './reader.ts';
+import { listBackups, snapshotOptions, sourceOf } from './snapshots.ts';
+import { END_OF_ARCHIVE, tarHeader, tarPadding } from './tar.ts';
+import { startUpload, type Upload } from './upload.ts';
+
+/** A discarded backup must not delay a shutdown. The next backup also removes the lock. */
+const UNLOCK_MS: Millis = 5_000;
+
+export function openResticStore(name: string, environment: Environment): BackupStore {
+  const repository = repositoryOf(name, environment);
+  return {
+    location: repository.location,
+    async begin(guest, cluster) {
+      const { code } = await startProgram(['nbdcopy', '--version'], ['ignore', 'ignore', 'pipe']).exited;
+      if (code !== 0) fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
+      // This removes only the locks of dead processes, which would block `restic forget` forever.
+      await queryRestic(repository, ['unlock']);
+      // This takes a lock, so it fails if the repository is read-only or is being pruned.
+      await queryRestic(repository, ['cat', 'config']);
+      return createWriter(repository, guest, cluster);
+    },
+    async list(guest) {
+      const summaries: BackupSummary[] = [];
+      for (const saved of (await listBackups(repository)).backups) {
+        if (saved.guest !== guest || saved.index === undefined) continue;
+        const { source, manifest } = await readBackup(repository, saved);
+        summaries.push({ source, manifest });
+      }
+      return summaries;
+    },
+  };
+}
+
+function createWriter(repository: Repository, guest: string, cluster: string): BackupWriter {
+  const files: StateFile[] = [];
+  const disks: StoredDisk[] = [];
+  /** The members that follow the disks in the archive, and that the index repeats. */
+  const trailer: Uint8Array[] = [];
+  const now = (): Date => new Date(createClock().wall());
+  let time = now();
+  let upload: Upload | undefined;
+  let isCommitted = false;
+
+  /** The snapshot gets the time of its first disk, which is close to the backup's point in time. */
+  async function archive(): Promise<Upload> {
+    if (upload !== undefined) return upload;
+    time = now();
+    upload = await startUpload(repository, snapshotOptions({ cluster, guest, time }, 'archive'));
+    return upload;
+  }
+
+  function append(name: string, data: Uint8Array): void {
+    trailer.push(tarHeader({ name, size: data.length }, time), data, tarPadding(data.length));
+  }
+
+  async function finish(output: Upload): Promise<void> {
+    await output.write(Buffer.concat([...trailer, END_OF_ARCHIVE]));
+    await output.finish();
+  }
+
+  return {
+    async addFile(role, name, data) {
+      requirePlainName(name);
+      append(name, data);
+      files.push({ role, name, size: data.length, sha256: sha256Of(data) });
+    },
+    async addDisk(disk, transfer = {}) {
+      const { target, virtualSize: size } = disk;
+      const name = `${target}.raw`;
+      await uploading(await archive(), transfer, async (output) => {
+        await output.write(tarHeader({ name, size }, time));
+        const sha256 = await uploadDisk(disk, output, transfer);
+        await output.write(tarPadding(size));
+        disks.push({ target, format: 'raw', virtualSize: size, name, size, sha256 });
+      });
+    },
+    async commit(description, transfer = {}) {
+      const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks };
+      const text = Buffer.from(formatManifest(manifest));
+      const listed = [...files, ...disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
+      append(CHECKSUM_FILE, Buffer.from(listed.map(checksumLine).join('')));
+      append(MANIFEST_FILE, text);
+      await uploading(await archive(), transfer, finish);
+      upload = await startUpload(repository, snapshotOptions({ cluster, guest, time }, 'index'));
+      await uploading(upload, transfer, finish);
+      isCommitted = true;
+      return { source: sourceOf(repository, { cluster, guest, time }), manifest };
+    },
+    async discard() {
+      if (isCommitted || upload === undefined) return;
+      await upload.abort();
+      await queryRestic(repository, ['unlock'], UNLOCK_MS).catch(() => {});
+    },
+  };
+}
+
+/** After a failure, the archive is malformed, so restic must not save it. */
+async function uploading(output: Upload, { signal }: Transfer, work: (output: Upload) => Promise<void>): Promise<void> {
+  signal?.addEventListener('abort', output.abort);
+  try {
+    signal?.throwIfAborted();
+    await work(output);
+  } catch (error) {
+    await output.abort();
+    signal?.throwIfAborted();
+    throw error;
+  } finally {
+    signal?.removeEventListener('abort', output.abort);
+  }
+}
+
+/** Returns the checksum. */
+async function uploadDisk(disk: NbdDisk, output: Upload, { onProgress, signal }: Transfer): Promise<string> {
+  signal?.throwIfAborted();
+  const escaped = (path: string): string => path.split('/').map(encodeURIComponent).join('/');
+  const uri = `nbd+unix:///${escaped(disk.exportName)}?socket=${escaped(disk.socket)}`;
+  const nbdcopy = startProgram(['nbdcopy', '--request-size=4194304', uri, '-'], ['ignore', 'pipe', 'pipe']);
+  signal?.addEventListener('abort', nbdcopy.kill);
+  const hash = createHash('sha256');
+  let remaining = disk.virtualSize;
+  try {
+    for await (const chunk of nbdcopy.child.stdout ?? []) {
+      remaining -= chunk.length;
+      if (remaining < 0) fail(`cannot read the disk ${disk.target}: it is larger than ${disk.virtualSize} bytes`);
+      hash.update(chunk);
+      await output.write(chunk);
+      onProgress?.(remaining);
+    }
+    const { code, stderr } = await nbdcopy.exited;
+    if (code !== 0 || remaining > 0)
+      fail(`cannot read the disk ${disk.target}: ${oneLine(stderr).trim() || `it ended ${remaining} bytes early`}`);
+    return hash.digest('hex');
+  } finally {
+    signal?.removeEventListener('abort', nbdcopy.kill);
+    await nbdcopy.kill();
+  }
+}

@@ -1,0 +1,45 @@
+/**
+ * Determines the current period of a schedule. Its start identifies a scheduled backup, and is the same on nodes whose
+ * clocks differ. systemd evaluates the calendar event, including time zones and daylight saving time.
+ */
+import type { Millis } from '#src/host/ports.ts';
+import { fail } from '../storage/node.ts';
+import { runProgram } from './programs.ts';
+
+/** Wall-clock times, with `start <= now < next`. */
+export interface Period {
+  readonly start: Millis;
+  readonly next: Millis;
+}
+
+const HOUR: Millis = 3_600_000;
+/** systemd computes only later occurrences, so the search starts further and further in the past. */
+const LOOK_BACK: readonly Millis[] = [1, 25, 8 * 24, 367 * 24].map((hours) => hours * HOUR);
+const OCCURRENCES = 500;
+
+export async function currentPeriod(calendar: string, now: Millis): Promise<Period> {
+  for (const distance of LOOK_BACK) {
+    const times = await occurrencesAfter(calendar, now - distance);
+    const start = times.findLast((time) => time <= now);
+    const next = times.find((time) => time > now);
+    if (start !== undefined && next !== undefined) return { start, next };
+    if (next === undefined && times.length === OCCURRENCES)
+      fail(`the schedule "${calendar}" is due too often. Specify the hour and the minute, such as 02:00`);
+  }
+  return fail(`the schedule "${calendar}" does not repeat at least once a year. Specify one such as 02:00`);
+}
+
+async function occurrencesAfter(calendar: string, time: Millis): Promise<readonly Millis[]> {
+  const times: Millis[] = [];
+  const options = [`--base-time=@${Math.floor(time / 1_000)}`, `--iterations=${OCCURRENCES}`];
+  const { code, reason } = await runProgram(['systemd-analyze', 'calendar', ...options, '--', calendar], {
+    onLine(line) {
+      // systemd adds a line in UTC to each local time.
+      const [, date, clock] = /: \w{3} (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/.exec(line) ?? [];
+      if (date !== undefined && !line.includes('form:')) times.push(Date.parse(`${date}T${clock}Z`));
+    },
+  });
+  if (code !== 0)
+    fail(`cannot evaluate the schedule: ${reason}. Specify a calendar event of systemd.time(7), such as 02:00`);
+  return times;
+}
