@@ -123,6 +123,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'config/',
     'libvirt/',
     'apps/storage/',
+    'agents/drbd/status-text.ts',
+    'agents/vm/',
+    'preflight/drbd/definitions.ts',
+    'preflight/guests/firmware-state.ts',
+    'wire/checksum.ts',
   ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.
   'apps/cli/': [

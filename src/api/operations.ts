@@ -413,6 +413,15 @@ const TABLE = {
       reply: json(guests.GuestDefinition),
       timeout: () => 60_000,
     }),
+    firmware: operation({
+      route: 'GET /v1/guests/{name}/firmware',
+      access: 'operators',
+      summary: 'Return the stored UEFI variables and TPM state of a guest, for a backup',
+      request: { name: guests.guestName },
+      args: ['name'],
+      reply: json(guests.GuestFirmware),
+      timeout: () => 60_000,
+    }),
     edit: operation({
       route: 'POST /v1/guests/{name}/edit',
       access: 'operators',

@@ -6,6 +6,7 @@ import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { instanceName } from '../instance.ts';
+import { endBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { judgeState } from './domain-state.ts';
 import type { Guest, Observation } from './guest.ts';
@@ -64,6 +65,8 @@ export function createFullDisks(): FullDisks {
       const paused = `the guest is paused because there is no space left for disk ${disks.join(', ')}`;
       if (held.has(name) || (await operation.ports.files.stat(holdFile(operation))) !== undefined)
         return { status: 'degraded', reason: `${paused}; it stays paused because it may be a second copy` };
+      // QEMU reports a full scratch disk of a backup as an error of the guest's own disk.
+      if (operation.periodic === true) await endBackup(guest, 'the guest was paused because a disk is full');
       const job = await busyWith(guest);
       if (job !== undefined)
         return { status: 'unknown', reason: `${paused}, and libvirt is busy with it (${job})` };

@@ -3,6 +3,7 @@
  * never run as "paused (user)", exactly like a guest that an operator paused, so only this note can distinguish them.
  * The note survives a daemon restart, but not a reboot.
  */
+import type { Files } from '#src/host/ports.ts';
 import type { Handover, Operation } from '../agent.ts';
 import { instanceName } from '../instance.ts';
 
@@ -16,7 +17,13 @@ export type HandoverNote =
 
 type Place = Pick<Operation, 'runDirectory' | 'resource' | 'ports'>;
 
-export async function readHandoverNote(place: Place): Promise<HandoverNote | undefined> {
+interface Reader {
+  readonly runDirectory: string;
+  readonly resource: { readonly name: string };
+  readonly ports: { readonly files: Pick<Files, 'read'> };
+}
+
+export async function readHandoverNote(place: Reader): Promise<HandoverNote | undefined> {
   const data = await place.ports.files.read(pathOf(place));
   return data && (JSON.parse(new TextDecoder().decode(data)) as HandoverNote);
 }
@@ -31,6 +38,6 @@ export function removeHandoverNote(place: Place): Promise<void> {
   return place.ports.files.remove(pathOf(place));
 }
 
-function pathOf({ runDirectory, resource }: Place): string {
+function pathOf({ runDirectory, resource }: Reader): string {
   return `${runDirectory}/handovers/${instanceName('vm:', resource.name)}`;
 }

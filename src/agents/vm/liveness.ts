@@ -8,6 +8,7 @@ import { durationText } from '#src/config/elapsed-time.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { MonitorResult, Operation } from '../agent.ts';
+import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { kindOf } from './domain-state.ts';
 import { type Guest, openGuest } from './guest.ts';
@@ -100,6 +101,10 @@ async function monitorLiveness(
 ): Promise<MonitorResult | undefined> {
   const found = await attempt(guest, check, history);
   if (found.kind === 'responded') return undefined;
+  if (await mayBeFrozen(guest.operation)) {
+    history.silence = undefined;
+    return undefined;
+  }
   history.misses += 1;
   if (mayBeBooting(guest.operation, check, history)) return undefined;
   const failing = `liveness check ${check.text} fails (${found.why})`;
@@ -137,7 +142,8 @@ async function countSilence(
   const at = operation.ports.clock.now();
   const duration = silence === undefined ? 0 : silence.duration + Math.min(at - silence.at, LONGEST_GAP_MS);
   const job = await busyWith(guest);
-  if (job !== undefined) return `libvirt is busy with it (${job})`;
+  // A backup job lasts for hours, and does not pause the guest.
+  if (job !== undefined && job !== 'Backup') return `libvirt is busy with it (${job})`;
   const live = await guest.call(['dumpxml', name]);
   const domain = live.kind === 'done' ? readTree(live.stdout) : undefined;
   if (domain === undefined) return 'libvirt does not return its definition';

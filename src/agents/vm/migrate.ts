@@ -14,6 +14,7 @@ import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
 import type { MigrationTarget, Operation, OperationResult } from '../agent.ts';
+import { endBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
@@ -49,6 +50,9 @@ export async function migrateGuest(
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
   const state = kindOf(observation.domain) === 'running' ? 'running' : 'paused';
   await writeHandoverNote(operation, { role: 'source', guest: state });
+  // The note prevents a new backup. A guest that migrated while frozen would never be thawed.
+  if (!(await endBackup(guest, `the guest is migrating to ${target.nodeName}`)))
+    return failed('the guest is still frozen for a backup, or the backup job has not ended. Try again later');
   const endWatch = state === 'running' ? await watchSwitchover(guest) : undefined;
   const result = await transfer(guest, target, state === 'running', context).finally(endWatch);
   if (!result.ok) {

@@ -4,6 +4,7 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { xenDomain } from '#src/libvirt/xl.ts';
 import type { MonitorResult } from '../agent.ts';
+import { mayBeFrozen } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { type GuestState, judgeOperatorStop, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
@@ -54,13 +55,13 @@ export async function monitorGuest(
   if (operation.probe === true && isHere(observation) && result.status !== 'unknown')
     await endHandover(guest);
   if (result.status !== 'running' || depth < DEEP_CHECK_DEPTH || observation.kind !== 'known') return result;
-  return (
-    (await checkXen(guest)) ??
-    (await checkQemu(guest)) ??
-    (await checkProgram(guest)) ??
-    (await checkAgent(guest)) ??
-    result
-  );
+  return (await checkXen(guest)) ?? (await checkQemu(guest)) ?? (await checkInside(guest)) ?? result;
+}
+
+/** While a backup has frozen the guest, its programs cannot write, and its agent refuses most commands. */
+async function checkInside(guest: Guest): Promise<MonitorResult | undefined> {
+  const fault = (await checkProgram(guest)) ?? (await checkAgent(guest));
+  return fault === undefined || (await mayBeFrozen(guest.operation)) ? undefined : fault;
 }
 
 /**

@@ -7,6 +7,7 @@
 import { agentEnvironment } from '#src/agents/environment.ts';
 import { type Files, HostError, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
+import { endBackup } from './backup.ts';
 import { kindOf } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
@@ -74,6 +75,8 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
   const snapshot = snapshotDirectory(guest);
   if (snapshot === undefined) return;
   const image = `${snapshot}/${guest.name}`;
+  // A guest that was saved while frozen would still be frozen after its restore.
+  if (!(await endBackup(guest, 'the guest is being saved'))) return;
   const answer = await guest.call(['save', guest.name, image], limit);
   if (answer.kind === 'done') return;
   log.warn({ reason: answer.message }, 'cannot save the guest; shutting it down instead');

@@ -5,6 +5,7 @@ import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import { durationText } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent, isJobLockTimeout, isOff } from '#src/libvirt/refusal.ts';
+import { cancelBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { type DomainKind, type GuestState, judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
@@ -66,6 +67,7 @@ export async function stopGuest(operation: Operation, resident = false): Promise
   );
   const { clock } = operation.ports;
   const began = clock.now();
+  await cancelBackup(operation, 'the guest is being stopped');
   const hasExited = await watchExit(guest);
   let observation = await guest.observe();
   await discardManagedSave(guest, observation);

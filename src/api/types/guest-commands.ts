@@ -150,6 +150,13 @@ export const GuestDefinition = object({
   obstacle: optional(text('Why the definition cannot be edited')),
 });
 
+export type GuestFirmware = Infer<typeof GuestFirmware>;
+export const GuestFirmware = object({
+  ok: flag(),
+  message: text('Why the state cannot be read; empty if `ok`'),
+  state: optional(text('One line per file: its path, a tab, and its gzip data in base64. Absent if nothing is stored')),
+});
+
 export type GuestEditCommand = Fields<typeof guestEditFields>;
 export const guestEditFields = {
   name: guestName,

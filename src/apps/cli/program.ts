@@ -21,6 +21,7 @@ import { declareInit, declareNode, declareService, declareWitness } from './setu
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
+import { declareBackup } from './backup/declare-backup.ts';
 import { declareStorage } from './storage/declare.ts';
 import { subcommand } from './subcommand.ts';
 import { print } from './terminal.ts';
@@ -105,6 +106,7 @@ function build(): Command {
   declareGuest(program, end);
   declareDrbd(program, end);
   declareStorage(program, end);
+  declareBackup(program, end);
   declareMetrics(program, end);
   declareForPackages(program, end);
   declareReport(program, setExitCode);

@@ -269,6 +269,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
 
   return {
     definition: editor.definition,
+    firmware: editor.firmware,
     edit: editor.edit,
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),

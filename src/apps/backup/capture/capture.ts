@@ -1,0 +1,185 @@
+/** Backs up one guest: finds its node, has the helper there export it, and copies the export to a store. */
+import type { ControlClient } from '#src/api/client.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { type Report, waitFor } from '#src/apps/storage/plan.ts';
+import { progressMeter } from '#src/apps/storage/progress.ts';
+import { sizeText } from '#src/apps/storage/values.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
+import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
+import type { Export, StoppedGuest } from '../source/protocol.ts';
+import type { BackupStore, BackupWriter } from '../store.ts';
+import type { Connection } from './connection.ts';
+import { objection, type Placement, placeBackup } from './placement.ts';
+import { settingsOf } from './settings.ts';
+
+export interface CaptureDeps {
+  readonly client: Pick<ControlClient, 'status' | 'explain' | 'guests'>;
+  readonly clock: Clock;
+  /** Returns the active cluster.xml, which can change while earlier guests are copied. */
+  readonly readConfig: () => Promise<{ readonly text: string; readonly config: ClusterConfig }>;
+  readonly connect: (node: NodeConfig, status: StatusDocument, guest: string) => Promise<Connection>;
+  readonly scratch: string;
+  readonly report: Report;
+  /** Aborted when the operator interrupts the command. */
+  readonly interrupted: AbortSignal;
+}
+
+export interface Captured extends Pick<Export, 'consistency' | 'disks' | 'warnings'> {
+  readonly node: string;
+  /** The argument for a restore, and the point in time. A dry run has neither. */
+  readonly source?: string;
+  readonly time?: string;
+}
+
+/** The time for a start, stop or failover. A migration may take longer. */
+const SETTLE_MS: Millis = 300_000;
+const WATCH_MS: Millis = 1_000;
+const DAEMON_RESTART_MS: Millis = 30_000;
+
+export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
+  const { node, consistency, disks, warnings } = await withExport(deps, name, true, async () => {});
+  return { node, consistency, disks, warnings };
+}
+
+/** `progress` receives a fraction from 0 to 1. */
+export async function captureGuest(
+  deps: CaptureDeps,
+  name: string,
+  store: BackupStore,
+  progress: (fraction: number) => void,
+): Promise<Captured> {
+  const { text, config } = await deps.readConfig();
+  const service = settingsOf(text, guestIn(config, name));
+  const writer = await store.begin(name, config.name);
+  try {
+    const { node, uuid, time, consistency, disks, warnings } = await withExport(deps, name, false, (...exported) =>
+      copy(deps, writer, progress, ...exported),
+    );
+    const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+    const onProgress = progressMeter(deps.clock, (line) => deps.report(`checksums: ${line}`), total);
+    const description = { cluster: config.name, uuid, time, consistency, service };
+    const { source } = await writer.commit(description, { onProgress, signal: deps.interrupted });
+    return { node, source, time, consistency, disks, warnings };
+  } finally {
+    await writer.discard();
+  }
+}
+
+function guestIn(config: ClusterConfig, name: string): KeptGuest {
+  return guestsOf(config).get(name) ?? fail('the guest was removed from cluster.xml');
+}
+
+async function copy(
+  { clock, report }: CaptureDeps,
+  writer: BackupWriter,
+  progress: (fraction: number) => void,
+  { files, disks }: Export,
+  socket: string,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { role, name, base64 } of files) await writer.addFile(role, name, Buffer.from(base64, 'base64'));
+  const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+  let later = total;
+  for (const { target, virtualSize } of disks) {
+    later -= virtualSize;
+    report(`copying ${target} (${sizeText(virtualSize)})`);
+    const meter = progressMeter(clock, report, virtualSize, later);
+    const onProgress = (remaining: number): void => {
+      meter(remaining);
+      progress(1 - (remaining + later) / total);
+    };
+    await writer.addDisk({ target, virtualSize, socket, exportName: target }, { onProgress, signal });
+  }
+}
+
+/** Resolves only if `work` has read one point in time. The guest is released in any case. */
+async function withExport(
+  deps: CaptureDeps,
+  name: string,
+  dryRun: boolean,
+  work: (exported: Export, socket: string, signal: AbortSignal) => Promise<void>,
+): Promise<Export & { readonly node: string }> {
+  const { config, guest, status, placement } = await settle(deps, name);
+  const node = config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
+  const stopped = placement.isRunning ? {} : { stopped: await stateOf(deps, name, placement) };
+  const connection = await deps.connect(node, status, name);
+  const over = new AbortController();
+  const aborted = AbortSignal.any([deps.interrupted, over.signal]);
+  const signal = AbortSignal.any([aborted, connection.failed]);
+  // The store may hang, so the release of the guest does not wait for it.
+  aborted.addEventListener('abort', () => void connection.close());
+  void watch(deps, placement, over);
+  try {
+    signal.throwIfAborted();
+    const { attributes } = guest.resource;
+    const exported = await connection.export({ guest: name, node, attributes, scratch: deps.scratch, ...stopped, dryRun });
+    // If the copy has failed because the export ended, the helper has the better explanation.
+    await work(exported, connection.socket, signal).finally(connection.finish);
+    if (!placement.isRunning) await requireStillStopped(deps, name, placement);
+    return { ...exported, node: node.name };
+  } catch (error) {
+    throw aborted.aborted ? aborted.reason : error;
+  } finally {
+    over.abort();
+    await connection.close();
+  }
+}
+
+async function locate({ client, readConfig }: CaptureDeps, name: string) {
+  const { config } = await readConfig();
+  const guest = guestIn(config, name);
+  const status = await client.status();
+  const ranks = (await client.explain(guest.service)).explanations[0]?.nodes ?? [];
+  return { config, guest, status, ranks };
+}
+
+async function settle(deps: CaptureDeps, name: string) {
+  const { clock, interrupted, report } = deps;
+  let reported = '';
+  for (let end = clock.now() + SETTLE_MS; ; await pause(clock, WATCH_MS, interrupted)) {
+    interrupted.throwIfAborted();
+    const { config, guest, status, ranks } = await locate(deps, name);
+    const placement = placeBackup(config, guest, status, ranks);
+    if (typeof placement !== 'string') return { config, guest, status, placement };
+    if (status.services.some(({ id, state }) => id === guest.service && state === 'migrating')) end = clock.now() + SETTLE_MS;
+    if (clock.now() >= end) fail(placement);
+    if (placement !== reported) report(`waiting, because ${placement}`);
+    reported = placement;
+  }
+}
+
+/** A node receives the newest UEFI variables and TPM state as files only when it starts the guest. */
+async function stateOf({ client }: CaptureDeps, name: string, { node, service }: Placement): Promise<StoppedGuest> {
+  const { definition } = await client.guests.definition(name);
+  if (service.lastOwner === node || firmwarePaths(definition).length === 0) return { definition };
+  const { ok, message, state } = await client.guests.firmware(name);
+  if (!ok) fail(message);
+  return { definition, ...(state !== undefined && { firmware: state }) };
+}
+
+async function watch({ client, clock }: CaptureDeps, placement: Placement, over: AbortController): Promise<void> {
+  for (await pause(clock, WATCH_MS, over.signal); !over.signal.aborted; await pause(clock, WATCH_MS, over.signal)) {
+    // The daemon may be restarting.
+    const status = await client.status().catch(() => undefined);
+    const cause = status && objection(placement, status);
+    if (cause !== undefined) over.abort(abortedBecause(cause));
+  }
+}
+
+async function requireStillStopped(deps: CaptureDeps, name: string, placement: Placement): Promise<void> {
+  await waitFor(deps.clock, DAEMON_RESTART_MS, async () => {
+    const found = await locate(deps, name).catch(() => undefined);
+    if (found?.status.view?.quorate !== true) return 'cannot verify that the guest has stayed stopped; see picket status';
+    const isStale = found.ranks.some(({ node, storageReady }) => node === placement.node && storageReady === false);
+    const cause = objection(placement, found.status) ?? (isStale ? `the copy on ${placement.node} is no longer current` : undefined);
+    if (cause !== undefined) throw abortedBecause(cause);
+    return undefined;
+  });
+}
+
+function abortedBecause(cause: string): HostError {
+  return new HostError('ECANCELED', `the backup was aborted because ${cause}. Run it again`);
+}

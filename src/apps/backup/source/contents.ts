@@ -1,0 +1,75 @@
+/** Selects the disks of a definition, and collects the small files of a backup. */
+import { readdir, readFile, stat } from 'node:fs/promises';
+import { basename, relative } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { descendants } from '#src/config/xml/tree.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
+import { DEFINITION_FILE, type FileRole } from '../manifest.ts';
+import type { ExportedFile } from './protocol.ts';
+
+const isDisk = ({ device, kind }: Drive): boolean => ['disk', 'lun'].includes(device) && kind !== 'none';
+
+export function writableDisks(definition: string): readonly Drive[] {
+  const disks = drivesOf(definition).filter((drive) => isDisk(drive) && !drive.readonly);
+  const encrypted = disks.find(({ element }) => descendants(element, 'encryption').length > 0);
+  if (encrypted !== undefined)
+    fail(`libvirt encrypts disk ${encrypted.target}, and the backup would store it decrypted. Back it up from within the guest`);
+  return disks.length > 0 ? disks : fail('the guest has no writable disk');
+}
+
+/** Warns about each disk of the definitions that is not among `saved`. */
+export function omittedDisks(saved: readonly Drive[], ...definitions: readonly string[]): readonly string[] {
+  const warnings = definitions
+    .flatMap((definition) => drivesOf(definition))
+    .filter((drive) => isDisk(drive) && !saved.some(({ target }) => target === drive.target))
+    .map(({ target, readonly }) => `disk ${target} is not in the backup, because ${readonly ? 'it is read-only' : 'the running guest does not have it yet'}`);
+  return [...new Set(warnings)];
+}
+
+export function definitionFile(definition: string): ExportedFile {
+  return exported('definition', DEFINITION_FILE, Buffer.from(definition));
+}
+
+/** The UEFI variables and the TPM state. With `recorded`, the cluster's copies replace the files that Picket synchronizes. */
+export async function firmwareFiles(definition: string, recorded?: string): Promise<readonly ExportedFile[]> {
+  const { tpm, files = [] } = parseDomain(definition) ?? {};
+  const synchronized = firmwarePaths(definition);
+  const nvram = files.find(({ what }) => what === 'nvram')?.path ?? synchronized.find((path) => path !== tpm);
+  const read = (path: string | undefined): Promise<Contents> | Contents => {
+    if (path?.startsWith('/') !== true) return [];
+    return recorded !== undefined && synchronized.includes(path) ? recordedAt(recorded, path) : filesAt(path);
+  };
+  const tpmName = (path: string): string => (relative(tpm ?? '', path) || basename(path)).replaceAll('/', '_');
+  return [
+    ...(await read(nvram)).map(([, data]) => exported('nvram', 'nvram.fd', data)),
+    ...(await read(tpm)).map(([path, data]) => exported('tpm', `tpm-${tpmName(path)}`, data)),
+  ];
+}
+
+type Contents = readonly (readonly [path: string, data: Buffer])[];
+
+function recordedAt(recorded: string, root: string): Contents {
+  return [...recorded.matchAll(/^(.+)\t(.*)$/gm)]
+    .filter(([, path = '']) => path === root || path.startsWith(`${root}/`))
+    .map(([, path = '', data = '']) => [path, gunzipSync(Buffer.from(data, 'base64'))]);
+}
+
+/** A guest that has never run has no such files. Dot files are locks, and swtpm has not finished writing TMP* files. */
+async function filesAt(root: string): Promise<Contents> {
+  const found = await stat(root).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+  });
+  if (found === undefined) return [];
+  if (!found.isDirectory()) return [[root, await readFile(root)]];
+  const paths = (await readdir(root, { recursive: true, withFileTypes: true }))
+    .filter((entry) => entry.isFile() && !/^(\.|TMP)/.test(entry.name))
+    .map(({ parentPath, name }) => `${parentPath}/${name}`);
+  return Promise.all(paths.sort().map(async (path) => [path, await readFile(path)] as const));
+}
+
+function exported(role: FileRole, name: string, data: Buffer): ExportedFile {
+  return { role, name, base64: data.toString('base64') };
+}

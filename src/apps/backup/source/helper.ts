@@ -1,0 +1,43 @@
+/** The work of `picket backup-helper`: exports one guest until the command has finished or is gone. */
+import { fail } from '#src/apps/storage/node.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { lockGuest } from './context.ts';
+import { type Export, type ExportRequest, runFile } from './protocol.ts';
+import { relay } from './relay.ts';
+import { release } from './release.ts';
+import { exportRunning } from './running.ts';
+import { exportStopped } from './stopped.ts';
+
+const POLL_MS: Millis = 100;
+/** After this time, the helper reports the failure, and the guard keeps trying. */
+const RELEASE_MS: Millis = 30_000;
+/** The guard of the previous backup may hold the lock briefly. */
+const LOCK_SECONDS = 10;
+
+export interface Command {
+  /** Aborted when the command is gone or has requested the end. */
+  readonly ended: AbortSignal;
+  hasFinished(): boolean;
+  exported(result: Export): void;
+}
+
+/** Resolves only if the export has shown one point in time until the command finished. */
+export async function exportGuest(request: ExportRequest, command: Command): Promise<void> {
+  const { guest, stopped, dryRun } = request;
+  const context = (await lockGuest(guest, LOCK_SECONDS)) ?? fail('another backup of the guest is in progress');
+  await release(context, RELEASE_MS);
+  const over = new AbortController();
+  try {
+    const source = await (stopped === undefined
+      ? exportRunning(context, request)
+      : exportStopped(context, request, stopped, over.signal));
+    if (!dryRun) await relay(runFile(guest, 'nbd'), source.socket, over.signal);
+    command.exported(source.export);
+    for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) await source.poll();
+    if (!command.hasFinished()) fail('the backup helper was terminated, or lost its connection to the command');
+    if (!dryRun) await source.verify();
+  } finally {
+    over.abort();
+    await release(context, RELEASE_MS);
+  }
+}

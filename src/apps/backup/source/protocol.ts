@@ -1,0 +1,61 @@
+/**
+ * The messages between `picket guest backup` and `picket backup-helper`, which exports one guest on the node that has
+ * its disks. Each message is a line of JSON, and an empty line is a keepalive. The nodes may run different releases.
+ */
+import type { NodeConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { backupPaths } from '#src/libvirt/backup-record.ts';
+import { checksum } from '#src/wire/checksum.ts';
+import type { Consistency, FileRole } from '../manifest.ts';
+
+export const RUN_DIRECTORY = '/run/picket';
+export const KEEPALIVE_MS: Millis = 5_000;
+
+export interface ExportRequest {
+  readonly guest: string;
+  /** The helper's own node. */
+  readonly node: Pick<NodeConfig, 'name' | 'addresses'>;
+  /** The attributes of the guest's `<vm>`. */
+  readonly attributes: Readonly<Record<string, string>>;
+  readonly scratch: string;
+  /** Only for a stopped guest. */
+  readonly stopped?: StoppedGuest;
+  readonly dryRun: boolean;
+}
+
+export interface StoppedGuest {
+  /** The cluster's definition; empty if it has none. */
+  readonly definition: string;
+  /** The cluster's UEFI variables and TPM state, in the format of `readFirmware`. Absent if the node's files are current. */
+  readonly firmware?: string;
+}
+
+export interface ExportedFile {
+  readonly role: FileRole;
+  readonly name: string;
+  readonly base64: string;
+}
+
+/** The target of each disk is also the name of its NBD export. */
+export interface Export {
+  readonly uuid: string;
+  readonly time: string;
+  readonly consistency: Consistency;
+  readonly files: readonly ExportedFile[];
+  readonly disks: readonly { readonly target: string; readonly virtualSize: number }[];
+  readonly warnings: readonly string[];
+}
+
+/** `finish` ends the export. The data that was read is valid only if the reply is `finished`. */
+export type Request = { readonly type: 'export'; readonly request: ExportRequest } | { readonly type: 'finish' };
+
+/** `failed` can arrive at any time. The helper sends it, like `finished`, after it has released the guest. */
+export type Reply =
+  | { readonly type: 'ready' | 'finished' }
+  | { readonly type: 'exported'; readonly export: Export }
+  | { readonly type: 'failed'; readonly message: string };
+
+/** The path of a further file of the guest's backup. The name is hashed, because the length of a socket's path is limited. */
+export function runFile(guest: string, suffix: string): string {
+  return `${backupPaths(RUN_DIRECTORY, guest).directory}/${checksum(guest).slice(0, 16)}.${suffix}`;
+}

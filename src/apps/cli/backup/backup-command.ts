@@ -1,0 +1,87 @@
+/** `picket guest backup`: backs up guests one after another. A failure does not affect the remaining guests. */
+import type { ControlClient } from '#src/api/client.ts';
+import { type CaptureDeps, type Captured, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
+import { openStore } from '#src/apps/backup/open.ts';
+import { createBackupReporter } from '#src/apps/backup/reporter.ts';
+import { sizeText } from '#src/apps/storage/values.ts';
+import { listed } from '#src/conditions/format.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { createClock } from '#src/host/clock.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import { CliError } from '../run.ts';
+import { good } from '../setup/change.ts';
+import { print, printError } from '../terminal.ts';
+import { connectTo } from './helper-login.ts';
+
+export interface BackupOptions {
+  readonly all?: boolean;
+  readonly to: string;
+  readonly scratch: string;
+  readonly dryRun?: boolean;
+  readonly json?: boolean;
+}
+
+type Result = { readonly guest: string } & (({ readonly ok: true } & Captured) | { readonly ok: false; readonly error: string });
+
+export async function backUpGuests(client: ControlClient, names: readonly string[], options: BackupOptions): Promise<number> {
+  if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
+  const { scratch, dryRun = false, json = false } = options;
+  const readConfig: CaptureDeps['readConfig'] = async () => {
+    const { text } = await client.config.show();
+    return { text, config: good(text) };
+  };
+  const guests = selectGuests((await readConfig()).config, names);
+  const store = openStore(options.to);
+  const reporter = createBackupReporter(client, { target: store.location, warn: (text) => printError(`Warning: ${text}`) });
+  const interrupted = interruption();
+
+  async function backUp(guest: string): Promise<Result> {
+    const report = (line: string): void => printError(`${guest}: ${line}`);
+    const deps = { client, clock: createClock(), readConfig, connect: connectTo, scratch, report, interrupted };
+    try {
+      interrupted.throwIfAborted();
+      const captured = await (dryRun
+        ? previewBackup(deps, guest)
+        : reporter.guest(guest, (progress) => captureGuest(deps, guest, store, progress)));
+      for (const warning of captured.warnings) report(`warning: ${warning}`);
+      if (!json) print(summary(guest, captured));
+      return { guest, ok: true, ...captured };
+    } catch (error) {
+      report(`backup failed: ${errorMessage(error)}`);
+      return { guest, ok: false, error: errorMessage(error) };
+    }
+  }
+
+  const results: Result[] = [];
+  for (const guest of guests) results.push(await backUp(guest));
+  const failed = results.filter(({ ok }) => !ok).map(({ guest }) => guest);
+  if (json) print(JSON.stringify({ ok: failed.length === 0, dryRun, target: store.location, guests: results }));
+  else if (guests.length === 0) print('The cluster has no guests');
+  else if (guests.length > 1 && failed.length > 0) printError(`${failed.length} of ${guests.length} backups failed: ${listed(failed)}`);
+  return failed.length === 0 ? 0 : 1;
+}
+
+/** No names select all guests. */
+function selectGuests(config: ClusterConfig, names: readonly string[]): readonly string[] {
+  const all = [...guestsOf(config).keys()];
+  const unknown = names.find((name) => !all.includes(name));
+  if (unknown !== undefined)
+    throw new CliError(`there is no guest ${unknown} in cluster.xml${all.length === 0 ? '' : `. Its guests are ${listed(all)}`}`, 2);
+  return names.length === 0 ? all : [...new Set(names)];
+}
+
+/** The first signal lets the store remove the incomplete backup. A second one terminates the command. */
+function interruption(): AbortSignal {
+  const controller = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'])
+    process.once(signal, () => controller.abort(new CliError('the backup was interrupted')));
+  return controller.signal;
+}
+
+function summary(guest: string, { source, node, consistency, disks }: Captured): string {
+  const sizes = listed(disks.map(({ target, virtualSize }) => `${target} (${sizeText(virtualSize)})`));
+  return source === undefined
+    ? `Would back up ${guest} from ${node} (${consistency}): ${sizes}`
+    : `Backed up ${guest} (${consistency}) to ${source}`;
+}
