@@ -339,7 +339,7 @@ export const WARNINGS = {
   },
   'drbd.copy-unusable': {
     area: 'storage',
-    meaning: "A node's copy of a DRBD resource has no disk, is disconnected, or is being resynced.",
+    meaning: "A node's copy of a DRBD resource is missing, has no disk, is disconnected, or is being resynced.",
     render({
       service,
       node,
@@ -347,7 +347,7 @@ export const WARNINGS = {
       cause,
       fault,
     }: Named<'service' | 'node' | 'resource' | 'cause'> & {
-      fault: 'diskless' | 'disconnected' | 'resyncing';
+      fault: 'diskless' | 'disconnected' | 'resyncing' | 'missing';
     }) {
       const adjust = run(node, 'drbdadm', 'adjust', resource);
       const remedies = {
@@ -359,6 +359,7 @@ export const WARNINGS = {
           advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
         ],
         resyncing: [],
+        missing: [advise`create the copy: ${picket('node', 'rebuild', node)}`],
       };
       // The agent's reason for a missing disk already ends with a remedy.
       const reason = fault === 'diskless' ? `DRBD ${resource} is Diskless` : cause;

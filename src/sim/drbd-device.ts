@@ -8,6 +8,8 @@ type Disk = 'UpToDate' | 'Consistent' | 'Outdated' | 'Inconsistent';
 
 /** One host's copy of a device. */
 export interface Side {
+  /** The host has the resource's file and volume. */
+  isDefined: boolean;
   up: boolean;
   role: 'Primary' | 'Secondary';
   disk: Disk;
@@ -88,6 +90,7 @@ export function newDevice(name: string, use: DeviceUse): Device {
 
 function newSide(): Side {
   return {
+    isDefined: true,
     up: false,
     role: 'Secondary',
     disk: 'Consistent',

@@ -74,6 +74,11 @@ export function nodeRebuild(
   return (cluster) => planNodeRebuild(cluster, node, { device, acceptOutdated, sshKeys: true });
 }
 
+/** The command of the unit that replicates new disks when the node has rejoined. */
+export function pendingRebuild(node = 'node2'): Planner {
+  return (cluster) => planNodeRebuild(cluster, node, { pending: true, sshKeys: true });
+}
+
 export function drbdSetLink(link: string): Planner {
   return (cluster) => planSetLink(cluster, link);
 }

@@ -17,6 +17,7 @@ import {
   guestRemove,
   IMAGE,
   nodeRebuild,
+  pendingRebuild,
 } from './commands.ts';
 import { reboot, reconcile } from './model/daemon.ts';
 import { replicate } from './model/replication.ts';
@@ -28,6 +29,8 @@ import {
   copiesOf,
   DESIGNS,
   exposedIn,
+  peerAway,
+  peerReturns,
   populatedWorld,
   replaceDisk,
   replaceServer,
@@ -40,7 +43,7 @@ interface Case {
   readonly name: string;
   /** The hosts are bare if there is no design. */
   readonly design?: DesignName;
-  readonly prepare?: (world: World) => void;
+  readonly prepare?: (world: World) => unknown;
   readonly command: Planner;
   /** The only existing disk whose data may change. */
   readonly destroys?: string;
@@ -150,6 +153,26 @@ const CASES: readonly Case[] = [
     running: ['db', 'web', 'new'],
   },
   {
+    name: 'guest create without the peer',
+    design: 'drbd',
+    prepare: peerAway,
+    command: guestCreate('new'),
+    contents: { new: [`copy of ${IMAGE}`] },
+    running: ['db', 'web', 'new'],
+  },
+  {
+    name: 'node rebuild --pending',
+    design: 'drbd',
+    async prepare(world) {
+      peerAway(world);
+      await succeed(world, guestCreate('new'));
+      peerReturns(world);
+    },
+    command: pendingRebuild(),
+    contents: { new: [`copy of ${IMAGE}`, `copy of ${IMAGE}`] },
+    running: ['db', 'web', 'new'],
+  },
+  {
     name: 'disk attach',
     design: 'drbd',
     command: diskAttach('spare', 'web'),
@@ -215,7 +238,7 @@ describe.each(CASES.map((one) => [one.name, one] as const))(
       ['a crash and a reboot', true],
     ])('finishes after %s at any point', async (_fault, reboots) => {
       const initial = design === undefined ? bareWorld() : await populatedWorld(design);
-      prepare?.(initial);
+      await prepare?.(initial);
       const reference = structuredClone(initial);
       const { changes } = await succeed(reference, command);
       expect(changes).not.toEqual([]);

@@ -2,8 +2,10 @@
 import { expect } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
+import { startOrder } from '#src/config/order.ts';
 import { CDROMS, diskCreate, diskInit, guestCreate, IMAGE } from './commands.ts';
-import { reconcile } from './model/daemon.ts';
+import { configOf, reconcile } from './model/daemon.ts';
+import { adjust } from './model/drbd.ts';
 import { replicaOf, replicate } from './model/replication.ts';
 import { type Outcome, run } from './model/run.ts';
 import { bareHost, GIB, type Host, type Medium, putFile, type Volume, type World } from './model/state.ts';
@@ -97,6 +99,26 @@ export function replaceDisk(world: World): void {
 function loseStorage(world: World): void {
   world.owners.delete('service:storage@node2');
   replicate(world);
+}
+
+/** The node is fenced or leaves. */
+export function peerAway(world: World, name = 'node2'): void {
+  world.away = name;
+  const host = world.hosts.find((one) => one.name === name);
+  host?.resources.clear();
+  host?.running.clear();
+  for (const [service, owner] of world.owners) if (owner === name) world.owners.delete(service);
+  replicate(world);
+}
+
+/** The node rejoins, and its daemon brings up the resources in cluster.xml that it has. */
+export function peerReturns(world: World): void {
+  const host = world.hosts.find(({ name }) => name === world.away);
+  world.away = undefined;
+  for (const { type, name } of configOf(world.clusterXml).services.flatMap(startOrder))
+    if (type === 'drbd' && host?.groups.get('vg0')?.volumes.has(name)) adjust(world, host, name);
+  replicate(world);
+  reconcile(world);
 }
 
 export function cutLink(world: World): void {

@@ -5,31 +5,24 @@ import { basename } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
 import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
-import { type Cluster, createNode, fail } from '#src/apps/storage/node.ts';
+import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import { physicalDisksOf } from '#src/apps/storage/physical-disks.ts';
 import { execute, type Plan } from '#src/apps/storage/plan.ts';
 import { readLvm } from '#src/apps/storage/tools/lvm.ts';
 import { planExtension } from '#src/apps/storage/zeroed-extents.ts';
-import { createClock } from '#src/host/clock.ts';
-import { createRandom } from '#src/host/random.ts';
 import { must } from '#test/lab/run.ts';
-import { clusterXml, read } from '#test/whatif/support.ts';
 import { shell } from './bare-hosts.ts';
 import { boot } from './cluster.ts';
 import { moduleFiles, obtainKernel } from './image/debian.ts';
 import { createVmLab, type VmLab } from './lab.ts';
 import { cable } from './network.ts';
+import { COMMON, clusterOf, inSync } from './storage-hosts.ts';
 
 const MIB = 2 ** 20;
 const LINK_MBITS = 200;
 const DISK_MIB = 400;
 const BENCHMARK_MIB = 320;
-/** The emulated hosts would miss DRBD's default timeouts. */
-const COMMON =
-  'global { usage-count no; cmd-timeout-short 60; }\ncommon { net { timeout 300; ping-timeout 100; connect-int 5; } }\n';
 const CONTENT = Buffer.alloc(4 * MIB, 'data of the guest\n');
-const inSync = (name: string): string =>
-  `until drbdadm dstate ${name} | grep -q UpToDate/UpToDate; do sleep 1; done`;
 
 let lab: VmLab;
 let cluster: Cluster;
@@ -63,35 +56,7 @@ beforeAll(async () => {
     );
   await writeFile(`${lab.shared}/content`, CONTENT);
   await boot(lab);
-  const config = { ...read(clusterXml().replaceAll('name="node', 'name="n')), replicationLink: 'sn' };
-  const nodes = config.nodes.map(({ name, ...node }) => {
-    const put = (operator: string) => async (path: string, data: Uint8Array) =>
-      void (await lab.must(name, ['sh', '-c', `cat ${operator}"$0"`, path], { input: String(data) }));
-    const addresses = [{ link: config.replicationLink, ip: lab.address(name, 'lan1'), port: 694 }];
-    return createNode(
-      { ...node, name, addresses },
-      {
-        run: async (argv) =>
-          argv[0] === 'virsh' ? { code: 127, stdout: '', stderr: '' } : lab.exec(name, argv),
-        async read(path) {
-          const { code, stdout } = await lab.exec(name, ['base64', path]);
-          return code === 0 ? Buffer.from(stdout, 'base64') : undefined;
-        },
-        write: put('>'),
-        append: put('>>'),
-      },
-    );
-  });
-  const client = { status: async () => ({ services: [] }) };
-  cluster = {
-    config,
-    nodes,
-    local: nodes[0],
-    client,
-    clock: createClock(),
-    random: createRandom(),
-    who: 'test',
-  } as unknown as Cluster;
+  cluster = clusterOf(lab);
   await both('vgcreate vg0 /dev/vdc');
 });
 afterAll(() => lab?.destroy());

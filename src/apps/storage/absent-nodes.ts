@@ -20,7 +20,7 @@ export function rebuildCommand(node: string): string {
   return `picket node rebuild ${node}`;
 }
 
-/** Adds the warning about the single copy, and the replication after each node's return. `subject` is like `guest web0`. */
+/** Adds the warning about the single copy, and the replication after each node's return. `subject` is like `the guest web0`. */
 export function withAbsentNodes(cluster: Cluster, domain: string | undefined, subject: string, plan: Plan): Plan {
   const absent = absentNodes(cluster, domain);
   if (absent.length === 0 || plan.steps.length === 0) return plan;
@@ -37,7 +37,7 @@ export function withAbsentNodes(cluster: Cluster, domain: string | undefined, su
       },
     }),
   );
-  const warning = `${names} ${absent.length === 1 ? 'is' : 'are'} offline. Until it is replicated there, ${subject} has only one copy on DRBD, and cannot fail over to ${names}.`;
+  const warning = `${names} ${absent.length === 1 ? 'is' : 'are'} offline. On DRBD, ${subject} has only one copy until it has been replicated there.`;
   return {
     ...plan,
     steps: [...steps, ...plan.steps],

@@ -5,6 +5,7 @@
 import { find, readTree, renderTree } from '#src/config/xml/tree.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
+import { withAbsentNodes } from './absent-nodes.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
@@ -109,7 +110,7 @@ export async function planDiskAttach(
           );
       },
     });
-  return {
+  return withAbsentNodes(cluster, guest.service.domain, `the disk ${name}`, {
     steps,
     warnings: obstacle === undefined ? [] : [deferred(obstacle)],
     result: () => ({
@@ -122,7 +123,7 @@ export async function planDiskAttach(
       target: target.dev,
       needsRestart: remaining !== undefined,
     }),
-  };
+  });
 }
 
 async function planDisk(
@@ -142,7 +143,7 @@ async function planDisk(
       const nodes = inventory.nodes.filter(({ id }) => guest.nodes.some((node) => node.id === id));
       const chosen =
         creation.pool === undefined && pool !== undefined ? pool : choosePool(inventory, creation.pool);
-      return newDisk(inventory, chosen, { name, size, link, nodes, tags: [tag] });
+      return newDisk(inventory, chosen, { name, size, link, nodes, domain: guest.service.domain, tags: [tag] });
     }
     // A disk is slightly larger than requested, because volumes consist of whole extents.
     const isFinished =

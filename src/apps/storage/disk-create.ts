@@ -1,4 +1,5 @@
 /** `picket disk create`. A disk is tagged as incomplete until it has its content, and an incomplete disk is created again. */
+import { withAbsentNodes } from './absent-nodes.ts';
 import {
   type Disk,
   type DiskHandle,
@@ -40,9 +41,11 @@ export async function planDiskCreate(
     size,
     link,
     nodes,
+    domain,
     tags: [],
   });
-  return { steps, result: success(`Disk ${name} is available as ${path}`) };
+  const result = success(`Disk ${name} is available as ${path}`);
+  return withAbsentNodes(cluster, domain, `the disk ${name}`, { steps, result });
 }
 
 export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): Promise<PlannedDisk> {

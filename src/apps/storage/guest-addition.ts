@@ -1,6 +1,7 @@
 /** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
+import { withoutAbsent } from './absent-nodes.ts';
 import type { GuestDisks } from './guest-disks.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import type { Plan, Step } from './plan.ts';
@@ -34,7 +35,7 @@ export function planAddition(
   const { depend: storage, ...resources } = disks.service;
   const depend = [...new Set([...storage, ...(given?.['depend']?.match(/\S+/g) ?? [])])];
   const attributes = { ...given, ...(depend.length > 0 && { depend: depend.join(' ') }) };
-  const addition = { name, who, force, ...resources, attributes, ...(domain !== undefined && { domain }) };
+  const addition = { name, who, force, ...resources, attributes, ...withoutAbsent(cluster), ...(domain !== undefined && { domain }) };
   const id =
     service ?? `${addition.drbd.length > 0 || addition.volumes !== undefined ? 'service' : 'vm'}:${name}`;
   let owners: readonly string[] = [];
@@ -47,7 +48,8 @@ export function planAddition(
         definition,
       });
       if (!ok) fail([`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  '));
-      const findings = [...(report?.findings ?? []), ...(report?.nodes.flatMap((node) => node.findings) ?? [])];
+      const present = report?.nodes.filter(({ node }) => addition.without?.includes(node) !== true) ?? [];
+      const findings = [...(report?.findings ?? []), ...present.flatMap((node) => node.findings)];
       return [...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`)))];
     },
     add: async () => requireOk(await client.guests.add({ ...addition, dryRun: false })),

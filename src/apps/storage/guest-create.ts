@@ -5,6 +5,7 @@
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { absentNodes, withAbsentNodes } from './absent-nodes.ts';
 import { defineGuest, planAddition } from './guest-addition.ts';
 import {
   bootsUnsigned,
@@ -69,6 +70,11 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     const { type, cpu, vcpus } =
       parseDomain(definition.xml) ?? fail('cannot parse the output of virt-install');
     if (type !== 'kvm') warnings.push('KVM is not available, so the guest will be emulated and slow.');
+    const absent = absentNodes(cluster, request.domain);
+    if (absent.length > 0 && request.cpu === undefined)
+      warnings.push(
+        `The CPU model was selected without ${namesOf(absent)}. If the nodes have different CPUs, select a common model with --cpu.`,
+      );
     const { firmware, bus } = definition;
     if (
       typeof request.disk === 'string' &&
@@ -97,7 +103,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     },
     addition.start,
   );
-  return { steps, warnings, result: addition.result };
+  return withAbsentNodes(cluster, request.domain, `the guest ${name}`, { steps, warnings, result: addition.result });
 }
 
 export async function planGuestMedia(

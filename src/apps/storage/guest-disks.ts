@@ -170,12 +170,12 @@ async function planDisk(
   inventory: Inventory,
   nodes: readonly SurveyedNode[],
   wanted: Wanted,
-  { pool, link }: Placement,
+  { pool, link, domain }: Placement,
 ): Promise<PlannedDisk> {
   const { name, size, tag } = wanted;
   if (size !== undefined && isNew(inventory, wanted)) {
     const fill = await wanted.content?.();
-    return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, link, fill, tags: [tag] });
+    return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, domain, link, fill, tags: [tag] });
   }
   const existing = requireDisk(inventory, name);
   if (size !== undefined && !hasTag(existing, tag))

@@ -1,6 +1,7 @@
 /** The disk image and the CD images of a guest. CD images are copied to every node, so that the guest can move. */
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage } from '#src/host/ports.ts';
+import { MEDIA_DIRECTORY } from '#src/preflight/guests/disk-check.ts';
 import type { Survey } from './designs/design.ts';
 import { requireComplete } from './images/container-check.ts';
 import { convertImage } from './images/convert.ts';
@@ -11,7 +12,6 @@ import { type Step, settled } from './plan.ts';
 import { MIB, sizeText } from './values.ts';
 
 export const IMAGES = '/var/lib/libvirt/images';
-export const MEDIA_DIRECTORY: string = `${IMAGES}/picket`;
 
 export function mediaDirectory(guest: string): string {
   return `${MEDIA_DIRECTORY}/${encodeURIComponent(guest)}`;

@@ -11,17 +11,19 @@ import {
   requireResource,
   servicesOf,
 } from './designs/replicas.ts';
+import { copyTagged, PENDING, SINGLE } from './designs/single-copy.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 import { planGroup } from './prepare-hosts.ts';
 import { hostSettings, missingMedia } from './rebuild-settings.ts';
+import { requireCompatible } from './rebuild-single.ts';
 import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts';
 import { followResync } from './resync.ts';
 import { sectorSizeOf, sectorSizesIn } from './sector-sizes.ts';
 import { planSshTrust } from './ssh-trust.ts';
 import { copyProblem, hostOf, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
-import { groupOn, requireSpace } from './tools/lvm.ts';
+import { groupOn, requireSpace, tagVolume } from './tools/lvm.ts';
 
 export interface RebuildRequest {
   /** Each device is `PATH`, or `GROUP=PATH` if several volume groups are missing. */
@@ -29,6 +31,8 @@ export interface RebuildRequest {
   /** Resources whose remaining copy may be used although it is not known to be current. */
   readonly acceptOutdated?: readonly string[];
   readonly sshKeys: boolean;
+  /** Only what was created while the node was absent is copied, because no operator may be watching. */
+  readonly pending?: boolean;
 }
 
 interface Source extends Copy {
@@ -71,7 +75,8 @@ export async function planNodeRebuild(
       )),
     );
   const steps = [
-    ...(request.sshKeys ? await planSshTrust(nodes, node) : []),
+    ...(request.sshKeys && request.pending !== true ? await planSshTrust(nodes, node) : []),
+    ...jobs.flatMap((job) => untag(job, SINGLE, `Allow a second copy of ${job.name}`)),
     ...(await hostSettings(cluster, node, jobs)),
     ...(await missingGroups(node, jobs, request.device ?? [])),
     // A guest can fail over as soon as its own disk is in sync, which may be hours before the last one.
@@ -85,7 +90,8 @@ export async function planNodeRebuild(
         ]
       : [],
   );
-  const message = skipped.length > 0 ? skipped.join('\n') : `All DRBD copies on ${node.name} are up to date`;
+  const done = `All ${request.pending === true ? 'new ' : ''}DRBD copies on ${node.name} are up to date`;
+  const message = skipped.length > 0 ? skipped.join('\n') : done;
   return {
     steps,
     warnings: steps.length > 0 ? [...doubts, ...skipped] : [],
@@ -101,10 +107,16 @@ async function planJob(
 ): Promise<readonly Job[]> {
   const { name, copies } = resource;
   const target = copies.find(({ id }) => id === node.id);
-  const tags = backed(copies).map(({ volume }) => volume.tags);
+  // A leftover of the same name on the target must not hide a single copy.
+  const origin = copyTagged(resource, SINGLE);
+  const tags = (origin === undefined ? backed(copies) : [origin]).map(({ volume }) => volume.tags);
   const isManaged = servicesOf(cluster, name).length > 0;
   if (target === undefined || (isIncomplete({ tags }) && !isManaged)) return [];
-  if (copyProblem(target.status) === undefined && !target.parts.some(isUnfinished)) return [];
+  const peers = { copies: copies.filter((copy) => copy !== target) };
+  const isWhole = copyProblem(target.status) === undefined && !target.parts.some(isUnfinished);
+  if (copyTagged(peers, PENDING) === undefined && (isWhole || request.pending === true)) return [];
+  const single = copyTagged(peers, SINGLE);
+  if (single !== undefined && !isWhole) await requireCompatible(name, single, target);
   const source = await findSource(cluster, resource, target);
   const volumes = await planVolumes(cluster.clock, resource, source, target, request.device ?? []);
   // DRBD itself compares two existing copies.
@@ -181,12 +193,14 @@ async function missingGroups(
   return steps;
 }
 
-function resync(
-  cluster: Cluster,
-  { name, source, target, steps, size }: Job,
-  rest: readonly Job[],
-): readonly Step[] {
-  const later = rest.reduce((sum, job) => sum + job.size, 0);
+function untag({ source }: Job, tag: string, text: string): readonly Step[] {
+  const copy = copyTagged({ copies: [source] }, tag);
+  return copy === undefined ? [] : [{ text, run: () => tagVolume(copy, copy.volume.id, tag, false) }];
+}
+
+function resync(cluster: Cluster, job: Job, rest: readonly Job[]): readonly Step[] {
+  const { name, source, target, steps, size } = job;
+  const later = rest.reduce((sum, one) => sum + one.size, 0);
 
   return [
     ...steps,
@@ -195,5 +209,6 @@ function resync(
       text: `Resync ${name} from ${source.name}`,
       run: (report) => followResync(cluster, target, name, report, size, later),
     },
+    ...untag(job, PENDING, `Mark the disk ${name} as replicated`),
   ];
 }

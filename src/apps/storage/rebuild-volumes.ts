@@ -5,6 +5,7 @@ import { blockSizeOf } from '#src/preflight/drbd/definitions.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { INCOMPLETE, OWNED } from './designs/design.ts';
 import type { Copy, Replicated } from './designs/replicas.ts';
+import { PENDING, SINGLE } from './designs/single-copy.ts';
 import { fail } from './node.ts';
 import { physicalDisksOf } from './physical-disks.ts';
 import { onEach, type Step } from './plan.ts';
@@ -77,7 +78,7 @@ export async function planVolumes(
     }
     const tags =
       original.volume?.tags.filter(
-        (tag) => tag.startsWith(OWNED) && ![INCOMPLETE, REBUILDING].includes(tag),
+        (tag) => tag.startsWith(OWNED) && ![INCOMPLETE, REBUILDING, SINGLE, PENDING].includes(tag),
       ) ?? [];
     const tagging = ['--deltag', REBUILDING, ...tags.flatMap((tag) => ['--addtag', tag])];
     const hardware = group === undefined ? await physicalDisksOf(target, part.disk) : [];

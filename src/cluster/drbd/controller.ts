@@ -34,6 +34,7 @@ import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
 import { createMissedCalls } from './missed-calls.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
+import { recordOnlyCopy } from './only-copy.ts';
 import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
 import { createProvenOff } from './proven-off.ts';
@@ -275,7 +276,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       emit({ name: 'drbd.synced', node: deps.self.name, message, data: { resource, handler } });
       for (const call of calls.all()) if (call.note.resource === resource) call.poke();
     },
-    useData: (command) => routeUseData(deps, choice, command),
+    useData: (command) =>
+      command.missingOn === undefined
+        ? routeUseData(deps, choice, command)
+        : recordOnlyCopy({ ...factsDeps, copies }, command),
     useAllData: allCopies.decide,
     undecided: allCopies.waits,
     provenOff: createProvenOff({ ...deps, names: offFor }),

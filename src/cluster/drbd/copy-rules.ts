@@ -125,13 +125,37 @@ export function rivalOf(copies: Copies): Copy | undefined {
 /**
  * This node's record after an operator has chosen its copy. The decision replaces all earlier ones that are known here.
  */
-export function choose({ boot, peers }: Copies, who: string, now: Millis): CopyRecord {
+export function choose(copies: Copies, who: string, now: Millis): CopyRecord {
+  const { boot, own, peers } = copies;
+  const missingOn = divergenceOf(copies, own)?.missingOn;
   return {
     boot,
     verified: true,
-    diverged: { since: now, chosenBy: who },
+    diverged: { since: now, chosenBy: who, ...(missingOn !== undefined && { missingOn }) },
     supersedes: marksOf(peers, mayBeChosen),
   };
+}
+
+/** The record of a resource that was created without its peer. All other marks belong to an earlier resource of that name. */
+export function created({ boot, peers }: Copies, who: string, now: Millis, missingOn: string): CopyRecord {
+  const diverged = { since: now, chosenBy: who, missingOn };
+  return { boot, verified: true, diverged, supersedes: marksOf(peers, () => true) };
+}
+
+/** The node that has not received a copy since the resource was created without it. */
+export function missingCopy(copies: Copies): Copy | undefined {
+  const all = [copies.own, ...copies.peers];
+  return all.find(({ node }) => all.some((copy) => divergenceOf(copies, copy)?.missingOn === node));
+}
+
+/**
+ * This node's record while its resource is down; undefined unless it has never had a copy. The record lets the peer verify
+ * its own copy after a reboot, because it shows that no operator has chosen a copy here.
+ */
+export function observeDown(copies: Copies): CopyRecord | undefined {
+  const { boot, own } = copies;
+  if (missingCopy(copies) !== own || divergenceOf(copies, own) !== undefined) return undefined;
+  return { boot, verified: false, supersedes: own.record?.supersedes };
 }
 
 /**

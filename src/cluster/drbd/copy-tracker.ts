@@ -12,6 +12,7 @@ import {
 } from '#src/cluster/ledger/drbd-records.ts';
 import { createPublisher, type SendReport } from '#src/cluster/ledger/publisher.ts';
 import { unopposedBoots } from '#src/cluster/ledger/witness-role.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
@@ -25,9 +26,12 @@ import {
   type Copies,
   type Copy,
   choose,
+  created,
   isAhead,
   isPeerMissing,
+  missingCopy,
   observe,
+  observeDown,
   pendingMark,
   splitBrain,
   whyStale,
@@ -53,8 +57,11 @@ export interface CopyTracker {
   whyStale(resource: string): string | undefined;
   /** The agents' reasons why each service cannot run on this node, extended with the reasons from `whyStale`. */
   unready(): ReadonlyMap<string, Unready>;
-  /** Records an operator's decision for this node's copy. Resolves with true once all members have stored it. */
-  choose(resource: string, who: string): Promise<boolean>;
+  /**
+   * Records an operator's decision for this node's copy. Resolves with true once all members have stored it. `missingOn` is
+   * the peer without which a new resource was created.
+   */
+  choose(resource: string, who: string, missingOn?: string): Promise<boolean>;
   /** Withdraws the last decision for the resource, because it could not be executed. */
   withdraw(resource: string): void;
   /**
@@ -140,7 +147,9 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   }
 
   function follow(): void {
-    for (const { name, replica } of known()) {
+    for (const { name, replica, mayBeUp } of known()) {
+      const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
+      if (missing !== undefined) records.set(name, missing);
       if (replica !== undefined) {
         unobserved.delete(name);
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
@@ -164,6 +173,10 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const restricted = new Map(deps.unready());
       for (const { service, name, replica } of known()) {
         const found = restricted.get(service);
+        if (found?.down === true && missingCopy(copiesOf(name))?.node === self.name) {
+          const why = `${neverCopied(name, self.name)}; run: picket node rebuild ${self.name}`;
+          restricted.set(service, { ...found, start: why, move: why });
+        }
         // For a Consistent copy, the agent's reason against a start suggests `use-data`, and the one against a move does not.
         const isConsistent = replica && !replica.upToDate && !replica.outdated && !replica.inconsistent;
         if (isConsistent && found?.start && found.move && !isPeerMissing(copiesOf(name)))
@@ -174,12 +187,16 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       }
       return restricted;
     },
-    async choose(resource, who) {
+    async choose(resource, who, missingOn) {
       const since = Math.round(clock.wall());
       const end = clock.now() + STORE_MS;
       const isStored = (): boolean => stored(resource)?.diverged?.since === since;
       beforeChoice.set(resource, records.get(resource));
-      records.set(resource, choose(copiesOf(resource), who, since));
+      const copies = copiesOf(resource);
+      records.set(
+        resource,
+        missingOn === undefined ? choose(copies, who, since) : created(copies, who, since, missingOn),
+      );
       publisher.follow();
       while (!isStored() && clock.now() < end) await deps.nextChange(end - clock.now());
       return isStored();
@@ -230,8 +247,20 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const others = unusable
         .warnings()
         .filter(({ resource }) => !splits.some((one) => one.resource === resource));
-      return [...splits, ...others];
+      const missing = known().flatMap(({ name: resource, service }) => {
+        const { node = '', memberBoot } = missingCopy(copiesOf(resource)) ?? {};
+        if (memberBoot === undefined || splits.some((one) => one.resource === resource)) return [];
+        const cause = neverCopied(resource, node);
+        return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });
+      });
+      // The other faults of such a copy are stages of its rebuild.
+      const rest = others.filter(({ resource }) => !missing.some((one) => one.resource === resource));
+      return [...splits, ...missing, ...rest];
     },
     stop: () => publisher.stop(),
   };
+}
+
+function neverCopied(resource: string, node: string): string {
+  return `DRBD ${resource} was created while ${node} was offline, and has not been replicated yet`;
 }

@@ -53,7 +53,7 @@ export interface UseData {
 
 /** The timeout of the promotion. It is longer than the time that DRBD waits for its handler. */
 const PROMOTION_MS: Millis = 90_000;
-const NOT_STORED =
+export const NOT_STORED =
   'the decision could not be stored in the ledger; check picket status, upgrade all members to this version, and try again';
 const TRY_AGAIN_MS: Millis = 300;
 /** DRBD's refusal codes after a failure of its handler, for a Consistent copy and for an UpToDate copy. */

@@ -194,7 +194,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       isSilent ||= answer.kind === 'silent';
       return answer;
     };
-    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest));
+    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest), deps.self.name);
     if (isSilent) return LIBVIRT_SILENT;
     if (fit === undefined) return 'the stored definition is invalid';
     const states = before ?? (await observe(fit));

@@ -23,6 +23,8 @@ const Divergence = object({
   since: number(),
   /** The operator who chose this copy with `picket drbd use-data`. */
   chosenBy: optional(text()),
+  /** The peer that was absent when the resource was created, and has not been connected with a disk since. */
+  missingOn: optional(text()),
   /** The node had lost its record, so it cannot rule out that its copy was chosen. */
   historyLost: optional(onlyTrue()),
   /**

@@ -20,17 +20,21 @@ export interface DisksHere {
   readonly writable: readonly string[];
 }
 
+/** The storage commands keep a guest's CD images in this directory on each node. */
+export const MEDIA_DIRECTORY = '/var/lib/libvirt/images/picket';
+
 const DRBD_MAJOR = '147';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 const TIMEOUT: Millis = 10_000;
 
-/** `drbd` lists the resources that must back the guest's disks. For `volumes`, see KeptGuest. Never rejects. */
+/** `drbd` lists the resources that must back the guest's disks. For `volumes`, see KeptGuest. `node` is this node. Never rejects. */
 export async function disksHere(
   ports: HostPorts,
   virsh: Virsh,
   domain: DomainDefinition,
   drbd: readonly string[],
   volumes: readonly string[] = [],
+  node = 'NODE',
 ): Promise<DisksHere> {
   const devices = await drbdDevices(ports, drbd);
   const inspected: Inspection[] = [];
@@ -40,7 +44,7 @@ export async function disksHere(
       await inspectDisk(
         ports,
         virsh,
-        { ...disk, optional: disk.optional || comesLater, guest: domain.name },
+        { ...disk, optional: disk.optional || comesLater, guest: domain.name, node },
         devices,
       ),
     );
@@ -58,7 +62,7 @@ export function isOn(volume: string, path: string): boolean {
   return /[/-]$/.test(volume) && path.startsWith(volume) && path[volume.length] !== '-';
 }
 
-type GuestDisk = DomainDisk & { readonly guest: string };
+type GuestDisk = DomainDisk & { readonly guest: string; readonly node: string };
 type Inspection = readonly [disk: HostDisk, findings: readonly GuestFinding[], writable?: string];
 
 async function inspectDisk(
@@ -100,15 +104,22 @@ async function inspectPath(ports: HostPorts, disk: GuestDisk, devices: DrbdDevic
   }
   if (stat === undefined) {
     if (disk.optional) return [bare, []];
-    const fix = isRemovable(disk)
-      ? `eject it (virsh change-media ${disk.guest} ${target} --eject --config), or copy the file to that host`
-      : 'make the same disk available on this host, under the same path';
-    return [bare, [error(`disk ${target}: ${source} does not exist`, fix)]];
+    return [bare, [error(`disk ${target}: ${source} does not exist`, missingDiskFix(disk))]];
   }
   if (stat.kind === 'directory') return [bare, [error(`disk ${target}: ${source} is a directory`, '')]];
   if (stat.kind === 'other') return blockDisk(ports, disk, devices);
   if (isRemovable(disk) || disk.readonly) return [{ ...bare, identity: 'read only', size: stat.size }, []];
   return fileDisk(ports, disk, stat.size);
+}
+
+function missingDiskFix(disk: GuestDisk): string {
+  const { guest, target, source, node } = disk;
+  const eject = `eject it (virsh change-media ${guest} ${target} --eject --config)`;
+  if (source.startsWith(`${MEDIA_DIRECTORY}/`))
+    return `${isRemovable(disk) ? `${eject}, or ` : ''}copy it from a peer with: picket node rebuild ${node}`;
+  return isRemovable(disk)
+    ? `${eject}, or copy the file to that host`
+    : 'make the same disk available on this host, under the same path';
 }
 
 function isRemovable({ device }: DomainDisk): boolean {

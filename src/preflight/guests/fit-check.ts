@@ -63,7 +63,7 @@ export async function fitsHere(
     );
     const { name } = domain;
     const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
-    const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided);
+    const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided, node);
     const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
     const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
     const verdict = isOff
@@ -126,6 +126,7 @@ export async function standbyFit(
   virsh: Virsh,
   definition: string,
   provided: Provided,
+  node?: string,
 ): Promise<StandbyFit | undefined> {
   const whole = parseDomain(definition);
   if (whole === undefined) return undefined;
@@ -136,6 +137,7 @@ export async function standbyFit(
     domain,
     { definition, drbd: [] },
     provided,
+    node,
   );
   const isPath = (path: string): boolean => path.startsWith('/');
   const required = [
@@ -209,8 +211,9 @@ async function fitOf(
   domain: DomainDefinition,
   { definition, drbd, volumes = [] }: Pick<FitQuestion['guests'][number], 'definition' | 'drbd' | 'volumes'>,
   provided: Provided,
+  node: string | undefined,
 ): Promise<DisksHere & Inspected & Pick<StandbyFit, 'written'>> {
-  const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes);
+  const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes, node);
   const tree = readTree(definition);
   const backing = await inspectBackingFiles(ports, tree, disks, (path) => belongsToHost(path, provided));
   const resources = await inspectResources(ports, tree, provided);

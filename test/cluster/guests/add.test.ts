@@ -36,7 +36,7 @@ function depsWith(file: readonly string[]) {
 /** A dry run for a guest that runs on node1. */
 function add(
   command: Partial<GuestAddCommand>,
-  { on = ['node1'], findings = [] as readonly GuestFinding[], file = [] as readonly string[] } = {},
+  { on = ['node1'], findings = [] as readonly GuestFinding[], file = [] as readonly string[], nodes = [] as GuestReport['nodes'] } = {},
 ) {
   const report: GuestReport = {
     name: 'web',
@@ -44,7 +44,7 @@ function add(
     service: null,
     findings,
     on: on.map((node) => ({ node, state: 'running', autostart: false })),
-    nodes: [],
+    nodes,
   };
   return addGuestToCluster(
     { ...depsWith(file), inspect: async () => report },
@@ -90,6 +90,13 @@ test('a guest that would be moved immediately is reported', async () => {
   expect(await add({ domain: 'only2' }, { on: ['node2'] })).toMatchObject({ ok: true });
 });
 
+test('a node that receives the disks later need not be able to run the guest, unless it has one of that name', async () => {
+  const nodes = [{ node: 'node2', starts: false, migrates: false, findings: [ERROR] }];
+  expect(await add({}, { nodes })).toMatchObject({ ok: false });
+  expect(await add({ without: ['node2'] }, { nodes })).toMatchObject({ ok: true, problems: [] });
+  expect(await add({ without: ['node2'] }, { nodes, on: ['node2'] })).toMatchObject({ ok: false });
+});
+
 test('shared volumes are added to the service of the guest', async () => {
   const { ok, diff } = await add({ volumes: ['shared/web'] });
   expect(ok).toBe(true);
@@ -110,14 +117,14 @@ const definitionWith = (gib: number): string =>
   `<domain type="kvm"><name>web</name><uuid>00000000-0000-4000-8000-000000000001</uuid><memory unit="KiB">${gib * 2 ** 20}</memory></domain>`;
 
 /** A dry run with the real inspection. node1 has 8 GiB for guests and node2 has 4 GiB, and both report `guests`. */
-function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly object[] = []) {
-  const members = [1, 2].map((id) => ({ id, incarnation: { boot: 'boot' } }));
+function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly object[] = [], online = [1, 2]) {
+  const members = online.map((id) => ({ id, incarnation: { boot: 'boot' } }));
   const ledger = new Map(
     members.map(({ id }) => [memoryKey(id), { value: { capacityMiB: 8192 / id, needs: {} } }]),
   );
-  const ask = async (_member: unknown, question: string) => ({
-    guests: question === 'guests-here' ? guests : [],
-  });
+  const offline = Object.assign(new Error(), { absent: { problem: 'it is offline', absence: 'offline' } });
+  const ask = async (member: number, question: string) =>
+    online.includes(member) ? { guests: question === 'guests-here' ? guests : [] } : offline;
   // Without `self`, both nodes are queried through `ask`.
   const deps = {
     ...depsWith([]),
@@ -134,6 +141,14 @@ function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly objec
     ...command,
   });
 }
+
+test('a guest can be planned on the only member', async () => {
+  const definition = definitionWith(6);
+  expect((await inspectAndAdd({ definition }, [], [1])).problems).toEqual([
+    'node2: it is offline (see picket why node2)',
+  ]);
+  expect(await inspectAndAdd({ definition, without: ['node2'] }, [], [1])).toMatchObject({ ok: true, problems: [] });
+});
 
 test('a planned guest can be checked before libvirt has it, but cannot be added', async () => {
   const definition = definitionWith(2);

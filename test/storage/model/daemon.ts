@@ -1,4 +1,5 @@
 /** A stand-in for picketd and its API. Services start immediately, and guests run on the first node. */
+import type { DrbdUseDataCommand } from '#src/api/types/commands.ts';
 import type { GuestAddCommand, GuestEditCommand } from '#src/api/types/guest-commands.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
@@ -40,8 +41,9 @@ function setActive(
   isActive: boolean,
 ): void {
   if (type === 'drbd') {
-    for (const one of world.hosts) attempt(() => adjust(world, one, name));
+    for (const one of world.hosts) if (one.name !== world.away) attempt(() => adjust(world, one, name));
     replicate(world);
+    if (isActive && world.unrecorded?.includes(name)) refuse('the local copy may be outdated');
     (isActive ? promote : demote)(world, host, name);
   } else if (type === 'clvm') {
     const volume = volumeAt(world, host, `${attributes['vg_name']}/${attributes['lv_name']}`);
@@ -49,7 +51,7 @@ function setActive(
   } else if (type === 'vm' && isActive) {
     const xml = host.definitions.get(name) ?? refuse('failed to get domain');
     host.running.set(name, openDisk(world, host, diskPathOf(xml)).size);
-    peerOf(world, host).definitions.set(name, xml);
+    if (world.away === undefined) peerOf(world, host).definitions.set(name, xml);
   } else if (type === 'vm') {
     host.running.delete(name);
     host.live.delete(name);
@@ -60,7 +62,7 @@ export function reconcile(world: World): void {
   for (const service of configOf(world.clusterXml).services) {
     const host = world.hosts[service.only === 2 ? 1 : 0];
     const isEnabled = !world.disabled.includes(service.id);
-    if (isEnabled && world.owners.has(service.id)) continue;
+    if (host.name === world.away || (isEnabled && world.owners.has(service.id))) continue;
     attempt(() => {
       for (const resource of isEnabled ? startOrder(service) : startOrder(service).toReversed())
         setActive(world, host, resource, isEnabled);
@@ -71,7 +73,8 @@ export function reconcile(world: World): void {
 }
 
 export function reboot(world: World): void {
-  for (const { resources, running, live, files } of world.hosts) {
+  for (const { resources, running, live, files, transientUnits } of world.hosts) {
+    transientUnits?.clear();
     resources.clear();
     running.clear();
     live.clear();
@@ -130,6 +133,14 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
       diff: async (text: string) => configOf(text) && OK,
       push: ({ text }: { text: string }) => change('picket config push', { clusterXml: text }),
     },
+    drbd: {
+      async useData({ resource, missingOn }: DrbdUseDataCommand) {
+        await beforeChange('picket drbd use-data');
+        if (missingOn === undefined) return { code: 'FAIL', message: 'the peer may be powered on' };
+        world.unrecorded = (world.unrecorded ?? []).filter((name) => name !== resource);
+        return OK;
+      },
+    },
     guests: {
       async definition(name: string) {
         if (!guestsOf(configOf(world.clusterXml)).has(name))
@@ -143,7 +154,7 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
         for (const host of world.hosts) {
           const live = liveXmlOf(host, name);
           if (live !== undefined) host.live.set(name, live);
-          if (host.definitions.has(name)) host.definitions.set(name, text);
+          if (host.name !== world.away && host.definitions.has(name)) host.definitions.set(name, text);
         }
         return OK;
       },
@@ -152,6 +163,8 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
         if ('problem' in edited) throw new Error(edited.problem);
         if (!command.force && (parseDomain(command.definition ?? '')?.memoryKiB ?? 0) * 1024 > HOST_MEMORY)
           return { ...OK, ok: false, problems: ['not enough memory'] };
+        if (!command.force && world.away !== undefined && command.without?.includes(world.away) !== true)
+          return { ...OK, ok: false, problems: [`${world.away} is offline`] };
         return command.dryRun ? OK : change('picket guest add', { clusterXml: edited.text });
       },
     },

@@ -124,7 +124,14 @@ export const DRBD_QUERIES: Programs = {
 
 export const DRBD_CHANGES: Programs = {
   'drbdadm adjust': ({ world, host, last }) => adjust(world, host, last),
-  'drbdadm primary': ({ world, host, last }) => promote(world, host, last),
+  'drbdadm primary'({ world, host, last, has }) {
+    const { metadata } = replicaOf(world, host, last);
+    if (has('--force') && metadata.disk !== 'UpToDate') {
+      Object.assign(metadata, { disk: 'UpToDate', generations: [FIRST_GENERATION + 1] });
+      world.unrecorded = [...(world.unrecorded ?? []), last];
+    }
+    promote(world, host, last);
+  },
   'drbdadm secondary': ({ world, host, last }) => demote(world, host, last),
   'drbdsetup check-resize': ({ host, last }) => definitionOf(host, `minor-${last}`),
   'drbdsetup resize'({ world, host, last, has, value }) {

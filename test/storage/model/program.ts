@@ -4,6 +4,7 @@ import type { Host, World } from './state.ts';
 export interface Call {
   readonly world: World;
   readonly host: Host;
+  readonly args: readonly string[];
   /** The arguments that are neither options nor their values. */
   readonly operands: readonly string[];
   readonly last: string;
@@ -37,6 +38,7 @@ export function parseCall(world: World, host: Host, args: readonly string[]): Ca
   return {
     world,
     host,
+    args,
     operands,
     values,
     last: operands.at(-1) ?? '',

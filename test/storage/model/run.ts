@@ -38,6 +38,7 @@ export interface Outcome {
   readonly changes: readonly string[];
   readonly output: readonly string[];
   readonly destroys?: string | undefined;
+  readonly warnings?: readonly string[] | undefined;
 }
 
 export async function run(world: World, planner: Planner, faults: Faults = {}): Promise<Outcome> {
@@ -108,13 +109,16 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
     },
   };
   const config = configOf(world.clusterXml);
-  const nodes = config.nodes.map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
+  const absent = config.nodes.filter(({ name }) => name === world.away);
+  const nodes = config.nodes
+    .filter((node) => !absent.includes(node))
+    .map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
   const local = nodes[0] ?? fail('there are no nodes');
   const client = createClient(world, (text) => admit(local.name, text));
-  const result = await planner({ config, nodes, local, client, clock, random: createRandom(), who: 'root' })
+  const result = await planner({ config, nodes, absent, local, client, clock, random: createRandom(), who: 'root' })
     .then(async (plan) => {
       await execute(plan, (line) => output.push(line));
-      return { ...plan.result(), destroys: plan.destroys };
+      return { ...plan.result(), destroys: plan.destroys, warnings: plan.warnings };
     })
     .catch((error: unknown) => {
       if (!(error instanceof HostError)) throw error;

@@ -79,6 +79,8 @@ export interface Host {
   /** Devices that are open in a program other than a guest. */
   open: string[];
   enabledUnits: string[];
+  /** The command of each transient unit. The host has no systemd if this is undefined. */
+  transientUnits: Map<string, readonly string[]> | undefined;
   ports: number[];
   kernelLog: string[];
   hypervisor: { type: string; machine: string; features: string[] };
@@ -95,6 +97,10 @@ export interface World {
   isMigrating?: boolean;
   /** The nodes whose data picketd does not consider current. */
   stale: string[];
+  /** The node that is fenced or has left. Commands run on the other one. */
+  away?: string | undefined;
+  /** The resources that were created without a peer, and that picketd does not promote until it has a record of that. */
+  unrecorded?: string[];
   isLinkUp: boolean;
   /** The network in which a firewall blocks DRBD, such as `192.0.2.`. */
   blocked?: string;
@@ -119,6 +125,7 @@ export function bareHost(name: string): Host {
     running: new Map(),
     open: [],
     enabledUnits: ['libvirt-guests.service'],
+    transientUnits: new Map(),
     ports: [22],
     kernelLog: [],
     hypervisor: { type: 'kvm', machine: 'pc-q35-10.0', features: ['aes'] },

@@ -116,6 +116,11 @@ export const SYSTEM_CHANGES: Programs = {
         .sort()
         .join(''),
     ),
+  'systemd-run'({ host, args, value }) {
+    const units = host.transientUnits ?? refuse('System has not been booted with systemd as init system');
+    if (units.has(value('--unit'))) refuse(`Unit ${value('--unit')} was already loaded or has a fragment file.`);
+    units.set(value('--unit'), args.slice(args.findIndex((one) => !one.startsWith('-'))));
+  },
   'systemctl disable'({ host, last }) {
     host.enabledUnits = host.enabledUnits.filter((unit) => unit !== last);
   },

@@ -96,7 +96,17 @@ export function declareStorage(program: Command, end: End): void {
       "use the peer's copy of these resources even if it may lack the latest writes",
     )
     .option('--no-ssh-keys', NO_SSH_KEYS)
+    .addOption(
+      new Option(
+        '--pending',
+        'wait until the node has rejoined, and copy only the disks and CD images that were created without it',
+      ).conflicts(['device', 'acceptOutdated']),
+    )
     .action(async (node: string, options: RebuildRequest, command: Command) => {
+      if (options.pending === true) {
+        const { waitForNode } = await import('./wait-for-node.ts');
+        await end(command, (client) => waitForNode(client, node).then(() => 0));
+      }
       const { planNodeRebuild } = await import('#src/apps/storage/node-rebuild.ts');
       await run(command, (cluster) => planNodeRebuild(cluster, node, options));
     });
@@ -189,6 +199,7 @@ function declareDisk(disk: Command, run: Run, end: End): void {
         attach === undefined
           ? planDiskCreate(cluster, name, options)
           : planDiskAttach(cluster, name, attach, options),
+        'change-degraded',
       );
     });
 
@@ -331,7 +342,7 @@ function declareGuest(guest: Command, run: Run): void {
     .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
       const request = guestRequest(options, extra);
       const { planGuestCreate } = await import('#src/apps/storage/guest-create.ts');
-      await run(command, (cluster) => planGuestCreate(cluster, name, request));
+      await run(command, (cluster) => planGuestCreate(cluster, name, request), 'change-degraded');
     });
 
   planned(

@@ -46,7 +46,7 @@ export interface Disk extends DiskHandle {
   readonly problem?: string | undefined;
   /** A node on which the disk is open or writable. */
   readonly openOn?: string | undefined;
-  /** Steps that make the disk available after a reboot, if it is not in cluster.xml. */
+  /** Steps that make the disk available after a reboot or without its peer, if it is not in cluster.xml. */
   readonly activation: readonly Step[];
   pathsOn(node: Node): readonly string[];
   isUsedBy(resource: ResourceConfig): boolean;
@@ -63,6 +63,8 @@ export interface NewDisk {
   readonly tags: readonly string[];
   /** The nodes that need the disk. */
   readonly nodes: readonly SurveyedNode[];
+  /** The failover domain of these nodes, which may also include absent ones. */
+  readonly domain?: string | undefined;
   /** The heartbeat link that DRBD replicates over. */
   readonly link?: string | undefined;
   /** Whether DRBD allows two permanent Primaries. */

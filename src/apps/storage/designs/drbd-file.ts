@@ -1,6 +1,6 @@
 /** Chooses the minor, port and addresses of a new DRBD resource, and formats its file. */
 import { listed } from '#src/conditions/format.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { suggestedTimeout } from '#src/preflight/drbd/fencing-check.ts';
 import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses, privateLink } from '#src/preflight/link-use.ts';
 import { fail, type Node } from '../node.ts';
@@ -27,17 +27,17 @@ export interface ResourceFile {
   text(version: 8 | 9): string;
 }
 
-export async function planResourceFile(survey: Survey, group: string, disk: NewDisk): Promise<ResourceFile> {
+/** `absent` is the second node of the resource, if `disk.nodes` has only the first. */
+export async function planResourceFile(survey: Survey, group: string, disk: NewDisk, absent?: NodeConfig): Promise<ResourceFile> {
   const { name, nodes, isShared } = disk;
-  const { minor, port } = await freeNumbers(survey, name);
-  const ips = await replicationAddresses(survey, disk);
+  const { minor, port } = await freeNumbers(survey, name, absent !== undefined);
+  const ips = await replicationAddresses(survey, disk, absent === undefined ? nodes : [...nodes, absent]);
   const link = nodes[0]?.addresses.find(({ ip }) => ip === ips[0])?.link;
   const secret = Buffer.from(survey.random.bytes(SECRET_BYTES)).toString('hex');
-  const sections = await Promise.all(
-    nodes.map(
-      async (node, index) =>
-        `\ton "${await hostnameOf(node)}" { address ${addressText(ips[index] ?? '', port)}; }`,
-    ),
+  const hostnames = await Promise.all(nodes.map(hostnameOf));
+  if (absent !== undefined) hostnames.push(likelyHostname(survey, absent, hostnames[0] ?? ''));
+  const sections = hostnames.map(
+    (hostname, index) => `\ton "${hostname}" { address ${addressText(ips[index] ?? '', port)}; }`,
   );
   const tuning = await planTuning(survey.local, nodes, ips);
   const rates = tuning.disk.map((option) => `${option} `).join('');
@@ -70,17 +70,24 @@ ${sections.join('\n')}
   return { minor, port, ips, link, text };
 }
 
-async function hostnameOf(node: Node): Promise<string> {
+export async function hostnameOf(node: Node): Promise<string> {
   const hostname = (await node.text('/proc/sys/kernel/hostname'))?.trim() ?? '';
   return /^[\w.-]+$/.test(hostname)
     ? hostname
     : fail(`the host name of ${node.name} is not valid for DRBD; see uname -n`);
 }
 
+/** `own` is the local host name. A rebuild verifies the result. */
+function likelyHostname({ local }: Survey, absent: NodeConfig, own: string): string {
+  const [known] = local.definitions.flatMap((definition) => hostOf(definition, absent)?.names ?? []);
+  return known ?? own.replace(/^[^.]*/, absent.name.split('.')[0] ?? '');
+}
+
 /** The numbers of an incomplete resource with the same name are reused. */
 async function freeNumbers(
-  { nodes, guests }: Survey,
+  { nodes, guests, config, local }: Survey,
   name: string,
+  isAlone: boolean,
 ): Promise<Pick<ResourceFile, 'minor' | 'port'>> {
   // A guest that still refers to a removed device would otherwise write to the new disk.
   const paths = guests.flatMap(({ disks }) => disks.flatMap((disk) => disk.paths));
@@ -103,9 +110,12 @@ async function freeNumbers(
       for (const { minor } of volumes) minors.add(minor);
     }
   }
+  // The peer may have created resources while this node was absent, so each node then has its own share of the numbers.
+  const step = isAlone ? config.nodes.length : 1;
+  const offset = isAlone ? config.nodes.filter(({ id }) => id < local.id).length : 0;
   const firstFree = (used: ReadonlySet<number>, from: number): number =>
-    used.has(from) ? firstFree(used, from + 1) : from;
-  return { minor: firstFree(minors, 0), port: firstFree(ports, FIRST_PORT) };
+    used.has(from) ? firstFree(used, from + step) : from;
+  return { minor: firstFree(minors, offset), port: firstFree(ports, FIRST_PORT + offset) };
 }
 
 function numbersIn(text: string, pattern: RegExp): readonly number[] {
@@ -116,20 +126,21 @@ function numbersIn(text: string, pattern: RegExp): readonly number[] {
 async function replicationAddresses(
   survey: Survey,
   { name, nodes, link }: NewDisk,
+  both: readonly NodeConfig[],
 ): Promise<readonly string[]> {
   const { config } = survey;
   const wanted = link ?? config.replicationLink;
-  if (wanted !== undefined) return nodes.map((node) => addressOn(config, node, wanted));
+  if (wanted !== undefined) return both.map((node) => addressOn(config, node, wanted));
   const existing = (nodes[0]?.definitions ?? [])
     .filter((definition) => definition.name !== name)
-    .map((definition) => nodes.flatMap((node) => hostOf(definition, node)?.ips[0] ?? []))
-    .find((ips) => ips.length === nodes.length);
+    .map((definition) => both.flatMap((node) => hostOf(definition, node)?.ips[0] ?? []))
+    .find((ips) => ips.length === both.length);
   if (existing !== undefined) return existing;
   const detected = (await detectPrivateLink(config, nodes)) ?? config.heartbeat.links.at(-1) ?? '';
-  return nodes.map((node) => addressOn(config, node, detected));
+  return both.map((node) => addressOn(config, node, detected));
 }
 
-export function addressOn({ heartbeat }: ClusterConfig, { addresses }: Node, link: string): string {
+export function addressOn({ heartbeat }: ClusterConfig, { addresses }: NodeConfig, link: string): string {
   return (
     addresses.find((address) => address.link === link)?.ip ??
     fail(`cluster.xml has no link ${link}; its links are ${listed(heartbeat.links)}`)

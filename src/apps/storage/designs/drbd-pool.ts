@@ -1,5 +1,6 @@
 /** Creates a DRBD resource on a logical volume of each of two nodes. */
 import { listed } from '#src/conditions/format.ts';
+import { absentNodes } from '../absent-nodes.ts';
 import { fail, namesOf } from '../node.ts';
 import { onEach, type Report, type Step, settled, waitFor } from '../plan.ts';
 import { waitUntilInSync } from '../resync.ts';
@@ -13,18 +14,25 @@ import {
   statusOf,
   withMetadata,
 } from '../tools/drbd.ts';
-import { createVolume, groupOn, requireSpace, tagVolume } from '../tools/lvm.ts';
+import { createVolume, type Group, groupOn, requireSpace, tagVolume } from '../tools/lvm.ts';
 import { sizeText } from '../values.ts';
 import { zeroVolume } from '../zeroing.ts';
-import { type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
+import { type DiskHandle, type NewDisk, OWNED, type Pool, type Survey, type SurveyedNode } from './design.ts';
 import { HEADER, planResourceFile, resourceFile } from './drbd-file.ts';
-import { bringUp, CONNECT_MS, demote } from './replicas.ts';
+import { backed, bringUp, CONNECT_MS, demote, replicatedResources, servicesOf } from './replicas.ts';
+import { firstUse, PENDING, recordOnlyCopy, SINGLE } from './single-copy.ts';
 
-/** A pool consists of local volume groups that have the same name on at least two nodes. */
+/**
+ * A pool consists of local volume groups that have the same name on at least two nodes. An absent node is assumed to have
+ * the groups that Picket has set up or that hold a DRBD resource.
+ */
 export function drbdPools(survey: Survey): readonly Pool[] {
   const local = survey.nodes.flatMap(({ groups }) => groups.filter(({ isShared }) => !isShared));
+  const used = replicatedResources(survey.nodes).flatMap(({ copies }) => backed(copies));
+  const isAssumed = ({ name, tags }: Group): boolean =>
+    (survey.absent ?? []).length > 0 && (tags.includes(OWNED) || used.some(({ volume }) => volume.group === name));
   return [...Map.groupBy(local, ({ name }) => name)]
-    .filter(([, groups]) => new Set(groups.map(({ uuid }) => uuid)).size > 1)
+    .filter(([, groups]) => new Set(groups.map(({ uuid }) => uuid)).size > 1 || groups.some(isAssumed))
     .map(([name, groups]) => ({
       name,
       design: 'drbd',
@@ -36,18 +44,24 @@ export function drbdPools(survey: Survey): readonly Pool[] {
 
 async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<Pool['create']> {
   const { local, clock } = survey;
-  const { name, size, tags, nodes, fill } = disk;
+  const { name, size, nodes, fill } = disk;
+  const absent = absentNodes(survey, disk.domain);
+  const [peer] = absent;
+  const tags = peer === undefined ? disk.tags : [...disk.tags, SINGLE, PENDING];
   const id = `${group}/${name}`;
-  if (nodes.length !== 2)
+  if (nodes.length + absent.length !== 2)
     fail(
       'a DRBD disk has two copies. Add a restricted failover domain with two nodes (picket config edit), and select it with --domain',
     );
   if (!nodes.some((node) => node.id === local.id))
-    fail(`run this command on one of the disk's nodes: ${namesOf(nodes)}`);
+    fail(`run this command on one of the disk's nodes: ${namesOf([...nodes, ...absent])}`);
+  const [user] = servicesOf(survey, name);
+  if (peer !== undefined && user !== undefined)
+    fail(`${user.id} already uses DRBD ${name}, which may exist on ${peer.name}. Choose another name`);
   for (const node of nodes) await requireRoom(node, group, disk);
   const sectors = await settled(nodes.map((node) => sectorSizesIn(node, group)));
   requireSameSectors(sectors.flat(), await commonBlockSize(nodes));
-  const { minor, port, ips, link, text } = await planResourceFile(survey, group, disk);
+  const { minor, port, ips, link, text } = await planResourceFile(survey, group, disk, peer);
   const path = `/dev/drbd${minor}`;
 
   async function connect(): Promise<void> {
@@ -78,17 +92,29 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
       await createMetadata(node, name, minor);
     }),
     ...bringUp(nodes, name),
+  ];
+  // This can take hours, so it follows the steps that are likely to fail. All copies are Inconsistent until then.
+  const zeroing = onEach(nodes, `Zero ${id}`, async (node, report) => {
+    const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
+    await zeroVolume(clock, node, id, { end, report });
+  });
+  const handle: DiskHandle = {
+    path,
+    service: { drbd: [name] },
+    setTag: (tag, isSet) => settled(nodes.map((node) => tagVolume(node, id, tag, isSet))),
+  };
+  if (peer !== undefined) {
+    steps.push(...zeroing, ...firstUse(survey, name, fill?.(path) ?? []), recordOnlyCopy(survey, local, name, peer));
+    return { ...handle, steps };
+  }
+  steps.push(
     {
       text: `Connect ${listed(ips)}${link === undefined ? '' : ` (link ${link})`} on TCP port ${port}`,
       run: connect,
     },
-    // This can take hours, so it follows the steps that are likely to fail. Both copies are Inconsistent until then.
-    ...onEach(nodes, `Zero ${id}`, async (node, report) => {
-      const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
-      await zeroVolume(clock, node, id, { end, report });
-    }),
+    ...zeroing,
     { text: `Skip the initial sync of DRBD ${name}`, run: skipSync },
-  ];
+  );
   if (fill !== undefined)
     steps.push(
       ...onEach([local], `Promote DRBD ${name}`, () => local.run(['drbdadm', 'primary', name])),
@@ -98,12 +124,7 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
         await inSync(report);
       }),
     );
-  return {
-    path,
-    steps,
-    service: { drbd: [name] },
-    setTag: (tag, isSet) => settled(nodes.map((node) => tagVolume(node, id, tag, isSet))),
-  };
+  return { ...handle, steps };
 }
 
 async function requireRoom(node: SurveyedNode, group: string, { name, size }: NewDisk): Promise<void> {

@@ -1,6 +1,7 @@
 /** Disks that have their own DRBD resource, whether Picket or an operator created them. */
 import { sameJson } from '#src/host/json.ts';
-import { fail, type Node } from '../node.ts';
+import { rebuildCommand } from '../absent-nodes.ts';
+import { fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Step, settled } from '../plan.ts';
 import { waitUntilInSync } from '../resync.ts';
 import { deviceSize, readGenerations } from '../tools/drbd.ts';
@@ -21,6 +22,7 @@ import {
   replicationProblem,
   servicesOf,
 } from './replicas.ts';
+import { absentPeerOf, copyTagged, PENDING, recordOnlyCopy, SINGLE } from './single-copy.ts';
 
 export async function drbdStorage(survey: Survey): Promise<Storage> {
   const defined = replicatedResources(survey.nodes);
@@ -61,13 +63,11 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
   const size =
     Math.max(0, ...(await Promise.all(copies.map(currentSize)))) ||
     (volumes.length === 0 ? 0 : Math.min(...volumes.map(({ volume }) => volume.size)));
-  // picketd decides when the resources in cluster.xml are up.
-  const isManaged = servicesOf(survey, name).length > 0;
-  const up = bringUp(
-    copies.filter(({ status }) => status === undefined && !isManaged),
-    name,
+  const single = copyTagged(resource, SINGLE);
+  // Next to a single copy, another node's volume belongs to another disk, and its tags must not get this one deleted.
+  const tags = volumes.map(({ id, volume }) =>
+    volume.name === name && (single?.id ?? id) === id ? volume.tags : [],
   );
-  const tags = volumes.map(({ volume }) => (volume.name === name ? volume.tags : []));
   return {
     name,
     design: 'drbd',
@@ -76,23 +76,11 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     size,
     tags,
     service: { drbd: [name] },
-    problem: expected === 0 ? 'not defined in DRBD' : replicationProblem(copies),
+    problem: expected === 0 ? 'not defined in DRBD' : problemOf(resource),
     openOn: copies.find(({ status, parts }) =>
       status === undefined ? parts.some(({ volume }) => volume?.isOpen) : status.role === 'Primary',
     )?.name,
-    activation:
-      up.length === 0
-        ? []
-        : [
-            ...up,
-            {
-              text: `Wait until DRBD ${name} is in sync`,
-              async run(report) {
-                for (const copy of copies)
-                  await waitUntilInSync(survey, [copy], name, minorsOf(copy), report);
-              },
-            },
-          ],
+    activation: activation(survey, resource),
     pathsOn: (node) =>
       partsOn(node).flatMap(({ minor, disk, volume }, index) => [
         `/dev/drbd${minor}`,
@@ -106,10 +94,43 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     setTag: (tag, isSet) => settled(volumes.map((copy) => tagVolume(copy, copy.volume.id, tag, isSet))),
     growth: async (wanted) => (wanted <= size ? [] : planGrowth(survey, resource, wanted)),
     async removal() {
-      if (!isIncomplete({ tags })) await requireIdentical(resource);
+      const { absent = [] } = survey;
+      if (single === undefined && copies.length < 2 && absent.length > 0)
+        fail(
+          `the incomplete disk ${name} cannot be replaced, because a part of it may be on ${namesOf(absent)}. Choose another name, or wait until all nodes are online`,
+        );
+      if (single === undefined && !isIncomplete({ tags })) await requireIdentical(resource);
       return removal(survey, resource);
     },
   };
+}
+
+function problemOf(resource: Resource): string | undefined {
+  const problem = replicationProblem(resource.copies);
+  const source = copyTagged(resource, PENDING);
+  const target = resource.copies.find(({ id }) => id !== source?.id);
+  if (problem === undefined || source === undefined || target === undefined) return problem;
+  return `not replicated to ${target.name} yet (run: ${rebuildCommand(target.name)})`;
+}
+
+function activation(survey: Survey, resource: Resource): readonly Step[] {
+  const { name, copies } = resource;
+  // picketd decides when the resources in cluster.xml are up.
+  if (servicesOf(survey, name).length > 0) return [];
+  const up = bringUp(
+    copies.filter(({ status }) => status === undefined),
+    name,
+  );
+  const single = copyTagged(resource, SINGLE);
+  const peer = absentPeerOf(survey, resource);
+  // Any other resource may have newer data on the absent node (S6).
+  if (peer !== undefined)
+    return single === undefined ? [] : [...up, recordOnlyCopy(survey, single, name, peer)];
+  if (up.length === 0 || copyTagged(resource, PENDING) !== undefined) return [];
+  const run: Step['run'] = async (report) => {
+    for (const copy of copies) await waitUntilInSync(survey, [copy], name, minorsOf(copy), report);
+  };
+  return [...up, { text: `Wait until DRBD ${name} is in sync`, run }];
 }
 
 /** An operator who has checked one copy must not unknowingly delete another one with different data. */
