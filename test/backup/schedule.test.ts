@@ -1,0 +1,27 @@
+/** The periods of a schedule, as the real systemd-analyze evaluates them. */
+import { expect, test } from 'vitest';
+import { currentPeriod } from '#src/apps/backup/schedule.ts';
+
+test.each([
+  ['02:00 UTC', '2026-01-31T01:59:59.999', '2026-01-30T02:00', '2026-01-31T02:00'],
+  ['02:00 UTC', '2026-01-31T02:00:00.000', '2026-01-31T02:00', '2026-02-01T02:00'],
+  ['02:00 UTC', '2026-01-31T23:00:00.000', '2026-01-31T02:00', '2026-02-01T02:00'],
+  ['*:00 UTC', '2026-01-31T23:59:59.999', '2026-01-31T23:00', '2026-02-01T00:00'],
+  ['Mon..Fri 22:00 UTC', '2026-02-01T12:00:00.000', '2026-01-30T22:00', '2026-02-02T22:00'],
+  ['monthly UTC', '2026-02-20T12:00:00.000', '2026-02-01T00:00', '2026-03-01T00:00'],
+  ['04:00 Europe/Berlin', '2026-03-28T12:00:00.000', '2026-03-28T03:00', '2026-03-29T02:00'],
+])('the period of "%s" at %s lasts from %s to %s', async (calendar, now, start, next) =>
+  expect(await currentPeriod(calendar, Date.parse(`${now}Z`))).toEqual({
+    start: Date.parse(`${start}Z`),
+    next: Date.parse(`${next}Z`),
+  }),
+);
+
+test.each([
+  ['nightly', /^cannot evaluate the schedule: .*nightly.*such as 02:00$/],
+  ['', /^cannot evaluate the schedule/],
+  ['*:*:*', /is due too often/],
+  ['2026-01-30 02:00', /does not repeat/],
+])('the schedule "%s" is refused', (calendar, message) =>
+  expect(currentPeriod(calendar, Date.parse('2026-01-31T12:00Z'))).rejects.toThrow(message),
+);

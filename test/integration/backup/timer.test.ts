@@ -1,0 +1,80 @@
+/** picket-backup.timer from the package, on two hosts with real systemd, libvirt and restic. */
+import { readdir, readFile } from 'node:fs/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { createRepository, documentedCommand, PASSWORD } from '#test/backup/restic-repository.ts';
+import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
+import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
+import { LONG_DEADTIME } from '#test/lab/picket.ts';
+import { openSsh } from '#test/lab/ssh.ts';
+import { createSystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import { until } from '#test/lab/until.ts';
+
+const missing = (await systemdMissing()) ?? (await libvirtMissing());
+const packages = missing === undefined ? await obtainLibvirtUnits().catch(() => undefined) : undefined;
+
+const SLOW = { timeout: 90_000 };
+const FAST_TIMER = `mkdir -p /run/systemd/system/picket-backup.timer.d
+  printf '[Timer]\\nOnCalendar=*:*:0/5\\nAccuracySec=1ms\\n' >/run/systemd/system/picket-backup.timer.d/fast.conf
+  systemctl daemon-reload`;
+
+/** A daily schedule that was last due this long ago. */
+const dueSince = (ms: number): string => `SCHEDULE=${new Date(Date.now() - ms).toISOString().slice(11, 19)} UTC`;
+
+test.skipIf(packages === undefined)(
+  'the cluster backs up once for each period, whichever node is up',
+  { timeout: 300_000 },
+  async () => {
+    let guest: Guest | undefined;
+    const hosts = await createSystemdHosts(async (lab) => {
+      guest = await (await installLibvirt(lab)).addGuest('web0');
+    });
+    const { lab, shell } = hosts;
+    onTestFinished(async ({ task }) => {
+      if (task.result?.state === 'fail') console.error(await hosts.lastOutput());
+      await lab.destroy();
+    });
+    const onBoth = (lines: string): Promise<readonly string[]> =>
+      Promise.all(lab.nodes.map((node) => shell(node, lines, SLOW)));
+    expect(await onBoth('systemctl is-enabled picket-backup.timer || :')).toEqual(['disabled', 'disabled']);
+
+    if (packages !== undefined) await installLibvirtUnits(hosts, packages);
+    await guest?.define('n1');
+    const timing = { keepalive: '200ms', warntime: '1s', deadtime: LONG_DEADTIME, initdead: '20s' };
+    await startPicket(hosts, { name: 'pair', timing, rm: '<rm><vm name="web0" migrate_transport="tcp"/></rm>' });
+    const { services } = await hosts.statusWhen('n1', 'web0', (status) => status.services[0]?.state === 'started');
+    const owner = services[0]?.owner ?? '';
+    const standby = owner === 'n1' ? 'n2' : 'n1';
+    await openSsh(hosts);
+
+    const repository = createRepository(`${lab.shared}/repository`);
+    const settings = [
+      `RESTIC_REPOSITORY=${repository}`,
+      dueSince(3_600_000),
+      `AFTER="${documentedCommand('restic forget')} && hostname >> ${lab.shared}/runs"`,
+    ];
+    const runs = async (): Promise<readonly string[]> =>
+      (await readFile(`${lab.shared}/runs`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
+    await onBoth(`${FAST_TIMER}
+      echo ${PASSWORD} > /etc/picket/restic-password
+      editor() { printf '%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >> "$1"; }
+      ${documentedCommand('install -m 600')}`);
+    await until('the first run', async () => (await runs())[0], 90_000, hosts.lastOutput);
+    await onBoth('systemctl stop picket-backup.timer; systemctl start picket-backup; systemctl start picket-backup');
+    expect(await runs()).toHaveLength(1);
+    expect(await readdir(`${repository}/snapshots`)).toHaveLength(2);
+
+    await shell(standby, 'systemctl stop picket', SLOW);
+    await onBoth(`echo '${dueSince(0)}' >> /etc/picket/backup.env; systemctl start picket-backup`);
+    expect((await runs()).slice(1)).toEqual([owner]);
+    expect(await shell(owner, 'journalctl -o cat -u picket-backup')).toContain(`to restic:${repository}#pair:web0/`);
+    await guest?.ticks();
+
+    await shell(standby, 'systemctl start picket; systemctl start picket-backup.timer', SLOW);
+    await hosts.statusWhen(standby, 'a view of both', ({ view }) => view?.members.length === 2);
+    await shell(standby, 'systemctl start picket-backup', SLOW);
+    expect(await runs()).toHaveLength(2);
+
+    await hosts.dpkg(standby, '--remove picket');
+    expect(await shell(standby, "find /etc/systemd/system -name 'picket-backup*'")).toBe('');
+  },
+);
