@@ -1,5 +1,6 @@
-/** The periods of a schedule, as the real systemd-analyze evaluates them. */
+/** The periods of a schedule, as the real systemd-analyze evaluates them, and the command that follows a run. */
 import { expect, test } from 'vitest';
+import { runAfterCommand } from '#src/apps/backup/after-command.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
 
 test.each([
@@ -25,3 +26,19 @@ test.each([
 ])('the schedule "%s" is refused', (calendar, message) =>
   expect(currentPeriod(calendar, Date.parse('2026-01-31T12:00Z'))).rejects.toThrow(message),
 );
+
+test('a failure of the --after command is reported without passwords', async () => {
+  const { signal } = new AbortController();
+  await runAfterCommand('true', signal);
+  await expect(runAfterCommand('echo cannot reach https://me:hunter22@nas/ >&2; exit 1', signal)).rejects.toThrow(
+    'the command of --after failed: cannot reach https://me:***@nas/',
+  );
+  await expect(runAfterCommand('exit 3', signal)).rejects.toThrow('exit code 3');
+});
+
+test('the --after command gives way to a shutdown', async () => {
+  const cancel = new AbortController();
+  const running = runAfterCommand('exec sleep infinity', cancel.signal);
+  cancel.abort(new Error('interrupted'));
+  await expect(running).rejects.toThrow('interrupted');
+});

@@ -1,8 +1,10 @@
 /** `picket guest backup`: backs up guests one after another. A failure does not affect the remaining guests. */
 import type { ControlClient } from '#src/api/client.ts';
+import { runAfterCommand } from '#src/apps/backup/after-command.ts';
 import { type CaptureDeps, type Captured, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
 import { openStore } from '#src/apps/backup/open.ts';
 import { createBackupReporter } from '#src/apps/backup/reporter.ts';
+import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -18,6 +20,8 @@ export interface BackupOptions {
   readonly all?: boolean;
   readonly to: string;
   readonly scratch: string;
+  readonly schedule?: string;
+  readonly after?: string;
   readonly dryRun?: boolean;
   readonly json?: boolean;
 }
@@ -26,12 +30,13 @@ type Result = { readonly guest: string } & (({ readonly ok: true } & Captured) |
 
 export async function backUpGuests(client: ControlClient, names: readonly string[], options: BackupOptions): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
-  const { scratch, dryRun = false, json = false } = options;
+  const { scratch, schedule, after, dryRun = false, json = false } = options;
   const readConfig: CaptureDeps['readConfig'] = async () => {
     const { text } = await client.config.show();
     return { text, config: good(text) };
   };
-  const guests = selectGuests((await readConfig()).config, names);
+  const { config } = await readConfig();
+  const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
   const store = openStore(options.to);
   const reporter = createBackupReporter(client, { target: store.location, warn: (text) => printError(`Warning: ${text}`) });
   const interrupted = interruption();
@@ -54,12 +59,27 @@ export async function backUpGuests(client: ControlClient, names: readonly string
   }
 
   const results: Result[] = [];
-  for (const guest of guests) results.push(await backUp(guest));
-  const failed = results.filter(({ ok }) => !ok).map(({ guest }) => guest);
-  if (json) print(JSON.stringify({ ok: failed.length === 0, dryRun, target: store.location, guests: results }));
-  else if (guests.length === 0) print('The cluster has no guests');
-  else if (guests.length > 1 && failed.length > 0) printError(`${failed.length} of ${guests.length} backups failed: ${listed(failed)}`);
-  return failed.length === 0 ? 0 : 1;
+  const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
+  const failures = (): string => `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
+  if (period === undefined || dryRun) {
+    for (const guest of selectGuests(config, names)) results.push(await backUp(guest));
+    if (results.length === 0 && !json) print('The cluster has no guests');
+    if (results.length > 1 && failed().length > 0 && !json) printError(failures());
+    if (after && !dryRun && failed().length === 0) await runAfterCommand(after, interrupted);
+  } else {
+    const guests = selectGuests(config, []).filter((guest) => names.length === 0 || names.includes(guest));
+    const { turn, message } = await reporter.scheduled({ ...period, guests }, async (due) => {
+      for (const guest of due) results.push(await backUp(guest));
+      if (failed().length > 0) throw new CliError(failures());
+      // The name of a removed guest is an error, but must not prevent the backups of the others.
+      selectGuests(config, names);
+      if (after) await runAfterCommand(after, interrupted);
+    });
+    if (turn === 'taken' && !json) print(`No backup is due: ${message}`);
+  }
+  const ok = failed().length === 0;
+  if (json) print(JSON.stringify({ ok, dryRun, target: store.location, guests: results }));
+  return ok ? 0 : 1;
 }
 
 /** No names select all guests. */

@@ -12,6 +12,8 @@ export function declareBackup(program: Command, end: End): void {
     .option('--all', 'back up all guests')
     .requiredOption('--to <target>', 'directory on this node, or restic:REPOSITORY')
     .option('--scratch <directory>', "directory on the guest's node for the blocks that it overwrites meanwhile", (path) => resolve(path), '/var/lib/libvirt/images')
+    .option('--schedule <calendar>', 'skip the guests that any node has backed up since this systemd calendar event')
+    .option('--after <command>', 'run this shell command once all guests have been backed up')
     .option('--dry-run', 'show what would be backed up, and change nothing')
     .action(async (names: readonly string[], options: BackupOptions, command: Command) => {
       if (names.length > 0 === (options.all === true)) throw new CliError('specify either the names of guests or --all', 2);
