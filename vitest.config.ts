@@ -5,6 +5,7 @@ import { LAB_ONLY_TESTS } from './test/thorough.ts';
 
 /** Tests of single modules that need root or a Debian package. */
 const PROGRAMS = [
+  'test/backup/idle-copy.test.ts',
   'test/agents/{ocf,systemd}.test.ts',
   'test/agents/mapped/{address,filesystem,metadata,servers}.test.ts',
   'test/backup/directory-*.test.ts',

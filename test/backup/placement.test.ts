@@ -1,0 +1,53 @@
+/** The node from which a backup reads a guest, the events that invalidate it, and the settings that it records. */
+import { expect, it } from 'vitest';
+import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { objection, type Placement, placeBackup } from '#src/apps/backup/capture/placement.ts';
+import { settingsOf } from '#src/apps/backup/capture/settings.ts';
+import { good } from '#src/apps/cli/setup/change.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { guestsOf } from '#src/config/guests.ts';
+
+const node = (id: number): string =>
+  `<clusternode name="n${id}" nodeid="${id}"><address ip="10.0.0.${id}"/></clusternode>`;
+const TEXT = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes><rm>
+  <service name="db" priority="5"><drbd name="db" resource="db"/><vm name="db" alive="agent"/></service>
+</rm></cluster>`;
+const config = good(TEXT);
+const guest = guestsOf(config).get('db') ?? fail('there is no guest');
+
+function status(service: Partial<ServiceStatus> = {}, peer = 'member'): StatusDocument {
+  const stopped = { id: 'service:db', state: 'disabled', owner: null, lastOwner: 'n2', since: 1, frozen: false };
+  const nodes = [{ id: 1, name: 'n1', standing: 'member' }, { id: 2, name: 'n2', standing: peer }];
+  return { node: 'n1', nodes, services: [{ ...stopped, ...service }] } as unknown as StatusDocument;
+}
+
+function place(document: StatusDocument, ready: readonly (boolean | undefined)[] = [true, true]): Placement | string {
+  const ranks = ready.map((storageReady, index) => ({ node: `n${index + 1}`, storageReady }));
+  return placeBackup(config, guest, document, ranks as unknown as Explanation['nodes']);
+}
+
+it('reads a stopped guest only from a copy that the cluster would start it from', () => {
+  expect(place(status())).toMatchObject({ node: 'n2', isRunning: false });
+  expect(place(status(), [true, false])).toMatchObject({ node: 'n1' });
+  expect(place(status({}, 'fenced'))).toMatchObject({ node: 'n1' });
+  for (const ready of [false, undefined])
+    expect(() => place(status({}, 'fenced'), [ready])).toThrow('no member has a current copy');
+});
+
+it('waits for a guest in transit, and refuses one whose state is in doubt', () => {
+  expect(place(status({ state: 'migrating', owner: 'n2' }))).toContain('still migrating');
+  expect(place(status({ state: 'started', owner: 'n2' }, 'lost'))).toContain('not a member');
+  for (const service of [{ state: 'failed' }, { state: 'unknown' }, { frozen: true }])
+    expect(() => place(status(service))).toThrow(/picket|managed/);
+});
+
+it('discards the backup of a stopped guest that has run in the meantime', () => {
+  const placement = place(status()) as Placement;
+  expect(objection(placement, status())).toBeUndefined();
+  expect(objection(placement, status({ since: 2 }))).toContain('was started');
+  expect(objection(placement, status({}, 'lost'))).toContain('n2 has failed');
+});
+
+it('records the attributes of the service and of the guest', () => {
+  expect(settingsOf(TEXT, guest)).toEqual({ attributes: { priority: '5', alive: 'agent' } });
+});
