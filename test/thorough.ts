@@ -33,8 +33,8 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
 /** Tests that only `npm run test:lab` runs. */
 export const LAB_ONLY_TESTS: readonly string[] = [
   'alerts/ntfy',
-  'backup/timer',
   'backup/freeze',
+  'backup/timer',
   'blackout',
   'create/command',
   'create/hardware',
