@@ -166,6 +166,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   health: ['ledger'],
   alerts: ['ledger'],
+  backups: ['ledger'],
   services: ['ledger'],
   'fence-devices': ['ledger'],
   config: ['ledger', 'services'],

@@ -124,6 +124,7 @@ export class Node implements ClusterControl {
     this.#parts.disks.stop();
     watches.stop();
     this.#parts.operations.stop();
+    this.#parts.backups.stop();
     this.#parts.shutdown.deadline.clear();
     configManager.stop();
     quorum.stop();
@@ -209,6 +210,10 @@ export class Node implements ClusterControl {
     return this.#parts.operations;
   }
 
+  get backups(): ClusterControl['backups'] {
+    return this.#parts.backups;
+  }
+
   get rolling(): ClusterControl['rolling'] {
     return this.#parts.rolling;
   }
@@ -227,6 +232,7 @@ export class Node implements ClusterControl {
     watches.reloaded();
     this.guests.follow();
     this.#parts.disks.follow();
+    this.#parts.backups.follow();
   }
 
   #merge(input: MergeInput): Ledger {
@@ -293,12 +299,13 @@ export class Node implements ClusterControl {
     parts.departure.recordLeavers();
     parts.reboots.follow();
     parts.operations.follow();
-    // 5. Publish this node's own facts, and act on its lockspaces, shutdown, reboot and watchdog.
+    // 5. Publish this node's own facts, and act on its lockspaces, shutdown, reboot, watchdog and backups.
     parts.watches.follow();
     parts.lockspaces.follow();
     parts.shutdown.follow();
     parts.directives.reboots.follow();
     parts.quorum.watchdog?.follow();
+    parts.backups.follow();
     // 6. Wake the waiters last, so that they see the updated parts.
     parts.changes.wake();
   }

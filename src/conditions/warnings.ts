@@ -2,6 +2,7 @@
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
+import { failedBackup, overdueBackup } from './backups.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
@@ -654,6 +655,20 @@ export const WARNINGS = {
         action: diff,
       };
     },
+  },
+  'backup.failed': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'A scheduled backup failed or was interrupted, and no retry has succeeded yet.',
+    title: ({ resource }) => `a scheduled backup to ${resource} failed`,
+    render: failedBackup,
+  },
+  'backup.overdue': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'A schedule has not backed up a guest in time, or its timer no longer runs.',
+    title: ({ resource }) => `a scheduled backup to ${resource} is overdue`,
+    render: overdueBackup,
   },
   'guest.host-unfit': {
     area: 'guests',

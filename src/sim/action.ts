@@ -161,6 +161,16 @@ export type Action =
   // Services, named as in cluster.xml, such as `service:web`.
   /** Crashes all resources of a running service, or only `resource`. */
   | { readonly kind: 'crash'; readonly service: string; readonly resource?: string }
+  /** Runs `picket guest backup` on the node for the guest that has the name of the service. See backups.ts. */
+  | {
+      readonly kind: 'backup';
+      readonly service: string;
+      readonly node: At;
+      /** The command is part of a schedule that is due now and once a day. */
+      readonly scheduled: boolean;
+      readonly outcome: 'succeeds' | 'fails' | 'is-killed';
+      readonly ms: Millis;
+    }
   /** An operator migrates a guest to `target` without Picket (`virsh migrate`). */
   | { readonly kind: 'manual-migration'; readonly service: string; readonly target: At }
   /** An operator starts the service, or only `resource`, on a node without Picket (`systemctl start`). */

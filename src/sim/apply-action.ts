@@ -2,6 +2,7 @@
 import { startOrder } from '#src/config/order.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';
+import { startBackup } from './backups.ts';
 import { LEDGER } from './daemon-run.ts';
 import { resolveSplitBrains, useData } from './drbd-operator.ts';
 import { RESTART_MS, type SimHost } from './host.ts';
@@ -118,6 +119,8 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return what.by !== 0;
     case 'crash':
       return crash(world, what);
+    case 'backup':
+      return startBackup(world.host(what.node), (ms, action) => world.timeline.after(ms, action), what);
     case 'manual-migration':
       return applyManualMigration(world, what);
     case 'manual-start':

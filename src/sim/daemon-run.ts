@@ -140,6 +140,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
         // This uses the daemon's clock, which stalls and stops with the daemon.
         parts.readTimer(id, (timer) => clock.after(0, () => resolve(timer ?? 'the BMC reports no timer')));
       }),
+    guestType: 'simguest',
     guestNetworks: parts.bridges.guestsOn(self.id),
     measureMemory: (config) => parts.memory.measure(self.id, config),
     events,

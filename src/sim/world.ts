@@ -13,6 +13,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';
 import { apply } from './apply-action.ts';
+import { BACKUP_PROGRAM, backupProgram } from './backups.ts';
 import { configuredBridge, createBridges } from './bridges.ts';
 import { createTimeline } from './clock.ts';
 import { type ClusterPlan, clusterConfig } from './cluster-config.ts';
@@ -355,6 +356,7 @@ export function createWorldFrom(
         [MOUNT_PROGRAM, locks.program(self.id, services.program(self.id))],
         ['ip', bridges.ip(self.id)],
         [PING_PROGRAM, pings.program(self.id)],
+        [BACKUP_PROGRAM, backupProgram],
         ...(drbd.devices.length === 0 || !hasDrbd(self.id)
           ? []
           : drbdPrograms(drbd, self.id, createDice(seed ^ self.id), drbdHosts)),

@@ -37,9 +37,10 @@ describe('random scenarios', () => {
     // Picket cannot detect a false confirm-down if it has no evidence of its own.
     // Nothing unmounts a manually mounted file system when its node leaves.
     // A manual start breaks S1 regardless of what Picket does.
-    // Only written scenarios have a missing unit, a dead DRBD disk, a guest on a bridge or mixed deadtimes.
+    // Only written scenarios have a backup, a missing unit, a dead DRBD disk, a guest on a bridge or mixed deadtimes.
     // Flapping links and watchdog faults occur only in the seeds for fast failover.
     type Never =
+      | 'backup'
       | 'deadtime'
       | 'fast-failover'
       | 'flap'

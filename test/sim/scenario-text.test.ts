@@ -89,6 +89,13 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   clock: one('clock', { node: NODE, by: fc.integer({ min: -10_000_000, max: 10_000_000 }) }),
   crash: one('crash', { service: SERVICE }, { resource: fc.constantFrom('web-part', 'disk') }),
   'manual-start': one('manual-start', { service: SERVICE, node: NODE }),
+  backup: one('backup', {
+    service: SERVICE,
+    node: NODE,
+    scheduled: fc.boolean(),
+    outcome: fc.constantFrom('succeeds', 'fails', 'is-killed'),
+    ms: MS,
+  }),
   'manual-migration': one('manual-migration', { service: SERVICE, target: NODE }),
   behave: one('behave', {
     service: SERVICE,

@@ -4,6 +4,7 @@ import type * as v from 'valibot';
 import type { Operation } from '#src/api/operation.ts';
 import { ROUTES } from '#src/api/operations.ts';
 import { Problem } from '#src/api/problem.ts';
+import * as backups from '#src/api/types/backups.ts';
 import * as commands from '#src/api/types/commands.ts';
 import * as doctor from '#src/api/types/doctor.ts';
 import * as fencing from '#src/api/types/fencing-status.ts';

@@ -17,6 +17,7 @@ interface MetricRule {
 const NODE = { node: null };
 const LINK = { node: null, link: null };
 const SERVICE = { service: null };
+const GUEST = { guest: null };
 const RESOURCE = { service: null, resource: null };
 const PERCENTILES = { ...LINK, percentile: ['50', '99', '100'] };
 
@@ -125,6 +126,16 @@ export const METRICS = {
     'Progress of a DRBD resync from 0 to 1, reported by the node that uses the device; absent without a resync.',
     RESOURCE,
   ),
+
+  guest_backup_timestamp_seconds: gauge(
+    'Start time of the last good backup of the guest; 0 if it has none, and absent if the cluster has no backups.',
+    GUEST,
+  ),
+  guest_backup_duration_seconds: gauge('Duration of the last good backup of the guest.', GUEST),
+  guest_backup_running: gauge('Whether a backup of the guest is running.', GUEST),
+  guest_backup_progress_ratio: gauge('Progress of the running backup from 0 to 1; absent while unknown.', GUEST),
+  guest_backup_failed: gauge('Whether the last scheduled backup of the guest failed.', GUEST),
+  guest_backup_overdue: gauge('Whether a scheduled backup of the guest is overdue.', GUEST),
 
   heartbeat_age_seconds: gauge('Time since the last heartbeat from the node on the link.', LINK),
   heartbeat_late_seconds: gauge(

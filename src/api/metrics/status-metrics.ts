@@ -1,5 +1,6 @@
 /** Converts the status document to metrics. */
 
+import type { GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type {
   DegradedStatus,
@@ -25,6 +26,7 @@ export function statusMetrics(status: StatusDocument): readonly Metric[] {
     ...fenceMetrics(status),
     ...serviceMetrics(status.services),
     ...degradedMetrics(status.degraded),
+    ...backupMetrics(status),
     ...timingMetrics(status),
   ];
 }
@@ -275,5 +277,27 @@ function degradedMetrics(degraded: readonly DegradedStatus[] = []): readonly Met
         percent === null ? [] : [{ labels: { service, resource }, value: percent / 100 }],
       ),
     ),
+  ];
+}
+
+function backupMetrics({ backups }: StatusDocument): readonly Metric[] {
+  const { guests = [], schedules = [] } = backups ?? {};
+  const each = (value: (one: GuestBackupStatus) => number | boolean | undefined): readonly Sample<'guest'>[] =>
+    guests.flatMap((one) => {
+      const found = value(one);
+      return found === undefined ? [] : [{ labels: { guest: one.guest }, value: found }];
+    });
+  const listedAs = (problem: 'failed' | 'overdue') =>
+    each(({ guest }) => schedules.some((schedule) => schedule[problem].includes(guest)));
+  return [
+    metric('guest_backup_timestamp_seconds', each(({ lastGood }) => seconds(lastGood?.at ?? 0))),
+    metric('guest_backup_duration_seconds', each(({ lastGood }) => (lastGood ? seconds(lastGood.took) : undefined))),
+    metric('guest_backup_running', each(({ running }) => running !== null)),
+    metric(
+      'guest_backup_progress_ratio',
+      each(({ running }) => (typeof running?.percent === 'number' ? running.percent / 100 : undefined)),
+    ),
+    metric('guest_backup_failed', listedAs('failed')),
+    metric('guest_backup_overdue', listedAs('overdue')),
   ];
 }

@@ -91,7 +91,7 @@ export const BackupScheduleStatus = object({
   node: text('The node of the last run'),
   lastRun: time('When the last run started'),
   running: flag('That run is still in progress'),
-  next: time('When the run after it is due'),
+  next: time('The end of the last period in which a node checked the schedule'),
   guests: list(text()),
   failed: list(text(), 'The guests whose last scheduled backup failed'),
   error: nullable(text('Why the first of them failed, or else why the last run failed')),

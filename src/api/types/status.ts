@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import { AREAS, type Condition as ReportedCondition } from '#src/conditions/types.ts';
+import { BackupsStatus } from './backups.ts';
 import {
   ExpectedFailover,
   FailoverStatus,
@@ -356,6 +357,7 @@ export const StatusDocument = object({
   lockspaces: optional(list(LockspaceStatus)),
   witness: optional(WitnessStatus),
   operations: optional(list(OperationStatus, 'The long operations in progress; absent from older daemons')),
+  backups: optional(described(BackupsStatus, 'Absent until a backup or a schedule has been recorded')),
   rollingReboot: optional(described(RollingRebootStatus, 'The last `picket reboot --all`')),
   locked: optional(described(Said, 'The cluster is locked: no service is started')),
   maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),

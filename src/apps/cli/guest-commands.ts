@@ -75,6 +75,20 @@ export function declareGuest(program: Command, end: End): void {
       const { guestEditCommand } = await import('./guest-edit.ts');
       await end(command, (client) => guestEditCommand(client, name, command.opts()));
     });
+  subcommand(
+    guest,
+    'end-schedule <target>',
+    'stop expecting scheduled backups to a target, after you have disabled the timer',
+    'guest end-schedule /mnt/backup',
+  ).action((target: string, options: { readonly json?: boolean }, command: Command) =>
+    end(command, async (client) => {
+      const result = await client.backups.endSchedule(target);
+      if (options.json === true) print(JSON.stringify(result, null, 2));
+      else if (result.code === 'SUCCESS') print(oneLine(result.message));
+      else throw new CliError(result.message);
+      return result.code === 'SUCCESS' ? 0 : 1;
+    }),
+  );
   guest
     .command('may-start <name>', { hidden: true })
     .description('exit with 0 if the guest may start on this node now (used by the libvirt hook)')

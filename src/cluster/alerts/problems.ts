@@ -1,7 +1,7 @@
 /** Converts a status document to the problems that alerts report. They include everything that `status --check` reports. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
-import { hasCode, isCritical } from '#src/conditions/catalog.ts';
+import { hasCode, isClusterWide, isCritical } from '#src/conditions/catalog.ts';
 import { decisive } from '#src/conditions/derived/decisive.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { explains } from '#src/conditions/derived/states.ts';
@@ -73,17 +73,18 @@ export function problemsOf(status: StatusDocument, intentions: Intentions): read
 /** A warning has the same key on the node that detects it and on the nodes that relay it. */
 function keyOf(one: Condition, self: string): string {
   const { code, kind, node, nodes = [], service, resource } = one;
-  const subject = node ?? (kind === 'warning' ? (one.reportedBy ?? self) : undefined);
+  const subject = node ?? (kind === 'warning' && !isClusterWide(one) ? (one.reportedBy ?? self) : undefined);
   const parts = [code, subject, service, resource, one.link, one.device, ...(kind === 'state' ? nodes : [])];
   return parts.filter((part) => part !== undefined).join(' ');
 }
 
 /** Another node may send the text, so it names the node that it is about. */
-function textOf({ kind, text, summary, ends, node, reportedBy }: Condition, self: string): string {
+function textOf(one: Condition, self: string): string {
+  const { kind, text, summary, ends, node, reportedBy } = one;
   const statement = ends === undefined ? text : (summary ?? text);
   const origin = reportedBy ?? self;
   const isLocal = kind === 'warning' ? (node ?? origin) === origin : statement.includes('this node');
-  return isLocal && !mentions(statement, origin) ? `${origin}: ${statement}` : statement;
+  return isLocal && !isClusterWide(one) && !mentions(statement, origin) ? `${origin}: ${statement}` : statement;
 }
 
 function remediesOf({ text, ends, steps, action, causes = [] }: State): readonly string[] {

@@ -3,6 +3,7 @@
  * arrival (calls/exchange.ts), and wiring/call-handlers.ts must have a handler for each call.
  */
 import * as v from 'valibot';
+import { BackupTurn } from '#src/api/types/backups.ts';
 import * as commands from '#src/api/types/commands.ts';
 import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
@@ -32,6 +33,7 @@ import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { AlertReport } from './alert-report.ts';
+import { BackupRun, BackupUpdate } from './backup-update.ts';
 import * as schemas from './call-schemas.ts';
 import { strict } from './validation.ts';
 
@@ -125,6 +127,14 @@ export const CALLS = {
   operation: command(object({ record: schemas.OperationRecord, hasEnded: flag() })),
   /** Whether the member's client still performs the operation. */
   'operation-running': member(schemas.OperationRecord, object({ isRunning: flag() })),
+
+  /** Stores changes to the records of backups. `turn` answers a claim. */
+  backups: command(object({ updates: list(BackupUpdate) }), { turn: BackupTurn }),
+  /** Returns the backups and scheduled runs whose processes exist on the member. */
+  'backups-running': member(
+    none,
+    object({ running: list(object({ run: BackupRun, guest: optional(text()), percent: v.optional(number()) })) }),
+  ),
 
   /** Returns the member's versions of cluster.xml. */
   look: configure(none, schemas.ConfigVersions),

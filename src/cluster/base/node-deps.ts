@@ -53,6 +53,8 @@ export interface NodeDeps
   readonly drbd?: Drbd;
   /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */
   readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
+  /** The resource type of the guests on a simulated host, for the records of their backups. Defaults to `vm`. */
+  readonly guestType?: string;
   /** The guests' networks on a simulated host. By default, they are read from libvirt. */
   readonly guestNetworks?: GuestNetworks;
   /** The optional ports are absent on hosts that lack them or do not need them. */

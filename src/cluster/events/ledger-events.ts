@@ -4,6 +4,7 @@ import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
 import { type LetIn, letInNode } from '#src/cluster/fencing/fence-loop.ts';
+import { isBackupKey } from '#src/cluster/ledger/backup-records.ts';
 import { CONFIG_KEY, type ConfigRecord, readConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import {
   byWhom,
@@ -34,6 +35,7 @@ import { migrationPause, reasonOf } from '#src/resources/rules/service-record.ts
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
+import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 
 export interface EventDiff {
@@ -104,6 +106,7 @@ export function ledgerEvents(
       if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
+      if (isBackupKey(key)) return backupEvents(before.get(key), after.get(key), nodeName);
       return plannedRebootEvents(key, before, after, nodeName);
     });
 }

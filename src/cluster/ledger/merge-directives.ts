@@ -6,6 +6,7 @@ import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { compareEpochs, compareStamps, sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
+import { isBackupKey } from './backup-records.ts';
 import { type Facet, facetsOf, isCounts } from './directive-effects.ts';
 import {
   countsOf,
@@ -109,7 +110,7 @@ function newest(
 }
 
 /**
- * Returns the ledgers without the service entries and guest records of any side that another side has fenced. What a
+ * Returns the ledgers without the service, guest and backup records of any side that another side has fenced. What a
  * fenced node recorded alone is void, because the cluster continued without it. Stamps cannot decide this: the epochs
  * of two sides advance in parallel, so the wrong side may have the higher stamp.
  */
@@ -117,7 +118,7 @@ function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
   return sides.map((side) => {
     const fencers = sides.filter((other) => overrules(other, side) && !overrules(side, other));
     const isVoid = (key: string): boolean =>
-      (isServiceKey(key) || isGuestKey(key)) && fencers.some(({ ledger }) => ledger.has(key));
+      (isServiceKey(key) || isGuestKey(key) || isBackupKey(key)) && fencers.some(({ ledger }) => ledger.has(key));
     return fencers.length === 0 ? side.ledger : new Map([...side.ledger].filter(([key]) => !isVoid(key)));
   });
 }

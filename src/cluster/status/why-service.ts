@@ -24,6 +24,7 @@ import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
+import { whyBackups } from './why-backups.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
 import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
 import { type Answer, type WhyInput, whyStateUnknown } from './why-node.ts';
@@ -46,12 +47,14 @@ export function whyService(service: ServiceConfig, input: WhyInput, explained: E
     at: one.at ?? status.at,
     text: trialText(one),
   }));
+  const backups = whyBackups(service.id, status);
   return {
     about: 'service',
     name: service.id,
     ...found,
     ...stall,
-    known: [...serviceFacts(entry, input), ...trials].toSorted((a, b) => a.at - b.at),
+    next: [...(stall || found).next, ...backups.next],
+    known: [...serviceFacts(entry, input), ...trials, ...backups.known].toSorted((a, b) => a.at - b.at),
   };
 }
 

@@ -6,6 +6,7 @@ import type { NodeParts } from './parts.ts';
 export function callHandlers(control: ClusterControl, parts: NodeParts): CallHandlers {
   const { directives, drbd, reboots, shutdownCommands } = parts;
   return {
+    ...parts.backups.handlers,
     ...parts.configManager.handlers,
     ...parts.doctor.handlers,
     ...parts.guests.handlers,

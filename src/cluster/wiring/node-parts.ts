@@ -36,6 +36,7 @@ import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
+import { createBackupTracker } from '../backups/tracker.ts';
 import { createChanges } from '../base/changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
 import { createDaemonControl } from '../config/daemon-control.ts';
@@ -362,6 +363,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     daemon,
     preview,
     operations,
+    backups: createBackupTracker({ ...shared, mayAct: quorum.mayAct }),
     rolling,
     operators,
     reboots,

@@ -6,6 +6,7 @@ import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor
 import type { UnencryptedMigrations } from '#src/cluster/services/unencrypted-migrations.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
+import type { BackupTracker } from '../backups/tracker.ts';
 import type { Changes } from '../base/changes.ts';
 import type { ClusterRpc } from '../base/cluster-rpc.ts';
 import type { NodeContext } from '../base/context.ts';
@@ -54,6 +55,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly daemon: DaemonControl;
   readonly preview: Preview;
   readonly operations: OperationTracker;
+  readonly backups: BackupTracker;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;

@@ -1,5 +1,6 @@
 /** Collects the status of a running node from its parts. status/builder.ts builds the document. */
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
+import { backupWarnings } from '#src/cluster/backups/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { buildStatus } from '#src/cluster/status/builder.ts';
@@ -35,6 +36,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   const wallOf = (at: Millis): Millis => clock.wall() - (clock.now() - at);
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const operations = parts.operations.current();
+  const backups = parts.backups.status();
   const document = buildStatus({
     running: operations.map(({ kind }) => kind),
     version: node.version,
@@ -90,6 +92,8 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.disks.warnings(),
       ...parts.drbd.warnings(),
       ...parts.lockspaces.warnings(),
+      // Without quorum, the records may be outdated.
+      ...(backups && parts.quorum.mayAct() ? backupWarnings(backups, clock.wall()) : []),
     ],
     holds: config.nodes.flatMap(({ id }) => {
       const hold = membership.held(id);
@@ -104,6 +108,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     eventsAfter: node.events.earlier,
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),
+    ...(backups && { backups }),
     // Computed only on access.
     get conditions() {
       conditions ??= [

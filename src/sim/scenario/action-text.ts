@@ -164,6 +164,16 @@ const FORMS: FormTable<Action['kind']> = {
     field('service', service),
     optional(keyword('resource'), field('resource', resource)),
   ],
+  backup: [
+    keyword('backup'),
+    field('service', service),
+    keyword('on'),
+    AT,
+    mark('scheduled', 'scheduled', true),
+    field('outcome', choice('succeeds', 'fails', 'is-killed')),
+    keyword('after'),
+    field('ms', duration),
+  ],
   'manual-migration': [
     keyword('manual-migration'),
     field('service', service),

@@ -2,7 +2,7 @@
 
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { concerns, hasCode } from '#src/conditions/catalog.ts';
+import { concerns, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
 import { addsDetail } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { explains, fencingStates, statesOf } from '#src/conditions/derived/states.ts';
@@ -68,7 +68,8 @@ function distinct(all: readonly StatusDocument[]): readonly (readonly [Condition
       const { code, kind, node = kind === 'warning' ? status.node : '', service, resource, device } = one;
       if (!isTyped) return legacyIdentity(one);
       // Both members report a split brain, and it is not specific to either of them.
-      return [code, hasCode(one, 'drbd.split-brain') ? '' : node, service, resource, device].join('\n');
+      const isShared = isClusterWide(one) || hasCode(one, 'drbd.split-brain');
+      return [code, isShared ? '' : node, service, resource, device].join('\n');
     };
     const fresh = conditionsOf(status).filter(
       (one) => !seen.has(identity(one)) && !all.some(({ node }) => node === one.reportedBy),

@@ -9,6 +9,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { aftermath, failoverLine, isAway } from '../../conditions/derived/failover.ts';
 import { clockTime } from '../../conditions/times.ts';
 import { type Cell, columns, type OutputStyle, wrap } from '../columns.ts';
+import { backupRows, backupsLine } from './backups.ts';
 import { fenceRows, fencingRows, healthyFencingLine, lastFence, unarmed } from './fencing.ts';
 import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
@@ -49,6 +50,7 @@ function wholeTables(status: StatusDocument, style: OutputStyle): readonly Secti
     table('Fencing', fencingRows(status, palette), style),
     table('Lockspaces', lockspaceRows(status, palette), style),
     table(serviceTitle(status), serviceRows(status, palette), style),
+    table('Backups', backupRows(status, palette), style),
     table('Recent fences', fenceRows(status, status.fences.slice(0, FENCES_SHOWN), palette), style),
   ];
 }
@@ -64,6 +66,7 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
     ['Nodes', nodes],
     ['Fencing', fencing],
     ['Lockspaces', lockspaces],
+    ['Backups', backupsLine(status)],
     ['Last failover', isAway(status) ? undefined : failoverLine(status)],
     ['Recovery', after?.text, after?.steps],
     ['Last fence', lastFence(status)],

@@ -101,7 +101,17 @@ export interface ServiceView {
   readonly memory: { readonly mib: number; readonly text: string };
   /** The worst state among the service's DRBD resources; absent if it has none. */
   readonly disks?: SyncState;
+  /** Absent for a service without a guest, and in a cluster without backups. */
+  readonly backup?: BackupView;
   /** Migration progress, 0 to 100; null while unknown, and absent if the service is not migrating. */
+  readonly percent?: number | null;
+}
+
+/** The text is the age of the last good backup. */
+export interface BackupView extends Cell {
+  /** The time of that backup in ms since 1970; 0 if there is none. */
+  readonly at: number;
+  /** Progress, 0 to 100; null while unknown, and absent if no backup is running. */
   readonly percent?: number | null;
 }
 

@@ -8,10 +8,11 @@ import { ADDRESS_AGENTS } from '#src/config/address.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { lastGoodCell } from '#src/views/status/backups.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { guestMemory } from './memory.ts';
-import type { ReplicaView, ResourceView, ServiceView } from './model.ts';
-import { TONES, tableOf, worstOf } from './tones.ts';
+import type { BackupView, ReplicaView, ResourceView, ServiceView } from './model.ts';
+import { cellOf, TONES, tableOf, worstOf } from './tones.ts';
 
 /** Sorted like the table in `picket status`: the most urgent first, then in the order of cluster.xml. */
 export function servicesOf(
@@ -33,6 +34,7 @@ export function servicesOf(
       const disks = worstOf(
         replicas.filter((one) => one.services.includes(service.id)).map((one) => one.state),
       );
+      const backup = backupOf(service.id, status);
       const isDown = serviceStates(service, status).some((one) => hasCode(one, 'service.down'));
       const isOutage = isDown || service.state.startsWith('recover');
       return [
@@ -50,11 +52,25 @@ export function servicesOf(
           addresses: configured === undefined ? [] : startOrder(configured).flatMap(addressOf),
           memory: { mib, text: mib === 0 ? '' : memoryText(mib) },
           ...(disks && { disks }),
+          ...(backup && { backup }),
           ...(migration !== undefined && { percent: migration.percent }),
         },
       ];
     },
   );
+}
+
+/** A service with several guests shows its worst or oldest backup, and the progress of any running one. */
+function backupOf(id: string, { backups, at }: StatusDocument): BackupView | undefined {
+  if (backups === undefined) return undefined;
+  const guests = backups.guests.filter(({ service }) => service === id);
+  const cells = guests.map((one) => ({
+    ...cellOf(lastGoodCell(one, backups, at, TONES)),
+    at: one.lastGood?.at ?? 0,
+  }));
+  const worst = worstOf(cells.sort((a, b) => a.at - b.at));
+  const running = guests.find((one) => one.running !== null)?.running;
+  return worst && { ...worst, ...(running && { percent: running.percent }) };
 }
 
 function nodeOf({ owner, lastKnown }: ServiceStatus): string {

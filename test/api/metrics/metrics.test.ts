@@ -203,6 +203,18 @@ test('every metric in the catalog is reported if it has a value', async () => {
       since: null,
       why: '',
     },
+    backups: {
+      guests: [
+        {
+          guest: 'a',
+          service: 'vm:a',
+          running: { node: 'node1', pid: 7, since: NOW, target: '/backup', scheduled: false, percent: 40 },
+          lastGood: { at: NOW, took: 1_000, target: '/backup' },
+          lastFailure: null,
+        },
+      ],
+      schedules: [],
+    },
     conditions: [condition('watchdog.plain-file', {})],
     degraded: [{ service: 'vm:a', resource: 'drbd:r0', why: '', percent: 40 }],
     timing: {

@@ -1,6 +1,6 @@
 /** The building blocks of all views. */
 import type { ComponentChildren, VNode } from 'preact';
-import type { Cell, SyncState, Table } from '#src/views/web/model.ts';
+import type { BackupView, Cell, SyncState, Table } from '#src/views/web/model.ts';
 import { Link, pathOf } from '../router.tsx';
 
 interface CardProps {
@@ -48,6 +48,15 @@ export function Progress({
       )}
       {percent !== null && <span>{Math.floor(percent)}%</span>}
     </span>
+  );
+}
+
+export function Backup({ name, backup }: { readonly name: string; readonly backup: BackupView }): VNode {
+  return (
+    <>
+      <State text={backup.text} tone={backup.tone} />
+      {backup.percent !== undefined && <Progress label={`Backup of ${name}`} percent={backup.percent} />}
+    </>
   );
 }
 

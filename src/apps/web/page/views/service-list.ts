@@ -33,6 +33,7 @@ const COLUMNS: readonly { readonly key: string; readonly label: string; readonly
   },
   { key: 'memory', label: 'Memory', compare: (a, b) => a.memory.mib - b.memory.mib },
   { key: 'disks', label: 'Disks', compare: (a, b) => urgencyOf(a.disks?.tone) - urgencyOf(b.disks?.tone) },
+  { key: 'backup', label: 'Backup', compare: (a, b) => (b.backup?.at ?? -1) - (a.backup?.at ?? -1) },
   { key: 'since', label: 'Since', compare: (a, b) => b.since.at - a.since.at },
 ];
 
@@ -42,6 +43,7 @@ export function columnsOf(services: readonly ServiceView[]): typeof COLUMNS {
     address: services.some(({ addresses }) => addresses.length > 0),
     memory: services.some(({ memory }) => memory.text !== ''),
     disks: services.some(({ disks }) => disks !== undefined),
+    backup: services.some(({ backup }) => backup !== undefined),
   };
   return COLUMNS.filter(({ key }) => isUsed[key] ?? true);
 }

@@ -1,7 +1,7 @@
 /** One service: its state, resources, addresses, disks, eligible nodes and events. */
 import type { VNode } from 'preact';
 import type { GuestView, ResourceView } from '#src/views/web/model.ts';
-import { Card, Empty, Facts, Grid, Progress, State } from '../components/basics.tsx';
+import { Backup, Card, Empty, Facts, Grid, Progress, State } from '../components/basics.tsx';
 import { RecentEvents } from '../components/events.tsx';
 import { Explanation, Heading, useAbout } from '../components/subject.tsx';
 import { usePage } from '../context.ts';
@@ -66,6 +66,7 @@ export function Service({ id }: { readonly id: string }): VNode {
                       <span class="dim">Unknown. The QEMU guest agent can report them.</span>
                     )),
                   Memory: service.memory.text,
+                  Backup: service.backup !== undefined && <Backup name={service.name} backup={service.backup} />,
                 }}
               />
             </Explanation>

@@ -2,7 +2,7 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ServiceView } from '#src/views/web/model.ts';
-import { Empty, Progress, Search, Select, State, Sync } from '../components/basics.tsx';
+import { Backup, Empty, Progress, Search, Select, State, Sync } from '../components/basics.tsx';
 import { usePage } from '../context.ts';
 import { Link, pathOf, useFilters } from '../router.tsx';
 import { columnsOf, DEFAULT_SORT, listServices, SERVICE_GROUPS } from './service-list.ts';
@@ -129,7 +129,7 @@ interface RowProps {
 }
 
 function Row({ service, columns, checked, toggle }: RowProps): VNode {
-  const { id, name, kind, tone, state, owner, why, addresses, memory, disks, since, percent } = service;
+  const { id, name, kind, tone, state, owner, why, addresses, memory, disks, backup, since, percent } = service;
   return (
     <tr data-service={id} class={checked ? 'checked' : ''}>
       {toggle && (
@@ -151,6 +151,9 @@ function Row({ service, columns, checked, toggle }: RowProps): VNode {
       {columns.includes('memory') && <td class="column-memory">{memory.text}</td>}
       {columns.includes('disks') && (
         <td class="column-disks">{disks && <Sync name={name} state={disks} />}</td>
+      )}
+      {columns.includes('backup') && (
+        <td class="column-backup">{backup && <Backup name={name} backup={backup} />}</td>
       )}
       <td class="column-since">{since.text}</td>
     </tr>

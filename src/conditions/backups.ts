@@ -1,0 +1,47 @@
+/** The wording of the warnings about scheduled backups. */
+import { duration } from '#src/config/elapsed-time.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { type Advice, advise } from './advise.ts';
+import { firstOf } from './format.ts';
+import { picket } from './picket.ts';
+import { run, whenRepaired } from './step.ts';
+import type { Named, Wording } from './types.ts';
+
+/** `resource` is the target. The warnings have no `node`, because any node can perform the next run. */
+type Schedule = Named<'resource' | 'lastNode'> & { readonly guests: readonly string[] };
+
+const UNIT = 'picket-backup';
+const MAX_NAMES = 4;
+
+export function failedBackup(facts: Schedule & Named<'error'>): Wording {
+  const { lastNode, guests, error } = facts;
+  const retry = whenRepaired('the cause is corrected', run(lastNode, 'systemctl', 'start', '--no-block', UNIT));
+  return {
+    cause: guests.length === 0 ? error : `${firstOf(guests, MAX_NAMES)}: ${error}`,
+    remedies: [advise`${checkLog(lastNode)}. Correct the cause, then retry with: ${retry}`, endSchedule(facts)],
+  };
+}
+
+/** `age` is the time since the last run started. `isSilent` means that no node has attempted the run that is due. */
+export function overdueBackup(
+  facts: Schedule & { readonly age: Millis; readonly running: boolean; readonly isSilent: boolean },
+): Wording {
+  const { lastNode, guests, age, running, isSilent } = facts;
+  const state = running
+    ? `the run on ${lastNode} has been in progress for ${duration(age)}`
+    : `${isSilent ? 'no run has started for' : 'the last run started'} ${duration(age)}${isSilent ? '' : ' ago'}`;
+  const timer = run(lastNode, 'systemctl', 'status', `${UNIT}.timer`, `${UNIT}.service`);
+  return {
+    cause: `no recent backup of ${firstOf(guests, MAX_NAMES)}; ${state}`,
+    remedies: [isSilent ? advise`check the timer on each node: ${timer}` : checkLog(lastNode), endSchedule(facts)],
+  };
+}
+
+function checkLog(node: string): Advice {
+  return advise`check the log on ${node}: ${run(node, 'journalctl', '-u', UNIT)}`;
+}
+
+function endSchedule({ resource }: Schedule): Advice {
+  const step = whenRepaired('you have ended the schedule', picket('guest', 'end-schedule', resource));
+  return advise`if you have ended the schedule or changed its target, run: ${step}`;
+}

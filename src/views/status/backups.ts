@@ -1,0 +1,70 @@
+/** The backups in `picket status`: one line for the whole cluster, or with `--all`, one row for each guest. */
+
+import type { BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { firstOf } from '#src/conditions/format.ts';
+import { duration } from '#src/config/elapsed-time.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Cell, Palette } from '../columns.ts';
+
+const MAX_NAMES = 3;
+
+/** `db running on n1 (43 %); 28 guests backed up, the oldest 9 h ago (web3); none of mail`. */
+export function backupsLine({ backups, at }: StatusDocument): string | undefined {
+  if (backups === undefined) return undefined;
+  const { guests } = backups;
+  const running = guests.flatMap((one) => (one.running ? `${one.guest} ${runningText(one)}` : []));
+  const good = guests.flatMap(({ guest, lastGood }) => (lastGood ? { guest, age: at - lastGood.at } : []));
+  const [oldest] = good.toSorted((a, b) => b.age - a.age);
+  const missing = guests.flatMap(({ guest, lastGood }) => (lastGood ? [] : guest));
+  const ages =
+    oldest !== undefined && good.length > MAX_NAMES
+      ? `${good.length} guests, the oldest ${duration(oldest.age)} ago (${oldest.guest})`
+      : good.map(({ guest, age }) => `${guest} ${duration(age)} ago`).join(', ');
+  return [
+    firstOf(running, MAX_NAMES),
+    ages && `last good: ${ages}`,
+    missing.length === 0 ? '' : `no backup: ${firstOf(missing, MAX_NAMES)}`,
+  ]
+    .filter((part) => part !== '')
+    .join('; ');
+}
+
+export function backupRows({ backups, at }: StatusDocument, palette: Palette): readonly (readonly Cell[])[] {
+  if (backups === undefined || backups.guests.length === 0) return [];
+  const head = ['Guest', 'Last good', 'Target', 'Details'].map((text) => ({ text, paint: palette.dim }));
+  const rows = backups.guests.map((one): readonly Cell[] => {
+    const { guest, running, lastGood, lastFailure } = one;
+    const details = running
+      ? runningText(one)
+      : lastFailure
+        ? `failed ${duration(at - lastFailure.at)} ago: ${lastFailure.error}`
+        : (lastGood?.consistency ?? '');
+    return [
+      { text: guest },
+      lastGoodCell(one, backups, at, palette),
+      { text: (lastGood ?? running ?? lastFailure)?.target ?? '-' },
+      { text: details },
+    ];
+  });
+  return [head, ...rows];
+}
+
+/** The age of the last good backup, which is highlighted only if a schedule has a problem with the guest. */
+export function lastGoodCell(
+  { guest, lastGood }: GuestBackupStatus,
+  { schedules }: BackupsStatus,
+  now: Millis,
+  palette: Palette,
+): Cell {
+  const age = lastGood === null ? 'none' : `${duration(now - lastGood.at)} ago`;
+  const problems = (['failed', 'overdue'] as const).filter((problem) =>
+    schedules.some((schedule) => schedule[problem].includes(guest)),
+  );
+  if (problems.length > 0) return { text: `${age} [${problems.join(', ')}]`, paint: palette.careful };
+  return { text: age, paint: lastGood === null ? palette.dim : palette.good };
+}
+
+function runningText({ running }: GuestBackupStatus): string {
+  return `running on ${running?.node}${typeof running?.percent === 'number' ? ` (${running.percent} %)` : ''}`;
+}

@@ -1,0 +1,87 @@
+/** The reporter passes on what a command does, and never fails the command. */
+import { afterEach, expect, test, vi } from 'vitest';
+import { ControlError } from '#src/api/client-error.ts';
+import type { BackupReport, BackupTurn } from '#src/api/types/backups.ts';
+import { createBackupReporter } from '#src/apps/backup/reporter.ts';
+
+afterEach(() => void vi.useRealTimers());
+
+const CLAIM = { start: 0, next: 1, guests: ['web', 'db'] };
+const FROZEN = { consistency: 'frozen' };
+
+function bench(turn: BackupTurn['turn'] = 'granted', fault: () => Error | undefined = () => undefined) {
+  const reports: BackupReport[] = [];
+  const warnings: string[] = [];
+  async function answer<T>(reply: () => T): Promise<T> {
+    const error = fault();
+    if (error !== undefined) throw error;
+    return reply();
+  }
+  const backups = {
+    report: (report: BackupReport) => answer(() => void reports.push(report)),
+    claim: () => answer(() => ({ turn, guests: ['db'], message: '' })),
+    endSchedule: vi.fn(),
+  };
+  const reporter = createBackupReporter({ backups }, { target: '/backup', warn: (text) => warnings.push(text) });
+  return { reporter, reports, warnings };
+}
+
+test('frequent progress causes one report, and none follows the result', async () => {
+  const { reporter, reports } = bench();
+  let report = (_: number): void => {};
+  await reporter.guest('web', async (progress) => {
+    report = progress;
+    for (let done = 0; done <= 5_000; done++) progress(done / 10_000);
+    progress(Number.NaN);
+    await expect.poll(() => reports.length).toBe(2);
+    return FROZEN;
+  });
+  report(1);
+  await reporter.guest('db', async () => FROZEN);
+  expect(reports.filter(({ guest }) => guest === 'web')).toMatchObject([
+    { state: 'running', scheduled: false, pid: process.pid },
+    { state: 'running', percent: 50 },
+    { state: 'done', ...FROZEN },
+  ]);
+});
+
+test('a failure is reported for the guest and the run, and reaches the caller', async () => {
+  const { reporter, reports } = bench();
+  const error = new Error('no space left');
+  const run = reporter.scheduled(CLAIM, async ([due = '']) => void (await reporter.guest(due, () => Promise.reject(error))));
+  await expect(run).rejects.toBe(error);
+  expect(reports.map(({ guest, state, scheduled, error: text }) => [guest, state, scheduled, text])).toEqual([
+    ['db', 'running', true, undefined],
+    ['db', 'failed', true, 'no space left'],
+    [undefined, 'failed', true, 'no space left'],
+  ]);
+});
+
+test('nothing runs if the turn is taken', async () => {
+  const work = vi.fn();
+  expect(await bench('taken').reporter.scheduled(CLAIM, work)).toMatchObject({ turn: 'taken' });
+  expect(work).not.toHaveBeenCalled();
+});
+
+test('all guests are backed up although the daemon refuses every request', async () => {
+  const { reporter, warnings } = bench('granted', () => new ControlError('refused', 'too old'));
+  const done: unknown[] = [];
+  await reporter.scheduled(CLAIM, async (due) => {
+    for (const name of due) done.push(await reporter.guest(name, async () => FROZEN));
+  });
+  expect(done).toEqual([FROZEN, FROZEN]);
+  expect(warnings).toEqual([
+    'another node may perform this run too: too old',
+    'picket status will not show this backup: too old',
+  ]);
+});
+
+test('a result is repeated while the daemon restarts', async () => {
+  vi.useFakeTimers();
+  let refusals = 5;
+  const { reporter, reports, warnings } = bench('granted', () =>
+    refusals-- > 0 ? new ControlError('no-daemon', 'not running') : undefined,
+  );
+  await Promise.all([reporter.guest('web', async () => FROZEN), vi.runAllTimersAsync()]);
+  expect([reports.map(({ state }) => state), warnings]).toEqual([['done'], []]);
+});

@@ -1,0 +1,240 @@
+/** The records of backups show what is running and what succeeded, through every fault of the command and the nodes. */
+import * as v from 'valibot';
+import { afterEach, expect, test, vi } from 'vitest';
+import { StatusDocument } from '#src/api/types/status.ts';
+import type { BackupTracker } from '#src/cluster/backups/tracker.ts';
+import { Agreement } from '#src/membership/agreement.ts';
+import { Membership } from '#src/membership/membership.ts';
+import { configText } from '#src/sim/daemon-run.ts';
+import type { World } from '#src/sim/world-type.ts';
+import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { check } from '#src/views/status/check.ts';
+import { backupOf, cluster, codesOf, command, DAY, GUESTS, later, poll, TARGET, warningsOf } from './commands.ts';
+
+afterEach(() => void vi.restoreAllMocks());
+
+async function restartDaemon(world: World, node: number): Promise<void> {
+  world.apply({ kind: 'restart-daemon', node });
+  await world.until('the daemon has exited', () => !isWhole(world));
+  await world.until('the daemon has rejoined', () => isWhole(world));
+}
+
+async function powerOn(world: World, node: number): Promise<void> {
+  world.host(node).powerOn();
+  await world.until('the node has rejoined', () => isWhole(world));
+  await world.run(1_000);
+}
+
+async function configure(world: World, guests: readonly string[], version: number): Promise<void> {
+  const services = world.config.services.filter(({ name }) => guests.includes(name));
+  const text = configText({ ...world.config, version, services });
+  const pushed = world.host(1).daemon?.config.push({ text, name: 'cluster.xml', who: 'root', why: '' });
+  expect(await asked(world, pushed)).toMatchObject({ ok: true });
+  await world.run(3_000);
+}
+
+test('a cluster without backups shows none', async () => {
+  expect(statusOf(await cluster(), 1)).not.toHaveProperty('backups');
+});
+
+test.each([1, 2])('all nodes show the progress on node %i, which is never written to the ledger', async (node) => {
+  const world = await cluster();
+  const run = command(world, node);
+  const since = statusOf(world, node).at;
+  await run.report({ guest: 'web', state: 'running' });
+  const writes = vi.spyOn(Agreement.prototype, 'replicate');
+  for (let percent = 1; percent <= 40; percent++) await run.report({ guest: 'web', state: 'running', percent });
+  await world.run(3_000);
+  expect(writes.mock.calls.flatMap(([values]) => [...values.keys()])).toEqual([]);
+  for (const at of [1, 2])
+    expect(backupOf(world, at)?.running).toMatchObject({ node: `node${node}`, percent: 40, scheduled: false });
+  expect(v.safeParse(StatusDocument, statusOf(world, 1)).issues).toBeUndefined();
+  await run.report({ guest: 'web', state: 'done', consistency: 'frozen' });
+  for (const at of [1, 2])
+    expect(backupOf(world, at)).toMatchObject({
+      running: null,
+      lastGood: { at: since, target: TARGET, consistency: 'frozen' },
+    });
+  const names = eventsOf(world, 3 - node).flatMap(({ name }) => (name.startsWith('backup.') ? name : []));
+  expect(names).toEqual(['backup.started', 'backup.completed']);
+});
+
+test('manual backups cause no warning, however they end and however old they are', async () => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.backUp('web');
+  await run.backUp('web', 'no space left');
+  await run.report({ guest: 'db', state: 'running' });
+  run.kill();
+  await later(world, 30 * DAY);
+  expect(backupOf(world, 1)).toMatchObject({ lastGood: { target: TARGET }, lastFailure: { error: 'no space left' } });
+  expect(backupOf(world, 1, 'db')).toMatchObject({
+    running: null,
+    lastFailure: { error: 'the command on node2 exited without reporting a result' },
+  });
+  expect(check(statusOf(world, 1)).state).toBe('OK');
+});
+
+test('a second command for the same guest does not end the record of the first', async () => {
+  const world = await cluster();
+  await command(world, 1).report({ guest: 'web', state: 'running' });
+  await command(world, 2).backUp('web', 'another backup is running');
+  expect(backupOf(world, 2)?.running?.node).toBe('node1');
+});
+
+test('a backup excludes no operation', async () => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.claim();
+  await run.report({ guest: 'web', state: 'running' });
+  expect(statusOf(world, 1).operations).toEqual([]);
+  const reboot = world.host(1).daemon?.restrict({ verb: 'reboot', node: 'node2', who: 'root' });
+  expect(await asked(world, reboot)).toMatchObject({ code: 'SUCCESS' });
+  await world.until('the backup has failed', () => codesOf(world, 1).length > 0);
+  expect(warningsOf(world, 1)[0]?.cause).toBe('web: node2 left the cluster during the backup');
+});
+
+test.each([1, 2])('a backup continues through a daemon restart on node %i', async (node) => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.claim(['web']);
+  await run.report({ guest: 'web', state: 'running' });
+  const since = backupOf(world, 1)?.running?.since;
+  await restartDaemon(world, node);
+  await world.run(5_000);
+  expect(backupOf(world, node)?.running?.since).toBe(since);
+  await run.report({ guest: 'web', state: 'done' });
+  await run.report({ state: 'done' });
+  expect(backupOf(world, 1)).toMatchObject({ running: null, lastGood: { at: since }, lastFailure: null });
+  expect(await poll(world, 1, { guests: ['web'] })).toBeUndefined();
+});
+
+test.each([1, 2])('if node %i dies, its run fails, and the peer backs up the remaining guests', async (node) => {
+  const world = await cluster();
+  const peer = 3 - node;
+  const run = command(world, node);
+  await run.claim();
+  await run.backUp('web');
+  await run.report({ guest: 'db', state: 'running' });
+  world.host(node).powerOff();
+  await world.until('the backup has failed', () => codesOf(world, peer).length > 0, 20_000);
+  expect(warningsOf(world, peer)[0]?.cause).toBe(`db: node${node} stopped responding during the backup`);
+  expect(backupOf(world, peer, 'db')?.running).toBeNull();
+  expect(await poll(world, peer)).toEqual(['db']);
+  await powerOn(world, node);
+  expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
+  expect(await poll(world, node)).toBeUndefined();
+});
+
+test('the records survive a power failure of all nodes, which ends the running backup', async () => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.claim();
+  await run.backUp('web');
+  await run.report({ guest: 'db', state: 'running' });
+  for (const host of world.hosts) host.powerOff();
+  world.host(1).powerOn();
+  await powerOn(world, 2);
+  expect(backupOf(world, 1)?.lastGood).not.toBeNull();
+  expect(warningsOf(world, 1)[0]?.cause).toBe('db: node2 rebooted during the backup');
+});
+
+test('a node without quorum runs its backup, and records it when it rejoins', async () => {
+  const world = await cluster(3);
+  world.apply({ kind: 'device', node: 3, mode: 'fails' });
+  world.apply({ kind: 'isolate', node: 3 });
+  await world.run(10_000);
+  const run = command(world, 3);
+  expect(await run.claim(['web'])).toMatchObject({ turn: 'unrecorded', guests: ['web'] });
+  await run.backUp('web');
+  await run.report({ state: 'done' });
+  expect(backupOf(world, 1)).toBeUndefined();
+  world.apply({ kind: 'heal' });
+  await world.until('the result is recorded', () => backupOf(world, 1)?.lastGood?.target === TARGET);
+  expect(codesOf(world, 1)).toEqual([]);
+  expect(await poll(world, 1, { guests: ['web'] })).toBeUndefined();
+});
+
+test('the records of a removed guest disappear, and do not return with a node that was down', async () => {
+  const world = await cluster();
+  await poll(world, 1, { failing: ['db'] });
+  await command(world, 1).backUp('db');
+  await asked(world, world.host(2).leave());
+  await configure(world, ['web'], 2);
+  expect(statusOf(world, 1).backups).toMatchObject({
+    guests: [{ guest: 'web' }],
+    schedules: [{ guests: ['web'], failed: [] }],
+  });
+  await configure(world, GUESTS, 3);
+  world.host(2).startDaemon();
+  await powerOn(world, 2);
+  expect(backupOf(world, 2, 'db')).toMatchObject({ lastGood: null, lastFailure: null });
+});
+
+test('no credential of the target reaches the status or the events', async () => {
+  const world = await cluster();
+  const target = 'restic:rest:https://alice:s3cr3t@backup.example:8000/vms';
+  const run = command(world, 2, target);
+  await run.claim();
+  await run.backUp('web', `Fatal: unable to open ${target}: the password s3cr3t is wrong`);
+  await run.report({ state: 'failed', error: `cannot prune ${target}` });
+  const shown = JSON.stringify([statusOf(world, 1), eventsOf(world, 1)]);
+  expect(shown).toContain('restic:rest:https://backup.example:8000/vms');
+  expect(shown).not.toMatch(/s3cr3t|alice/);
+});
+
+/** The node then lacks the calls and the tracker, like one that runs an earlier release. Returns the undo function. */
+function downgrade(world: World, node: number): () => void {
+  const { request } = Membership.prototype;
+  const calls = vi.spyOn(Membership.prototype, 'request').mockImplementation(function (this: Membership, to, body, ms) {
+    const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backups');
+    return request.call(this, to, isNew ? { ...body, command: 'unknown' } : body, ms);
+  });
+  vi.spyOn(world.host(node).daemon?.backups as BackupTracker, 'follow').mockImplementation(() => {});
+  return () => calls.mockRestore();
+}
+
+test('with an older coordinator, a node follows its schedule alone, and records it after the upgrade', async () => {
+  const world = await cluster();
+  await poll(world, 2);
+  const upgrade = downgrade(world, 1);
+  for (let day = 0; day < 3; day++) {
+    await later(world, DAY);
+    expect(await poll(world, 2, { failing: ['db'] })).toEqual(GUESTS);
+    expect(codesOf(world, 2)).toEqual(['backup.failed']);
+    expect(await poll(world, 2)).toEqual(['db']);
+    expect(await poll(world, 2)).toBeUndefined();
+    expect(codesOf(world, 2)).toEqual([]);
+  }
+  const { calls } = vi.mocked(Membership.prototype.request).mock;
+  const sent = () => calls.filter(([, body]) => body.type === 'forward' && body.command === 'backups').length;
+  const before = sent();
+  await world.run(20_000);
+  expect(sent()).toBe(before);
+  const expected = statusOf(world, 2).backups;
+  upgrade();
+  await restartDaemon(world, 1);
+  await world.run(3_000);
+  expect(statusOf(world, 1).backups).toEqual(expected);
+  expect(await poll(world, 1)).toBeUndefined();
+});
+
+test('a killed command is not shown as running although an older coordinator cannot record its end', async () => {
+  const world = await cluster(3);
+  const run = command(world, 2);
+  await run.claim();
+  await run.report({ guest: 'web', state: 'running' });
+  downgrade(world, 1);
+  run.kill();
+  await world.run(5_000);
+  expect([backupOf(world, 2)?.running, backupOf(world, 3)?.running]).toEqual([null, null]);
+  expect(codesOf(world, 2)).toEqual(['backup.failed']);
+});
+
+test('the backup of a node that was downgraded does not stay running', async () => {
+  const world = await cluster();
+  await command(world, 2).report({ guest: 'web', state: 'running' });
+  downgrade(world, 2);
+  await world.run(5_000);
+  expect(backupOf(world, 1)).toMatchObject({ running: null, lastFailure: { scheduled: false } });
+});

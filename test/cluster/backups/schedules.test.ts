@@ -1,0 +1,136 @@
+/** A schedule runs once per cluster, and its warnings appear and end when an operator expects it. */
+import { expect, test } from 'vitest';
+import { problemsOf } from '#src/cluster/alerts/problems.ts';
+import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import { check } from '#src/views/status/check.ts';
+import { cluster, codesOf, command, DAY, GUESTS, HOUR, later, poll, TARGET, warningsOf } from './commands.ts';
+
+test('of simultaneous claims, exactly one is granted', async () => {
+  const world = await cluster(3);
+  const claims = world.hosts.map(({ id, daemon, processes }) => {
+    const process = processes.spawn({ file: 'picket-backup', args: [], env: {}, timeout: Infinity }, () => {});
+    const claim = { pid: 0, startTicks: 0, ...process, target: TARGET, start: 0, next: DAY + id, guests: GUESTS };
+    return daemon?.backups.claim(claim);
+  });
+  const turns = await asked(world, Promise.all(claims));
+  expect(turns.map((one) => one?.turn).sort()).toEqual(['granted', 'taken', 'taken']);
+});
+
+test('each period is backed up once, even if the clocks disagree about it', async () => {
+  const world = await cluster();
+  expect([await poll(world, 2), await poll(world, 1), await poll(world, 2)]).toEqual([GUESTS, undefined, undefined]);
+  world.apply({ kind: 'clock', node: 1, by: DAY });
+  expect([await poll(world, 1), await poll(world, 2)]).toEqual([GUESTS, undefined]);
+  world.apply({ kind: 'clock', node: 2, by: DAY });
+  expect(await poll(world, 2)).toBeUndefined();
+  expect(codesOf(world, 1)).toEqual([]);
+});
+
+test('a clock that was a year ahead does not suppress the backups', async () => {
+  const world = await cluster();
+  await later(world, 365 * DAY);
+  await poll(world, 1);
+  await later(world, -365 * DAY);
+  expect([await poll(world, 1), await poll(world, 1)]).toEqual([GUESTS, undefined]);
+  await later(world, 2 * DAY);
+  expect(codesOf(world, 1)).toEqual(['backup.overdue']);
+});
+
+test('each target has its own schedule', async () => {
+  const world = await cluster();
+  await poll(world, 1, { failing: ['db'] });
+  expect(await poll(world, 1, { target: 'restic:/srv/offsite' })).toEqual(GUESTS);
+  expect(warningsOf(world, 2).map(({ resource }) => resource)).toEqual([TARGET]);
+});
+
+test('a failure is a warning until a retry succeeds, and a manual backup does not hide it', async () => {
+  const world = await cluster();
+  await poll(world, 2, { failing: ['db'] });
+  await command(world, 1).backUp('db');
+  expect(warningsOf(world, 1)).toMatchObject([{ code: 'backup.failed', cause: 'db: no space left' }]);
+  expect(check(statusOf(world, 1)).state).toBe('WARNING');
+  const retry = command(world, 1);
+  expect(await retry.claim()).toMatchObject({ turn: 'granted', guests: ['db'] });
+  expect(codesOf(world, 2)).toEqual(['backup.failed']);
+  await retry.backUp('db');
+  await retry.report({ state: 'done' });
+  expect(check(statusOf(world, 2)).state).toBe('OK');
+});
+
+test('all nodes derive the same alert', async () => {
+  const world = await cluster();
+  await poll(world, 2, { failing: ['db'] });
+  const intentions = { starting: undefined, mayRunOnLateNode: () => false, isTurnedOff: () => false };
+  const [first, second] = [1, 2].map((node) => problemsOf(statusOf(world, node), intentions));
+  expect(first).toMatchObject([{ code: 'backup.failed', tolerance: 0 }]);
+  expect(second).toEqual(first);
+});
+
+test.each([
+  ['before its first guest', [], GUESTS],
+  ['after its last guest', GUESTS, []],
+])('a run that is killed %s has failed, and is repeated', async (_, done, due) => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.claim();
+  for (const name of done) await run.backUp(name);
+  run.kill();
+  await world.run(3_000);
+  expect(warningsOf(world, 1)[0]?.cause).toBe('the command on node2 exited without reporting a result');
+  expect(await poll(world, 1)).toEqual(due);
+  expect(codesOf(world, 2)).toEqual([]);
+});
+
+test('a timer that stops firing is noticed half a period late', async () => {
+  const world = await cluster();
+  await poll(world, 2);
+  await later(world, 35 * HOUR);
+  expect(codesOf(world, 1)).toEqual([]);
+  await later(world, 2 * HOUR);
+  const [warning] = warningsOf(world, 1);
+  expect(warning?.cause).toBe('no recent backup of web, db; no run has started for 37 h');
+  expect(warning?.text).toContain('systemctl status picket-backup.timer');
+  await poll(world, 1);
+  expect(codesOf(world, 1)).toEqual([]);
+});
+
+test('a guest that has never been backed up becomes overdue, unless the schedule omits it', async () => {
+  const world = await cluster(2, ['web', 'db', 'scratch']);
+  const hung = command(world, 2);
+  await hung.claim();
+  await hung.backUp('web');
+  await hung.report({ guest: 'db', state: 'running' });
+  await later(world, 25 * HOUR);
+  expect(await poll(world, 1)).toBeUndefined();
+  expect(warningsOf(world, 1).map(({ cause }) => cause)).toEqual([
+    'no recent backup of db; the run on node2 has been in progress for 25 h',
+  ]);
+});
+
+test('a longer period or a shorter list of guests causes no warning', async () => {
+  const world = await cluster();
+  await poll(world, 1);
+  expect(await poll(world, 1, { guests: ['web'], length: 1_000 * DAY })).toBeUndefined();
+  await later(world, 5 * DAY);
+  expect(codesOf(world, 2)).toEqual([]);
+});
+
+test('the suggested command ends a schedule, and a node that was down does not bring it back', async () => {
+  const world = await cluster();
+  await poll(world, 1);
+  await later(world, 2 * DAY);
+  const { command: suggested = [] } = warningsOf(world, 1)[0]?.steps.at(-1) ?? {};
+  expect(suggested).toEqual(['picket', 'guest', 'end-schedule', TARGET]);
+  await asked(world, world.host(1).leave());
+  await world.until('node2 coordinates', () => statusOf(world, 2).view?.coordinator === 'node2');
+  const { backups } = world.host(2).daemon ?? {};
+  expect(await asked(world, backups?.endSchedule('/mnt/bakcup'))).toMatchObject({
+    code: 'INVAL',
+    message: `no backup schedule is recorded for /mnt/bakcup. The recorded targets are: ${TARGET}`,
+  });
+  expect(await asked(world, backups?.endSchedule(TARGET))).toMatchObject({ code: 'SUCCESS' });
+  world.host(1).startDaemon();
+  await world.until('node1 has rejoined', () => isWhole(world));
+  expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
+  expect(statusOf(world, 1).backups?.guests[0]?.lastGood).not.toBeNull();
+});
