@@ -120,7 +120,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'crash':
       return crash(world, what);
     case 'backup':
-      return startBackup(world.host(what.node), (ms, action) => world.timeline.after(ms, action), what);
+      return startBackup(world.host(what.node), parts.after, what);
     case 'manual-migration':
       return applyManualMigration(world, what);
     case 'manual-start':

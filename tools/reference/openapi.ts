@@ -19,7 +19,7 @@ import { VERSION } from '#src/wire/version.ts';
 
 /** An exported schema whose name starts with a capital letter becomes a named component. */
 export const COMPONENTS = Object.fromEntries(
-  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, Step, ReportAnswer, Problem })
+  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, ...backups, Step, ReportAnswer, Problem })
     .filter(([name, value]) => /^[A-Z]/.test(name) && (value as { kind?: unknown }).kind === 'schema')
     .sort(([a], [b]) => (a < b ? -1 : 1)),
 ) as Record<string, v.GenericSchema>;

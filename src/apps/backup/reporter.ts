@@ -2,7 +2,8 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { BackupClaim, BackupReport, BackupTurn } from '#src/api/types/backups.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
+import { createClock } from '#src/host/clock.ts';
+import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
 
 export interface ReporterOptions {
@@ -53,7 +54,7 @@ export function createBackupReporter(
         if (report.state === 'running' || hasWarned) return;
         hasWarned = attempt === RESULT_ATTEMPTS || !isRestarting(error);
         if (hasWarned) return warn(`picket status will not show this backup: ${errorMessage(error)}`);
-        await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
+        await pause(createClock(), RETRY_MS);
       }
     }
   }

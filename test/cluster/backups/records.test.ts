@@ -126,6 +126,25 @@ test.each([1, 2])('if node %i dies, its run fails, and the peer backs up the rem
   expect(await poll(world, node)).toBeUndefined();
 });
 
+test('what a node recorded alone before it was fenced does not replace a later result', async () => {
+  const world = await cluster();
+  const run = command(world, 2);
+  await run.claim(['web']);
+  for (const node of [1, 2]) world.apply({ kind: 'device', node, mode: 'fails' });
+  world.apply({ kind: 'isolate', node: 2 });
+  await world.until('node2 is alone', () => statusOf(world, 2).view?.members.length === 1);
+  await run.backUp('web', 'the target is unreachable');
+  await run.report({ state: 'failed', error: 'the target is unreachable' });
+  world.apply({ kind: 'device', node: 2, mode: 'ok' });
+  await world.until('node2 is fenced', () => statusOf(world, 1).nodes[1]?.standing === 'fenced');
+  expect(await poll(world, 1, { guests: ['web'] })).toEqual(['web']);
+  world.apply({ kind: 'device', node: 1, mode: 'ok' });
+  world.apply({ kind: 'heal' });
+  await powerOn(world, 2);
+  expect(backupOf(world, 2)).toMatchObject({ lastGood: { target: TARGET }, lastFailure: null });
+  expect(codesOf(world, 2)).toEqual([]);
+});
+
 test('the records survive a power failure of all nodes, which ends the running backup', async () => {
   const world = await cluster();
   const run = command(world, 2);
