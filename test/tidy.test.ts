@@ -112,6 +112,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/drbd/',
     'wire/checksum.ts',
     'apps/setup/remove-service.ts',
+    'preflight/guests/console-passwords.ts',
     'preflight/link-use.ts',
   ],
   'apps/backup/': [
@@ -214,6 +215,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'apps/cli/demo': ['*'],
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
   'apps/storage/images/qcow.ts': ['node:zlib'],
+  'apps/storage/': ['node:path'],
   // A backup streams whole disks through local files, sockets and programs.
   'apps/backup/': ['*'],
   'api/': ['node:http', 'node:stream'],

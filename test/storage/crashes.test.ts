@@ -19,6 +19,7 @@ import {
   nodeRebuild,
   pendingRebuild,
 } from './commands.ts';
+import { expectUnmixed, guestImport, guestRestore, hasFinishedRestore, withFirmware, withOriginal } from './copies.ts';
 import { reboot, reconcile } from './model/daemon.ts';
 import { replicate } from './model/replication.ts';
 import { run } from './model/run.ts';
@@ -51,6 +52,8 @@ interface Case {
   readonly contents: Readonly<Record<string, readonly string[]>>;
   readonly running?: readonly string[];
   readonly isFinished?: (world: World) => boolean;
+  /** Called before each change. */
+  readonly invariant?: (world: World) => void;
   /** The refusal of a repeated command that has nothing left to do. */
   readonly refusal?: RegExp;
 }
@@ -84,6 +87,15 @@ function casesOf(design: DesignName): readonly Case[] {
       command: guestCreate('new', { disk: 'spare' }),
       contents: { spare: copies('data of spare') },
       running: ['db', 'web', 'new'],
+    },
+    {
+      name: 'guest restore of an existing guest',
+      design,
+      prepare: withFirmware,
+      command: guestRestore(),
+      contents: { web, 'web-r2': copies('copy of vda.qcow2') },
+      invariant: expectUnmixed,
+      isFinished: hasFinishedRestore,
     },
     {
       name: 'disk create --attach',
@@ -153,6 +165,31 @@ const CASES: readonly Case[] = [
     running: ['db', 'web', 'new'],
   },
   {
+    name: 'guest restore --as with two disks',
+    design: 'clvm',
+    command: guestRestore({ as: 'new' }, { targets: ['vda', 'vdb'] }),
+    contents: { new: ['copy of vda.qcow2'], 'new-disk2': ['copy of vdb.qcow2'] },
+    running: ['db', 'web', 'new'],
+    refusal: /guest new already exists/,
+  },
+  {
+    name: 'guest restore without the peer',
+    design: 'drbd',
+    prepare: peerAway,
+    command: guestRestore(),
+    contents: { 'web-r2': ['copy of vda.qcow2'] },
+    isFinished: hasFinishedRestore,
+  },
+  {
+    name: 'guest import',
+    design: 'drbd',
+    prepare: withOriginal,
+    command: guestImport(),
+    contents: { old: [`copy of ${IMAGE}`, `copy of ${IMAGE}`], backup: ['data of backup', 'data of backup'] },
+    running: ['db', 'web', 'old'],
+    refusal: /old is already in cluster.xml/,
+  },
+  {
     name: 'guest create without the peer',
     design: 'drbd',
     prepare: peerAway,
@@ -206,12 +243,13 @@ const CASES: readonly Case[] = [
 ];
 
 /** Collects the disks that were removed, replaced, shrunk or written, and any exposed old data, at each call to `observe`. */
-function watchData(world: World, except: string | undefined) {
+function watchData(world: World, except: string | undefined, invariant: Case['invariant']) {
   const watched = ['root', 'backup', 'storage', 'db', 'web', 'spare']
     .filter((name) => name !== except)
     .flatMap((name) => copiesOf(world, name).map((medium) => ({ name, medium, ...medium })));
   const damaged = new Set<string>();
   function observe(): void {
+    invariant?.(world);
     for (const { name, medium, content, size } of watched)
       if (medium.content !== content || medium.size < size || !copiesOf(world, name).includes(medium))
         damaged.add(name);
@@ -232,7 +270,7 @@ function finalState(world: World, reboots: boolean): World {
 
 describe.each(CASES.map((one) => [one.name, one] as const))(
   '%s',
-  (_name, { design, prepare, command, destroys, contents, running = ['db', 'web'], isFinished, refusal }) => {
+  (_name, { design, prepare, command, destroys, contents, running = ['db', 'web'], isFinished, invariant, refusal }) => {
     test.each([
       ['a crash', false],
       ['a crash and a reboot', true],
@@ -249,7 +287,7 @@ describe.each(CASES.map((one) => [one.name, one] as const))(
 
       for (const { slow, crashAfter, label } of await crashPoints(initial, command)) {
         const world = structuredClone(initial);
-        const { damaged, observe } = watchData(world, destroys);
+        const { damaged, observe } = watchData(world, destroys, invariant);
         await run(world, command, { slow, crashAfter, observe });
         if (reboots) reboot(world);
         if (isFinished?.(world) !== true) {

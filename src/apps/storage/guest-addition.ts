@@ -13,7 +13,7 @@ export interface Addition {
   /** The ID of the guest's service. */
   readonly id: string;
   /** Throws if a node could not run the definition, which must omit the planned disks. Returns the warnings. */
-  check(definition: string, verb: string): Promise<readonly string[]>;
+  check(definition: string, verb: string, remedy?: string): Promise<readonly string[]>;
   /** Adds the guest, which must be defined, to cluster.xml. */
   add(): Promise<void>;
   readonly start: Step;
@@ -22,6 +22,8 @@ export interface Addition {
 }
 
 const DEFINITION_FILE = '/run/picket-storage.domain';
+/** An encrypted disk may be unreadable without the TPM and the UEFI variables. */
+const UNDEFINE = ['--snapshots-metadata', '--checkpoints-metadata', '--keep-nvram', '--keep-tpm'];
 
 /** `service` is the ID of a service that the guest already has. */
 export function planAddition(
@@ -41,13 +43,14 @@ export function planAddition(
   let owners: readonly string[] = [];
   return {
     id,
-    async check(definition, verb) {
+    async check(definition, verb, remedy) {
       const { ok, problems, message, report } = await client.guests.add({
         ...addition,
         dryRun: true,
         definition,
       });
-      if (!ok) fail([`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  '));
+      const causes = [`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  ');
+      if (!ok) fail(remedy === undefined ? causes : `${causes}\n${remedy}`);
       const present = report?.nodes.filter(({ node }) => addition.without?.includes(node) !== true) ?? [];
       const findings = [...(report?.findings ?? []), ...present.flatMap((node) => node.findings)];
       return [...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`)))];
@@ -76,4 +79,9 @@ export async function defineGuest(node: Node, definition: string): Promise<void>
   await node.write(DEFINITION_FILE, definition, 0o600);
   await node.run(['virsh', 'define', '--file', DEFINITION_FILE]);
   await node.run(['rm', '-f', DEFINITION_FILE]);
+}
+
+export async function undefineGuest(node: Node, name: string, ...options: readonly string[]): Promise<void> {
+  if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
+    await node.run(['virsh', 'undefine', '--domain', name, ...UNDEFINE, ...options]);
 }

@@ -35,6 +35,7 @@ export interface GuestDisks {
   /** The paths are final once the steps have run. */
   drives(): readonly DiskDrive[];
   release(): Promise<void>;
+  setTag(tag: string, isSet: boolean): Promise<void>;
 }
 
 export interface Wanted {
@@ -137,6 +138,9 @@ export async function planDisks(
         path: disks[index]?.path ?? '',
         serial: serialOf(found[index]?.name ?? name),
       })),
+    async setTag(tag, isSet) {
+      for (const disk of disks) await disk.setTag(tag, isSet);
+    },
     async release() {
       for (const [index, one] of wanted.entries()) {
         const tags = new Set(found[index]?.tags.flat().filter((tag) => tag.startsWith(RESERVED)));

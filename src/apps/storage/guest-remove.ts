@@ -3,6 +3,7 @@ import { removeService } from '#src/apps/setup/remove-service.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
 import { deletion, deletionWarning, planDiskRemove } from './disk-remove.ts';
+import { undefineGuest } from './guest-addition.ts';
 import { isMediaCopy, mediaDirectory } from './guest-media.ts';
 import {
   findDisk,
@@ -15,10 +16,7 @@ import {
 } from './inventory.ts';
 import { type Cluster, fail, filesAt, namesOf } from './node.ts';
 import { onEach, type Plan, runAll, type Step, success } from './plan.ts';
-import { applyEdit, checkEdit } from './services.ts';
-
-/** An encrypted disk may be unreadable without the TPM and the UEFI variables. */
-const UNDEFINE = ['--snapshots-metadata', '--checkpoints-metadata', '--keep-nvram', '--keep-tpm'];
+import { applyEdit, checkEdit, shutdownStep } from './services.ts';
 
 export async function planGuestRemove(
   cluster: Cluster,
@@ -85,8 +83,7 @@ export async function planGuestRemove(
           '--',
           ...files.filter((path) => isMediaCopy(path) && !inUse.includes(path)),
         ]);
-        if ((await node.runIfInstalled(['virsh', 'list', '--name', '--all']))?.split('\n').includes(name))
-          await node.run(['virsh', 'undefine', '--domain', name, ...UNDEFINE]);
+        await undefineGuest(node, name);
       },
     ),
     ...doomed.map((disk) => ({
@@ -105,7 +102,7 @@ export async function planGuestRemove(
 }
 
 async function serviceRemoval(inventory: Inventory, id: string): Promise<readonly Step[]> {
-  const { config, client, who } = inventory;
+  const { config } = inventory;
   const others = config.services
     .filter((one) => one.id === id)
     .flatMap(startOrder)
@@ -120,14 +117,7 @@ async function serviceRemoval(inventory: Inventory, id: string): Promise<readonl
   const edit = (text: string) => removeService(text, id);
   await checkEdit(inventory, edit);
   return [
-    {
-      text: `Shut down ${id}`,
-      async run(report) {
-        const { code, message, forcedOff } = await client.service({ verb: 'disable', service: id, who });
-        if (code !== 'SUCCESS') fail(message);
-        if (forcedOff !== undefined) report(message);
-      },
-    },
+    shutdownStep(inventory, id),
     { text: `Remove ${id} from cluster.xml`, run: () => applyEdit(inventory, `${id} was removed`, edit) },
   ];
 }

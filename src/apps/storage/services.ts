@@ -1,7 +1,7 @@
 /** Changes cluster.xml and waits for services, through the daemon's API. */
 import type { EditedText } from '#src/config/xml/edit.ts';
 import { type Cluster, fail } from './node.ts';
-import { waitFor } from './plan.ts';
+import { type Step, waitFor } from './plan.ts';
 
 export type Edit = (text: string) => EditedText | { readonly problem: string };
 
@@ -37,6 +37,17 @@ export function requireOk({
   readonly problems: readonly string[];
 }): void {
   if (!ok) fail([message, ...problems].join('\n  '));
+}
+
+export function shutdownStep({ client, who }: Cluster, id: string): Step {
+  return {
+    text: `Shut down ${id}`,
+    async run(report) {
+      const { code, message, forcedOff } = await client.service({ verb: 'disable', service: id, who });
+      if (code !== 'SUCCESS') fail(message);
+      if (forcedOff !== undefined) report(message);
+    },
+  };
 }
 
 /** Waits for a service or all of its instances, and returns the nodes on which it runs. */

@@ -48,10 +48,12 @@ export function parseTree(
     const node = stack.pop();
     if (node !== undefined) node.text = node.text.trim();
   });
-  parser.on('text', (text) => {
+  const addText = (text: string): void => {
     const node = stack.at(-1);
     if (node !== undefined) node.text += text;
-  });
+  };
+  parser.on('text', addText);
+  parser.on('cdata', addText);
   parser.write(xml).close();
   return roots[0];
 }

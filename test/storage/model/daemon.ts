@@ -110,6 +110,7 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
     status: async () => ({
       nodes: world.hosts.map(({ name }) => ({
         name,
+        standing: name === world.away ? 'fenced' : 'member',
         links: [{ name: 'cable', up: world.isLinkUp, reason: 'no carrier' }],
       })),
       services: configOf(world.clusterXml).services.map(({ id }) => ({

@@ -1,6 +1,7 @@
 /** Models virsh, virt-install and qemu-img. An image file contains its own `qemu-img info`. */
+import { guestUuid } from '#test/lab/guest/guest.ts';
 import { volumeAt } from './lvm.ts';
-import { type Programs, refuse } from './program.ts';
+import { type Call, type Programs, refuse } from './program.ts';
 import { diskPathOf, liveXmlOf } from './state.ts';
 import { fileAt, openDisk } from './system.ts';
 
@@ -10,9 +11,21 @@ export const OVMF = '/usr/share/OVMF/OVMF_CODE.fd';
 const featuresXml = (names: readonly string[]): string =>
   names.map((name) => `<feature policy="require" name="${name}"/>`).join('');
 
+const uuidOf = (xml: string): string | undefined => /<uuid>(.*?)</.exec(xml)?.[1];
+
+function imageInfo(call: Call): string {
+  const { world, host, last } = call;
+  if (!last.startsWith('/dev/')) return fileAt(call, last).content;
+  return JSON.stringify({ format: 'raw', 'virtual-size': openDisk(world, host, last).size });
+}
+
 export const LIBVIRT_QUERIES: Programs = {
   'virsh uri': () => 'qemu:///system\n',
-  'virsh list': ({ host, has }) => [...(has('--all') ? host.definitions : host.running).keys()].join('\n'),
+  'virsh list'({ host, has }) {
+    if (has('--with-managed-save')) return host.suspended?.join('\n');
+    return [...(has('--all') ? host.definitions : host.running).keys()].join('\n');
+  },
+  'virsh snapshot-list': ({ host, value }) => (host.snapshots?.includes(value('--domain')) ? 'first\n' : '\n'),
   'virsh dumpxml': ({ host, value, has }) =>
     (has('--inactive') ? undefined : liveXmlOf(host, value('--domain'))) ??
     host.definitions.get(value('--domain')) ??
@@ -31,7 +44,7 @@ export const LIBVIRT_QUERIES: Programs = {
   },
   'virt-install --print-xml'({ value }) {
     const [model, ...features] = value('--cpu').replace(',secure=off', '').split(',require=');
-    return `<domain type="${value('--virt-type')}"><name>${value('--name')}</name><uuid>00000000-0000-4000-8000-000000000001</uuid>
+    return `<domain type="${value('--virt-type')}"><name>${value('--name')}</name><uuid>${guestUuid(value('--name'))}</uuid>
       <memory>${Number(value('--memory')) * 1024}</memory><vcpu>${value('--vcpus')}</vcpu>
       <os><type arch="x86_64" machine="${value('--machine')}">hvm</type></os>
       <cpu mode="custom"><model>${model}</model>${featuresXml(features)}</cpu>
@@ -41,14 +54,16 @@ export const LIBVIRT_QUERIES: Programs = {
   'qemu-io': () => refuse('the model has no partitions'),
   'qemu-img check': () => '',
   'qemu-img map': () => '[]',
-  'qemu-img info': (call) => fileAt(call, call.last).content,
+  'qemu-img info': imageInfo,
+  'qemu-img compare': ({ world, host, operands, last }) =>
+    openDisk(world, host, last).media[0]?.content === `copy of ${operands.at(-2)}` || refuse('mismatch'),
 };
 
 export const LIBVIRT_CHANGES: Programs = {
   'virsh define'(call) {
     const { content } = fileAt(call, call.last);
     const name = /<name>(.*?)</.exec(content)?.[1] ?? '';
-    if (call.host.definitions.has(name)) refuse(`domain '${name}' already exists`);
+    if (uuidOf(call.host.definitions.get(name) ?? content) !== uuidOf(content)) refuse(`domain '${name}' already exists`);
     call.host.definitions.set(name, content);
   },
   'virsh undefine': ({ host, value }) =>

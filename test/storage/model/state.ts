@@ -76,6 +76,9 @@ export interface Host {
   live: Map<string, string>;
   /** The disk size that each running guest sees. */
   running: Map<string, number>;
+  /** The guests that have a managed save or snapshots. */
+  suspended?: string[];
+  snapshots?: string[];
   /** Devices that are open in a program other than a guest. */
   open: string[];
   enabledUnits: string[];
@@ -151,7 +154,7 @@ export function liveXmlOf({ running, live, definitions }: Host, guest: string): 
 }
 
 export function diskPathOf(xml = ''): string {
-  return /<source (?:dev|file)="([^"]+)"/.exec(xml)?.[1] ?? '';
+  return /<source (?:dev|file)=["']([^"']+)/.exec(xml)?.[1] ?? '';
 }
 
 export function isOpen({ open, running, definitions, resources }: Host, path: string): boolean {

@@ -1,58 +1,21 @@
 /** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
-import { resolve } from 'node:path';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, Option } from 'commander';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { NewSize } from '#src/apps/storage/disk-grow.ts';
 import type { InitRequest } from '#src/apps/storage/disk-init.ts';
 import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
 import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
-import { parseName, parseSize } from '#src/apps/storage/values.ts';
-import { errorMessage } from '#src/host/ports.ts';
+import { declareRestore } from '../backup/declare-restore.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest-commands.ts';
 import { CliError } from '../run.ts';
 import { type End, subcommand } from '../subcommand.ts';
 import type { Access } from './access.ts';
+import { each, file, LINK, newName, planned, type Run, repeated, size, withPlacement } from './options.ts';
 import type { ResolveOptions } from './resolve-command.ts';
-import type { Planner, Session } from './run-plan.ts';
+import type { Session } from './run-plan.ts';
 
-type Run = (command: Command, planner: Planner, access?: Access) => Promise<void>;
-
-function checked<T>(parse: (text: string) => T): (text: string) => T {
-  return (text) => {
-    try {
-      return parse(text);
-    } catch (error) {
-      throw new InvalidArgumentError(errorMessage(error));
-    }
-  };
-}
-
-const newName = checked(parseName);
-const size = checked(parseSize);
-const file = (path: string): string => resolve(path);
-const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
-const each =
-  <T>(parse: (text: string) => T) =>
-  (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];
-const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
 const NO_SSH_KEYS = "do not set up root's SSH keys for live migration";
-
-function planned(parent: Command, usage: string, summary: string, example: string): Command {
-  return subcommand(parent, usage, summary, example)
-    .option('--dry-run', 'show the plan, and change nothing')
-    .option('-y, --yes', 'do not ask for confirmation');
-}
-
-function withPlacement(command: Command): Command {
-  return command
-    .option('--pool <name>', 'volume group or GFS2 mount point for the disk; see picket disk list')
-    .option(
-      '--domain <name>',
-      'failover domain; with more than two nodes, it selects the two that store a DRBD disk',
-    )
-    .option('--link <name>', LINK);
-}
 
 /** `guest`, `node` and `drbd` must already be declared. */
 export function declareStorage(program: Command, end: End): void {
@@ -61,14 +24,15 @@ export function declareStorage(program: Command, end: End): void {
     command: Command,
     access: Access,
     work: (session: Session) => Promise<number>,
+    subject = command.args[0],
   ): Promise<void> {
     const { withStorage } = await import('./run-plan.ts');
-    const name = [command.parent?.name(), command.name(), ...command.args.slice(0, 1)].join(' ');
+    const name = [command.parent?.name(), command.name(), subject].filter(Boolean).join(' ');
     await end(command, (client) => withStorage(client, name, command.opts(), access, work));
   }
-  const run: Run = async (command, planner, access = 'change') => {
+  const run: Run = async (command, planner, access = 'change', subject = undefined) => {
     const { runPlan } = await import('./run-plan.ts');
-    await inSession(command, access, (session) => runPlan(session, planner, command.opts()));
+    await inSession(command, access, (session) => runPlan(session, planner, command.opts()), subject);
   };
   declareDisk(
     program
@@ -79,6 +43,7 @@ export function declareStorage(program: Command, end: End): void {
     end,
   );
   declareGuest(parent('guest'), run);
+  declareRestore(parent('guest'), run);
 
   planned(
     parent('node'),

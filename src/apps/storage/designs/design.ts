@@ -16,6 +16,8 @@ export const OWNED = 'picket';
 export const INCOMPLETE = 'picket_incomplete';
 /** The prefix of the tag of a disk whose guest is not defined yet. The rest identifies the disk's size and image. */
 export const RESERVED = 'picket_reserved_';
+/** The prefix of the tag that replaces the reservation of an imported or restored disk until its guest has started. */
+export const STARTING = 'picket_starting_';
 
 export type SurveyedNode = Node & LvmState & DrbdState;
 

@@ -1,13 +1,14 @@
-/** Copies a disk image with qemu-img, and reports the progress. */
+/** Copies or compares a disk image with qemu-img, and reports the progress. */
 import type { Clock } from '#src/host/ports.ts';
-import { type Node, UNLIMITED } from '../node.ts';
+import type { RunOptions } from '#src/host/remote-port.ts';
+import { fail, type Node, UNLIMITED } from '../node.ts';
 import type { Report } from '../plan.ts';
 import { progressMeter } from '../progress.ts';
 
 export interface Conversion {
   readonly source: string;
   readonly target: string;
-  /** The options of `qemu-img convert`, such as the formats. */
+  /** The options of qemu-img, such as the formats. */
   readonly options: readonly string[];
   /** The size of the disk in the source, in bytes. */
   readonly size: number;
@@ -19,12 +20,34 @@ export async function convertImage(
   { source, target, options, size }: Conversion,
   report: Report,
 ): Promise<void> {
+  await node.run(['qemu-img', 'convert', '-p', ...options, source, target], withProgress(clock, report, size));
+}
+
+/** A larger target is identical if the rest of it contains only zeros. */
+export async function compareImage(
+  clock: Clock,
+  node: Node,
+  { source, target, options, size }: Conversion,
+  report: Report,
+): Promise<void> {
+  const argv = ['qemu-img', 'compare', '-p', ...options, source, target];
+  const { code, stdout, stderr } = await node.attempt(argv, withProgress(clock, report, size));
+  if (code === 0) return;
+  const offset = /mismatch at offset (\d+)/.exec(stdout)?.[1];
+  fail(
+    offset === undefined
+      ? `cannot compare ${target} with ${source} on ${node.name}: ${stderr.trim() || `exit code ${code}`}`
+      : `${target} differs from ${source} at byte ${offset}. Verify that nothing writes to the original, and check the kernel log for I/O errors`,
+  );
+}
+
+function withProgress(clock: Clock, report: Report, size: number): RunOptions {
   const meter = progressMeter(clock, report, size);
-  await node.run(['qemu-img', 'convert', '-p', ...options, source, target], {
+  return {
     ...UNLIMITED,
     onProgress(line) {
       const percent = /\(([\d.]+)\/100%\)/.exec(line)?.[1];
       if (percent !== undefined) meter(size * (1 - Number(percent) / 100));
     },
-  });
+  };
 }

@@ -2,6 +2,7 @@
 import { fail, UNLIMITED } from '../node.ts';
 import { type ImageFile, requireSize } from './image-file.ts';
 import { hasMagic, layoutOf } from './raw-layout.ts';
+import { requireNotVmware } from './vmware.ts';
 
 const PACKED: readonly (readonly [offset: number, magic: string, problem: string])[] = [
   [0, '\x1f\x8b\x08', 'is compressed. Unpack it first with gunzip'],
@@ -11,11 +12,12 @@ const PACKED: readonly (readonly [offset: number, magic: string, problem: string
   [0, 'PK\x03\x04', 'is compressed. Unpack it first with unzip'],
   [0, '7z\xbc\xaf', 'is compressed. Unpack it first with 7z x'],
   [0, 'VMA\0', 'is a Proxmox backup. Unpack it first with vma extract'],
-  [257, 'ustar', 'is a tar or OVA archive. Unpack it with tar -xf, and specify the image that it contains'],
+  [257, 'ustar', 'is a tar archive. Unpack it with tar -xf, and specify the image that it contains'],
 ];
 
 /** An archive can contain a disk's signatures at the expected offsets, so this check precedes the others. */
 export function requireUnpacked({ path, head }: ImageFile): void {
+  requireNotVmware({ path, head });
   for (const [offset, magic, problem] of PACKED)
     if (hasMagic(head, offset, magic)) fail(`${path} ${problem}`);
 }

@@ -1,0 +1,187 @@
+/** `picket guest restore`: a rollback if the guest exists, a clone with `--as`, and otherwise a recovery. */
+import { parseDefinition, readDefinition, withoutDisks } from '#src/apps/storage/copies/definition.ts';
+import type { FirmwareFiles } from '#src/apps/storage/copies/firmware-files.ts';
+import { planGuestCopy, savedDefinition } from '#src/apps/storage/copies/guest-copy.ts';
+import { layoutOf, type SourceDisk } from '#src/apps/storage/copies/layout.ts';
+import type { Placement } from '#src/apps/storage/disk-create.ts';
+import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
+import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
+import { type Inventory, nodesOfDomain, takeInventory } from '#src/apps/storage/inventory.ts';
+import { type Cluster, fail } from '#src/apps/storage/node.ts';
+import type { Plan } from '#src/apps/storage/plan.ts';
+import { progressMeter } from '#src/apps/storage/progress.ts';
+import { listed } from '#src/conditions/format.ts';
+import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { diskImages } from '#src/libvirt/disk-images.ts';
+import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
+import type { Backup } from '../store.ts';
+import { hostAccessOf, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
+import { cloned, withNewGeneration } from './identity.ts';
+import { findPresent, planRollback } from './rollback.ts';
+import { type RestoredSettings, restoredSettings } from './settings.ts';
+
+export interface RestoreRequest extends GuestSettings, Placement {
+  /** The name of a clone. */
+  readonly as?: string;
+  /** Whether the network interfaces of a clone are connected. */
+  readonly connect?: boolean;
+  /** The absolute path of a definition that replaces the one in the backup. */
+  readonly definition?: string;
+  readonly allowHostAccess?: boolean;
+}
+
+const REMEDY = "To change the definition, edit a copy of the backup's domain.xml, and specify it with --definition";
+
+export async function planGuestRestore(cluster: Cluster, backup: Backup, request: RestoreRequest): Promise<Plan> {
+  const { manifest } = backup;
+  const isClone = request.as !== undefined;
+  const name = request.as ?? manifest.guest;
+  const original = await definitionOf(cluster, backup, request.definition);
+  const inventory = await takeInventory(cluster);
+  const identity = ['restore', isClone, manifest.uuid, manifest.time, manifest.disks.map(({ sha256 }) => sha256)];
+  const layout = layoutOf(inventory, name, identity, sourcesOf(cluster, backup));
+  const seed = [cluster.config.name, name, layout.base, identity];
+  const renamed = isClone ? cloned(original, name, seed, request.connect === true) : original;
+  const archive = `${mediaDirectory(name)}/before-${layout.base}`;
+
+  const present = await findPresent(inventory, name);
+  const isDefined = layout.finished.length > 0;
+  const defined = inventory.guests.filter((guest) => guest.name === name).map(({ xml }) => xml);
+  if (!isDefined) requireReplaceable(renamed, [...defined, present?.stored], present !== undefined, isClone);
+  const isFinishing = isDefined && present?.isHeld === false;
+  const saved = present === undefined ? undefined : await inventory.local.text(savedDefinition(archive));
+  const previous = (isFinishing || present?.isHeld ? saved : (present?.stored ?? defined[0])) ?? '';
+  if (present !== undefined && !isFinishing && (request.domain ?? Object.keys(request.attributes ?? {})[0]) !== undefined)
+    fail(`${name} exists, and keeps its settings in cluster.xml. Omit --domain and --set, and use: picket config edit`);
+  const settings: RestoredSettings =
+    present === undefined
+      ? restoredSettings(cluster.config, manifest.service, request, isClone)
+      : { ...(present.service.domain !== undefined && { domain: present.service.domain }), warnings: [], hostAccess: [] };
+
+  const targets = manifest.disks.map(({ target }) => target);
+  const { domain, warnings } = await withoutForeignDrives(
+    nodesOfDomain(inventory, settings.domain),
+    withoutGeneratedPaths(withNewGeneration(renamed, seed)),
+    targets,
+    isClone,
+  );
+  const accepted = [previous, ...(isDefined ? defined : [])].map(readTree).flatMap((one) => (one ? hostAccessOf(one) : []));
+  const access = [...hostAccessOf(withoutDisks(domain, targets)), ...settings.hostAccess]
+    .filter((one) => !accepted.includes(one))
+    .map((one) => shortened(oneLine(one), 200));
+  if (access.length > 0 && request.allowHostAccess !== true)
+    fail(
+      `${[`the backup gives ${name} access to the hosts:`, ...access].join('\n  ')}\nIf you trust the backup and no other guest uses these, specify --allow-host-access. ${REMEDY}`,
+    );
+
+  const { force = false, pool, link } = request;
+  const rollback =
+    present === undefined || isFinishing ? undefined : planRollback(inventory, present, archive, { force, remedy: REMEDY });
+  const kept = keptDisks(inventory, previous);
+  const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
+  const plan = await planGuestCopy(inventory, {
+    verb: 'restore',
+    domain,
+    layout,
+    firmware: await firmwareOf(backup),
+    settings: { ...settings, force, ...(pool !== undefined && { pool }), ...(link !== undefined && { link }) },
+    archive,
+    remedy: REMEDY,
+    afterCopy: rollback?.steps ?? [],
+    service: rollback?.service,
+    warnings: [
+      ...(present === undefined
+        ? []
+        : [`${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`]),
+      ...(present === undefined && !isClone && manifest.cluster !== cluster.config.name
+        ? [`The backup is from the cluster ${manifest.cluster}. Verify that ${name} no longer runs there, because its addresses are the same.`]
+        : []),
+      ...(isClone && request.connect === true
+        ? [`${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`]
+        : []),
+      ...(rollback?.warnings ?? []),
+      ...settings.warnings,
+      ...find(domain, 'devices', 'disk')
+        .filter((disk) => diskOf(disk).device === 'lun' || find(disk, 'shareable').length > 0)
+        .map((disk) => `Disk ${diskOf(disk).target} was a LUN or a shared disk, and becomes an ordinary disk of ${name}.`),
+      ...warnings,
+      ...access.map((one) => `${name} has access to the hosts: ${one}`),
+    ],
+    notes: [
+      `Its disks have the state of ${manifest.time} (${manifest.consistency}).`,
+      ...(kept.length === 0
+        ? []
+        : [`Its previous disks are kept: ${listed(kept)}. To delete one, run: picket disk remove DISK`, `Its previous definition is in ${archive}.`]),
+      ...(isOffline
+        ? [`Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`]
+        : []),
+    ],
+  });
+  return { ...plan, result: () => ({ ...plan.result(), time: manifest.time, keptDisks: kept }) };
+}
+
+async function definitionOf({ local }: Cluster, backup: Backup, path: string | undefined): Promise<XmlNode> {
+  const { guest, uuid, files, disks } = backup.manifest;
+  const file = files.find(({ role }) => role === 'definition') ?? fail(`${backup.source} has no definition`);
+  const origin = path ?? `${file.name} in ${backup.source}`;
+  const domain = path === undefined ? parseDefinition(await backup.readFile(file), origin) : await readDefinition(local, path);
+  if (textAt(domain, 'name') !== guest || textAt(domain, 'uuid') !== uuid.toLowerCase())
+    fail(`${origin} must have the name ${guest} and the UUID ${uuid}, as in the manifest. For another name, specify --as`);
+  const drives = find(domain, 'devices', 'disk').map(diskOf);
+  for (const { target } of disks)
+    if (!drives.some((drive) => drive.target === target && ['disk', 'lun'].includes(drive.device)))
+      fail(`${origin} lacks the disk ${target}, which is in the backup. ${REMEDY}`);
+  if (disks.length === 0) fail(`${backup.source} has no disk. Define its domain.xml with virsh define, and run: picket guest add ${guest}`);
+  return domain;
+}
+
+function sourcesOf({ clock }: Cluster, backup: Backup): readonly SourceDisk[] {
+  return backup.manifest.disks.map((disk) => ({
+    target: disk.target,
+    size: disk.virtualSize,
+    fill: (path) => [
+      {
+        text: `Copy disk ${disk.target} of ${backup.source} to ${path}, and verify its checksum`,
+        run: (report) => backup.copyDisk(disk, path, { onProgress: progressMeter(clock, report, disk.virtualSize) }),
+      },
+    ],
+  }));
+}
+
+/** The name of a TPM file is `tpm-` and its relative path, with an underscore for the slash. */
+async function firmwareOf(backup: Backup): Promise<FirmwareFiles> {
+  let nvram: Uint8Array | undefined;
+  const tpm = new Map<string, Uint8Array>();
+  for (const file of backup.manifest.files) {
+    if (file.role === 'nvram') nvram = await backup.readFile(file);
+    if (file.role !== 'tpm') continue;
+    const path = file.name.replace(/^tpm-/, '').replace(/^(tpm2|tpm1\.2)_/, '$1/');
+    if (!/^(tpm[\d.]+\/)?\w[\w.-]*$/.test(path)) fail(`${backup.source} has an invalid TPM file, ${file.name}`);
+    tpm.set(path, await backup.readFile(file));
+  }
+  return { nvram, tpm };
+}
+
+function requireReplaceable(
+  domain: XmlNode,
+  definitions: readonly (string | undefined)[],
+  isManaged: boolean,
+  isClone: boolean,
+): void {
+  const name = textAt(domain, 'name');
+  const uuids = definitions.flatMap((xml) => (xml === undefined ? [] : [parseDomain(xml)?.uuid]));
+  if (!isManaged && uuids.length === 0) return;
+  const remedy = `Choose another name with --as, or remove it with: picket guest remove ${name}`;
+  if (isClone) fail(`guest ${name} already exists. ${remedy}`);
+  if (uuids.some((uuid) => uuid !== textAt(domain, 'uuid')))
+    fail(`the present guest ${name} is not the one in the backup, because it has another UUID. ${remedy}`);
+  if (!isManaged) fail(`guest ${name} is defined in libvirt, but is not in cluster.xml. ${remedy}`);
+}
+
+/** Returns the names of the disks in a definition, or the paths of those that Picket does not know. */
+function keptDisks({ disks, local }: Inventory, definition: string): readonly string[] {
+  return diskImages(definition).map(
+    ({ source }) => disks.find((disk) => disk.pathsOn(local).includes(source))?.name ?? source,
+  );
+}

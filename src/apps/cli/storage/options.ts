@@ -1,0 +1,46 @@
+/** The arguments and options that the storage commands share. */
+import { resolve } from 'node:path';
+import { type Command, InvalidArgumentError } from 'commander';
+import { parseName, parseSize } from '#src/apps/storage/values.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import { subcommand } from '../subcommand.ts';
+import type { Access } from './access.ts';
+import type { Planner } from './run-plan.ts';
+
+/** `subject` replaces the first argument in the status. */
+export type Run = (command: Command, planner: Planner, access?: Access, subject?: string) => Promise<void>;
+
+function checked<T>(parse: (text: string) => T): (text: string) => T {
+  return (text) => {
+    try {
+      return parse(text);
+    } catch (error) {
+      throw new InvalidArgumentError(errorMessage(error));
+    }
+  };
+}
+
+export const newName: (text: string) => string = checked(parseName);
+export const size: (text: string) => number = checked(parseSize);
+export const file = (path: string): string => resolve(path);
+export const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
+export const each =
+  <T>(parse: (text: string) => T) =>
+  (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];
+export const LINK = 'heartbeat link that DRBD replicates over (default: the replication link)';
+
+export function planned(parent: Command, usage: string, summary: string, example: string): Command {
+  return subcommand(parent, usage, summary, example)
+    .option('--dry-run', 'show the plan, and change nothing')
+    .option('-y, --yes', 'do not ask for confirmation');
+}
+
+export function withPlacement(command: Command): Command {
+  return command
+    .option('--pool <name>', 'volume group or GFS2 mount point for the disk; see picket disk list')
+    .option(
+      '--domain <name>',
+      'failover domain; with more than two nodes, it selects the two that store a DRBD disk',
+    )
+    .option('--link <name>', LINK);
+}

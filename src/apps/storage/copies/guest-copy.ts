@@ -1,0 +1,193 @@
+/**
+ * Turns a definition, firmware state and the contents of disks into a managed guest, for `picket guest import` and
+ * `picket guest restore`.
+ *
+ * The definition and the firmware state change only while the guest is not in cluster.xml. Nothing can start it then, and
+ * the cluster discards the state that it has stored. The disks have a tag until the guest has started, which
+ * distinguishes the repetition of an interrupted command from a new one.
+ */
+import { guestsOf } from '#src/config/guests.ts';
+import { readTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
+import { withAbsentNodes } from '../absent-nodes.ts';
+import type { Placement } from '../disk-create.ts';
+import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '../guest-addition.ts';
+import { type GuestDisks, planDisks } from '../guest-disks.ts';
+import { type Inventory, nodesOfDomain } from '../inventory.ts';
+import { type Cluster, fail, type Node, namesOf } from '../node.ts';
+import { onEach, type Plan, type Step, settled } from '../plan.ts';
+import { rewritten, withDisks, withoutAttributes, withoutDisks } from './definition.ts';
+import { type FirmwareFiles, firmwarePathsOf, installFirmware, placedFiles, withOwnFirmware } from './firmware-files.ts';
+import type { Layout } from './layout.ts';
+
+export interface GuestCopy {
+  readonly verb: 'import' | 'restore';
+  /** It has its final name and UUID, and the old sources of the disks in `layout`. */
+  readonly domain: XmlNode;
+  readonly layout: Layout;
+  readonly firmware: FirmwareFiles;
+  readonly settings: GuestSettings & Placement;
+  /** The directory, on each node, for the definition and the firmware state that are replaced. */
+  readonly archive: string;
+  /** Follows the error if a node could not run the guest. */
+  readonly remedy: string;
+  readonly beforeCopy?: readonly Step[];
+  /** The guest must be stopped and out of cluster.xml after these steps. */
+  readonly afterCopy?: readonly Step[];
+  readonly service?: ExistingService | undefined;
+  readonly warnings: readonly string[];
+  /** Further lines of the result. */
+  readonly notes: readonly string[];
+}
+
+/** Replaces the checks and the addition of a new guest. */
+export interface ExistingService {
+  readonly id: string;
+  check(definition: string, disks: GuestDisks): Promise<readonly string[]>;
+  add(disks: GuestDisks): Promise<void>;
+}
+
+export function savedDefinition(archive: string): string {
+  return `${archive}/definition.xml`;
+}
+
+export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Promise<Plan> {
+  const { verb, layout, settings, service } = copy;
+  const name = textAt(copy.domain, 'name');
+  const nodes = nodesOfDomain(inventory, settings.domain);
+  if (!nodes.includes(inventory.local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  const domain = withoutConflicts(inventory, copy.domain);
+  const isDefined = layout.finished.length > 0;
+  const managed = guestsOf(inventory.config).get(name)?.service;
+  const disks = await planDisks(inventory, nodes, layout.disks, settings, isDefined);
+  const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
+  const ending: readonly Step[] = [
+    addition.start,
+    { text: `Mark the ${verb} as complete`, run: () => disks.setTag(layout.startingTag, false) },
+  ];
+  if (isDefined && managed !== undefined) {
+    const note = `This run only finished an interrupted ${verb}, and did not change the guest's disks.`;
+    const plan = { steps: ending, result: () => addition.result([note, ...copy.notes]) };
+    return withAbsentNodes(inventory, settings.domain, `the guest ${name}`, plan);
+  }
+
+  const targets = layout.disks.map(({ target }) => target);
+  // Console passwords must not pass through the daemon.
+  const checked = renderTree(
+    rewritten(withoutDisks(domain, targets), ['devices', 'graphics'], (graphics) =>
+      withoutAttributes(graphics, (attribute) => attribute.startsWith('passwd')),
+    ),
+  );
+  const findings = await (service?.check(checked, disks) ?? addition.check(checked, verb, copy.remedy));
+  const files = placedFiles(domain, copy.firmware);
+  const hasFirmware = Object.values(firmwarePathsOf(domain)).some((path) => path !== undefined);
+  const steps: Step[] = [
+    ...(copy.beforeCopy ?? []),
+    ...disks.steps,
+    ...(copy.afterCopy ?? []),
+    {
+      text: `Verify that ${name} is stopped, and remove any previous definition`,
+      commits: true,
+      async run() {
+        await requireStillAbsent(inventory);
+        await requireStopped(inventory.nodes, name);
+        const outdated = inventory.nodes.filter(({ id }) => !layout.finished.some(({ node }) => node.id === id));
+        // Saved memory would not match the new disks.
+        await withdrawGuest(outdated, name, '--managed-save');
+      },
+    },
+    ...onEach(hasFirmware ? inventory.nodes : [], 'Install the UEFI variables and the TPM state', (node) =>
+      installFirmware(node, domain, files, copy.archive),
+    ),
+    {
+      text: `Define the guest ${name} with the new disks`,
+      run() {
+        const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
+        return define(inventory.local, nodes, withDisks(domain, paths), copy.archive);
+      },
+    },
+    {
+      text: `Add ${name} to cluster.xml as ${addition.id}`,
+      async run() {
+        await requireStillAbsent(inventory);
+        await disks.setTag(layout.startingTag, true);
+        await disks.release();
+        await (service?.add(disks) ?? addition.add());
+      },
+    },
+    ...ending,
+  ];
+  return withAbsentNodes(inventory, settings.domain, `the guest ${name}`, {
+    steps,
+    warnings: [...copy.warnings, ...missingState(domain, copy.firmware), ...findings],
+    result: () => addition.result(copy.notes),
+  });
+}
+
+/** A guest that has been renamed keeps its UUID and its NVRAM file. */
+function withoutConflicts({ guests }: Inventory, given: XmlNode): XmlNode {
+  const [name, uuid] = [textAt(given, 'name'), textAt(given, 'uuid')];
+  const others = guests.flatMap((guest) => (guest.name === name ? [] : (readTree(guest.xml) ?? [])));
+  const twin = others.find((other) => textAt(other, 'uuid') === uuid);
+  if (twin !== undefined)
+    fail(
+      `the guest ${textAt(twin, 'name')} has the same UUID as ${name} (${uuid}). Remove that guest first, or use a new identity`,
+    );
+  const userOf = (path: string | undefined): XmlNode | undefined =>
+    others.find((other) => path !== undefined && firmwarePathsOf(other).nvram === path);
+  const domain = withOwnFirmware(given, (path) => userOf(path) === undefined);
+  const { nvram } = firmwarePathsOf(domain);
+  const user = userOf(nvram);
+  if (user !== undefined)
+    fail(
+      `the guest ${textAt(user, 'name')} keeps its UEFI variables in ${nvram}, which ${name} requires. Give that guest another <nvram> file first`,
+    );
+  return domain;
+}
+
+function missingState(domain: XmlNode, files: FirmwareFiles): readonly string[] {
+  const { nvram, tpm } = firmwarePathsOf(domain);
+  return [
+    ...(nvram !== undefined && files.nvram === undefined
+      ? ['No UEFI variables were found, so the guest starts with the default boot entries.']
+      : []),
+    ...(tpm !== undefined && files.tpm.size === 0
+      ? ['No TPM state was found, so the guest gets a new TPM. An encrypted disk may require its recovery key.']
+      : []),
+  ];
+}
+
+/** A node that has returned since the plan was made may still have the guest's previous definition and firmware state. */
+export async function requireStillAbsent({ absent = [], client }: Cluster): Promise<void> {
+  if (absent.length === 0) return;
+  const { nodes } = await client.status();
+  const returned = absent.filter(({ name }) => nodes.some((one) => one.name === name && one.standing === 'member'));
+  if (returned.length > 0)
+    fail(`${namesOf(returned)} has rejoined, and must be included. The disks that have been copied are kept`);
+}
+
+export async function requireStopped(nodes: readonly Node[], name: string): Promise<void> {
+  for (const node of nodes)
+    if ((await node.runIfInstalled(['virsh', 'list', '--name']))?.split('\n').includes(name))
+      fail(`${name} is running on ${node.name}. Shut it down first`);
+}
+
+/** Undefines a stopped guest everywhere. libvirt would let a guest that has just been started keep running. */
+export async function withdrawGuest(nodes: readonly Node[], name: string, ...options: readonly string[]): Promise<void> {
+  await requireStopped(nodes, name);
+  await settled(nodes.map((node) => undefineGuest(node, name, ...options)));
+  await requireStopped(nodes, name);
+}
+
+export function definitionWithPasswords(node: Node, name: string): Promise<string> {
+  return node.run(['virsh', 'dumpxml', '--inactive', '--security-info', '--domain', name]);
+}
+
+/** picketd copies a definition without its console passwords, which would leave the console open on the other nodes. */
+async function define(local: Node, nodes: readonly Node[], domain: XmlNode, archive: string): Promise<void> {
+  const text = withPasswordsOf((await local.text(savedDefinition(archive))) ?? '', renderTree(domain));
+  await defineGuest(local, text);
+  if (!text.includes(' passwd=')) return;
+  const completed = await definitionWithPasswords(local, textAt(domain, 'name'));
+  await settled(nodes.filter(({ id }) => id !== local.id).map((node) => defineGuest(node, completed)));
+}

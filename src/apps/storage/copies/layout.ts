@@ -1,0 +1,90 @@
+/** Names the new disks of a guest that is copied. Their tags show how far an interrupted command has come. */
+import { type Disk, isIncomplete, type NewDisk, OWNED, STARTING } from '../designs/design.ts';
+import { SINGLE } from '../designs/single-copy.ts';
+import { digestOf, diskName, reservationOf, type Wanted } from '../guest-disks.ts';
+import { attachmentsOf, type Inventory } from '../inventory.ts';
+import type { Guest } from '../tools/libvirt.ts';
+import { MIB, parseName } from '../values.ts';
+
+export interface SourceDisk {
+  /** The name of the disk in the definition, such as `vda`. */
+  readonly target: string;
+  /** The size that the guest sees. */
+  readonly size: number;
+  readonly fill: NewDisk['fill'];
+}
+
+export interface Layout {
+  /** The name of the first disk, from which the others are derived. */
+  readonly base: string;
+  readonly disks: readonly (Wanted & Pick<SourceDisk, 'target'>)[];
+  /** The guest may have written to a disk with this tag, so the disk is never used as a fresh copy. */
+  readonly startingTag: string;
+  /** The definitions in which an interrupted command has already put these disks. */
+  readonly finished: readonly Guest[];
+}
+
+/** Disks may have been deleted since an interrupted command chose its names. */
+const SPARE_ROUNDS = 100;
+
+/** `identity` distinguishes the content from that of other commands. */
+export function layoutOf(
+  inventory: Inventory,
+  guest: string,
+  identity: readonly unknown[],
+  sources: readonly SourceDisk[],
+): Layout {
+  const tags = sources.map(({ target }) => reservationOf([guest, identity, target]));
+  const startingTag = `${STARTING}${digestOf([guest, identity])}`;
+  const namesOf = (base: string): readonly string[] => sources.map((_, index) => diskName(base, index));
+  const disksOf = (base: string): readonly Disk[] => inventory.disks.filter(({ name }) => namesOf(base).includes(name));
+  const isReserved = (disk: Disk): boolean => disk.tags.flat().some((tag) => tags.includes(tag));
+  const isStarting = (disk: Disk): boolean => disk.tags.flat().includes(startingTag);
+  const finishedWith = (base: string): readonly Guest[] =>
+    inventory.guests.filter(
+      (defined) =>
+        defined.name === guest &&
+        sources.every(({ target }, index) =>
+          disksOf(base).some(
+            (disk) => disk.name === diskName(base, index) && attachmentsOf(defined, disk).some((one) => one.target === target),
+          ),
+        ),
+    );
+  // A disk whose second copy is on an absent node can be neither replaced nor used.
+  const isUsable = (disk: Disk): boolean =>
+    (isIncomplete(disk) || (isReserved(disk) && !isStarting(disk))) &&
+    ((inventory.absent ?? []).length === 0 || disk.design !== 'drbd' || disk.tags.flat().includes(SINGLE));
+  // The volumes that a guest is imported from often have its name.
+  const foreign = inventory.nodes.flatMap(({ volumes }) => volumes.filter((one) => !one.tags.includes(OWNED)));
+  const isFree = (base: string): boolean =>
+    disksOf(base).every(isUsable) && !foreign.some(({ name }) => namesOf(base).includes(name));
+
+  const stem = stemOf(guest);
+  const bases = Array.from({ length: inventory.disks.length + foreign.length + SPARE_ROUNDS }, (_, index) =>
+    index === 0 ? stem : `${stem}-r${index + 1}`,
+  );
+  const begun = bases.filter((one) => disksOf(one).some((disk) => isReserved(disk) || isStarting(disk)));
+  const resumed = begun.find((one) => finishedWith(one).length > 0);
+  const base = resumed ?? begun.find(isFree) ?? bases.find(isFree) ?? stem;
+  return {
+    base,
+    startingTag,
+    disks: sources.map(({ target, size, fill }, index) => ({
+      target,
+      name: diskName(base, index),
+      size: Math.ceil(size / MIB) * MIB,
+      tag: tags[index] ?? '',
+      content: async () => fill,
+    })),
+    finished: resumed === undefined ? [] : finishedWith(base),
+  };
+}
+
+/** libvirt allows more names than LVM and DRBD. */
+function stemOf(guest: string): string {
+  try {
+    return parseName(guest);
+  } catch {
+    return `vm-${guest.replaceAll(/[^A-Za-z\d.]/g, '-').slice(0, 40)}`;
+  }
+}

@@ -1,0 +1,245 @@
+/** `picket guest restore` as a rollback, a clone and a recovery. crashes.test.ts interrupts it. */
+import { describe, expect, test } from 'vitest';
+import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { guestUuid } from '#test/lab/guest/guest.ts';
+import { diskInit, diskRemove, guestRemove, pendingRebuild } from './commands.ts';
+import { type Contents, diskElement, domainXml, firmwareOn, GENID, guestRestore, MAC, withFirmware, withOriginal } from './copies.ts';
+import { configOf } from './model/daemon.ts';
+import { run } from './model/run.ts';
+import { GIB, putFile, type World } from './model/state.ts';
+import { bareWorld, contentsOf, copiesOf, DESIGNS, peerAway, peerReturns, populatedWorld, stateOf, succeed } from './worlds.ts';
+
+const MEDIA = '/var/lib/libvirt/images/picket/web';
+const RESTORED = ['restored nvram', 'restored tpm'];
+const COPIES = ['copy of vda.qcow2', 'copy of vda.qcow2'];
+const TWO = { targets: ['vda', 'vdb'] };
+
+const definitionOf = ({ hosts }: World, name = 'web'): string => hosts[0].definitions.get(name) ?? '';
+const sourcesOf = (world: World, name = 'web') => parseDomain(definitionOf(world, name))?.disks.map(({ source }) => source);
+const cdrom = (path: string): string =>
+  `<disk type='file' device='cdrom'><source file='${path}'/><target dev='sdb' bus='sata'/><readonly/></disk>`;
+
+async function newCluster(): Promise<World> {
+  const world = bareWorld();
+  await succeed(world, diskInit('drbd'));
+  return world;
+}
+
+/** Returns the number of changes before the first one that matches. */
+async function changesBefore(world: World, pattern: RegExp, command = guestRestore()): Promise<number> {
+  return (await succeed(structuredClone(world), command)).changes.findIndex((change) => pattern.test(change));
+}
+
+describe('a rollback', () => {
+  test.each(DESIGNS)('keeps and names the present disks, and replaces the firmware state on all nodes (%s)', async (design) => {
+    const world = await populatedWorld(design);
+    withFirmware(world);
+    const previous = definitionOf(world);
+    const { message, changes } = await succeed(world, guestRestore({}, TWO));
+    expect(message).toContain('Its previous disks are kept: web.');
+    expect(changes.indexOf('node1: picket disable')).toBeGreaterThan(changes.findLastIndex((one) => one.includes('convert')));
+    for (const host of world.hosts) {
+      expect(firmwareOn(host, 'web')).toEqual(RESTORED);
+      const saved = ['definition.xml', 'web_VARS.fd', 'tpm2-00.permall'].map((name) => host.files.get(`${MEDIA}/before-web-r2/${name}`));
+      expect(saved).toMatchObject([previous, 'present', 'present'].map((content) => ({ content, mode: 0o600 })));
+    }
+    expect(definitionOf(world)).toMatch(new RegExp(`${guestUuid('web')}.*<genid>(?!${GENID}).*${MAC}`, 's'));
+    expect(contentsOf(world, 'web')[0]).toBe('data of web');
+    await succeed(world, diskRemove('web'));
+  });
+
+  test('keeps the present settings, the dependent services and the console password', async () => {
+    const world = await populatedWorld();
+    world.clusterXml = world.clusterXml
+      .replace('<service name="db"', '<service name="db" depend="service:web"')
+      .replace('<service name="web"', '<service name="web" priority="7"')
+      .replace('<vm name="web"', '<vm name="web" migrate_options="--verbose"');
+    const before = world.clusterXml;
+    world.hosts[1].definitions.set('web', definitionOf(world).replace('</devices>', "<graphics type='vnc' passwd='secret'/></devices>"));
+    const contents = { devices: "<graphics type='vnc'/>", service: { attributes: { priority: '1' } } };
+    const { warnings } = await succeed(world, guestRestore({}, contents));
+    const normalized = (text: string): string => text.replace(/config_version="\d+"/, '').replaceAll('web-r2', 'web');
+    expect(normalized(world.clusterXml)).toBe(normalized(before));
+    expect(warnings).toContainEqual(expect.stringMatching(/depend on service:web.*service:db/));
+    for (const { definitions } of world.hosts) expect(definitions.get('web')).toContain("passwd='secret'");
+  });
+
+  test('to the same backup can be done again', async () => {
+    const world = await populatedWorld();
+    await succeed(world, guestRestore());
+    for (const copy of copiesOf(world, 'web-r2')) copy.content = 'failed upgrade';
+    expect((await succeed(world, guestRestore())).message).toContain('kept: web-r2.');
+    expect(contentsOf(world, 'web-r3')).toEqual(COPIES);
+    expect(guestsOf(configOf(world.clusterXml)).get('web')?.drbd).toEqual(['web-r3']);
+  });
+
+  test('never reuses a copy on which the guest has run', async () => {
+    const world = await populatedWorld();
+    await run(world, guestRestore(), { crashAfter: (await changesBefore(world, /picket enable/)) + 1 });
+    for (const copy of copiesOf(world, 'web-r2')) copy.content = 'later writes';
+    await succeed(world, guestRemove('web'));
+    await succeed(world, guestRestore());
+    expect(guestsOf(configOf(world.clusterXml)).get('web')?.drbd).toEqual(['web-r3']);
+  });
+
+  test('names the present disks after an interruption too', async () => {
+    const world = await populatedWorld();
+    await run(world, guestRestore(), { crashAfter: await changesBefore(world, /virsh define/) });
+    const { message, changes } = await succeed(world, guestRestore());
+    expect(message).toContain('kept: web.');
+    expect(changes.join()).not.toContain('convert');
+  });
+
+  test('from a damaged backup leaves the guest running', async () => {
+    const world = await populatedWorld();
+    const { clusterXml } = world;
+    const { message, changes } = await run(world, guestRestore({}, { ...TWO, damaged: 'vdb' }));
+    expect(message).toContain('vdb.qcow2 is damaged');
+    expect([world.clusterXml, contentsOf(world, 'web-r2-disk2')]).toEqual([clusterXml, []]);
+    expect(changes.join()).not.toMatch(/disable|undefine/);
+  });
+
+  test('stops before the shutdown if the absent node returns, and includes it when it is repeated', async () => {
+    const world = await populatedWorld();
+    withFirmware(world);
+    peerAway(world);
+    const observe = (): void => {
+      if (world.away !== undefined && contentsOf(world, 'web-r2')[0] === COPIES[0]) peerReturns(world);
+    };
+    expect((await run(world, guestRestore(), { observe })).message).toContain('node2 has rejoined');
+    expect(world.hosts[0].running.has('web')).toBe(true);
+    await succeed(world, pendingRebuild());
+    await succeed(world, guestRestore());
+    expect([firmwareOn(world.hosts[1], 'web'), contentsOf(world, 'web-r2')]).toEqual([RESTORED, COPIES]);
+  });
+
+  test('that the loss of the peer has interrupted continues on other disks', async () => {
+    const world = await populatedWorld();
+    await run(world, guestRestore(), { crashAfter: await changesBefore(world, /convert/) });
+    peerAway(world);
+    await succeed(world, guestRestore());
+    expect(contentsOf(world, 'web-r3')).toEqual(COPIES.slice(1));
+  });
+});
+
+test('a clone has its own identity and no network, and leaves the original alone', async () => {
+  const world = await populatedWorld();
+  withFirmware(world);
+  const contents: Contents = {
+    devices: `${cdrom(`${MEDIA}/cloud-init.iso`)}<graphics type='vnc' port='5901' autoport='no'/>`,
+    edit: (text) => text.replace('<os>', `<sysinfo type='smbios'><system><entry name='uuid'>${guestUuid('web')}</entry></system></sysinfo><os>`),
+    service: { attributes: { alive: 'ping:192.0.2.9', priority: '3' } },
+  };
+  const { message } = await succeed(world, guestRestore({ as: 'copy' }, contents));
+  const xml = definitionOf(world, 'copy');
+  for (const old of [guestUuid('web'), GENID, MAC, 'web_VARS', 'cloud-init', '5901']) expect(xml).not.toContain(old);
+  expect(xml).toMatch(/<mac address='52:54:00(:\w\w){3}'.*<link state='down'/);
+  expect(message).toContain('Its network is disconnected');
+  for (const host of world.hosts)
+    expect([firmwareOn(host, 'copy', parseDomain(xml)?.uuid), firmwareOn(host, 'web')]).toEqual([RESTORED, ['present', 'present']]);
+  expect(world.clusterXml).toContain('<service name="copy" priority="3">');
+  expect(world.clusterXml).not.toContain('alive');
+  await succeed(world, guestRestore({ as: 'other', connect: true }));
+  expect(definitionOf(world, 'other')).not.toContain('<link');
+  expect([...world.hosts[0].running.keys()]).toEqual(['db', 'web', 'copy', 'other']);
+});
+
+describe('a recovery', () => {
+  test.each([GIB + 512, 2052 * 2 ** 20])('gives the guest at least its %i bytes', async (size) => {
+    const world = await newCluster();
+    await succeed(world, guestRestore({}, { size }));
+    expect(world.hosts[0].running.get('web')).toBeGreaterThanOrEqual(size);
+  });
+
+  test.each([
+    [{ domain: 'left', attributes: {} }, 'domain'],
+    [{ attributes: { depend: 'service:db' } }, 'depend'],
+    [{ attributes: { needs: 'uplink' } }, 'needs'],
+  ])('with the setting %j has a remedy', async (service, name) => {
+    const world = await newCluster();
+    expect(await run(world, guestRestore({}, { service }))).toMatchObject({
+      message: expect.stringMatching(new RegExp(`--set ${name}=( |$)`)),
+      changes: [],
+    });
+    await succeed(world, guestRestore({ attributes: { [name]: '' } }, { service }));
+  });
+
+  test('leaves out a missing CD, a definition file, and every disk that is not in the backup', async () => {
+    const world = await newCluster();
+    putFile(world.hosts[0].files, '/srv/tools.iso', 'CD');
+    const contents: Contents = {
+      devices: cdrom('/srv/tools.iso') + diskElement('vdc', '/dev/sda'),
+      edit: (text) => text.replace("<target dev='vda'", "<mirror file='/old'/><backingStore><source file='/old'/></backingStore>$&"),
+      service: { attributes: { xmlfile: '/etc/web.xml' } },
+    };
+    const { warnings } = await succeed(world, guestRestore({}, contents));
+    expect(warnings?.join('\n')).toMatch(/xmlfile.*does not exist on node2.*picket guest cdrom web.*vdc is omitted/s);
+    expect(sourcesOf(world)).toEqual(['/dev/drbd0', '']);
+    expect(definitionOf(world) + world.clusterXml).not.toMatch(/\/old|xmlfile/);
+  });
+
+  test('writes the firmware state only to the paths of the guest', async () => {
+    const world = await newCluster();
+    const edit = (text: string): string =>
+      text
+        .replace(/<nvram>.*<\/nvram>/, '<nvram>/etc/passwd</nvram>')
+        .replace("version='2.0'/>", "version='2.0'><source type='dir' path='/etc'/></backend>");
+    await succeed(world, guestRestore({}, { edit }));
+    expect(definitionOf(world)).not.toContain('/etc');
+    expect(firmwareOn(world.hosts[1], 'web')).toEqual(RESTORED);
+  });
+
+  test.each<[string, Contents]>([
+    ['/var/log/web', { devices: "<serial type='file'><source path='/var/log/web'/></serial>" }],
+    ['srv', { devices: "<filesystem><source dir='srv'/></filesystem>" }],
+    ['0x3', { devices: "<hostdev type='pci'><source><address bus='0x3'/></source></hostdev>" }],
+    ['/etc/drbd.d/global_common.conf', { devices: cdrom('/etc/drbd.d/global_common.conf') }],
+    ['/tmp/qemu', { edit: (text) => text.replace('/usr/bin/qemu-system-x86_64', '/tmp/qemu') }],
+    ['OVMF_CODE', { edit: (text) => text.replace("readonly='yes'", "readonly='no'") }],
+    ['-drive', { edit: (text) => text.replace('<os>', "<q:commandline><q:arg value='-drive'/></q:commandline><os>") }],
+    ['/root/check', { service: { attributes: { status_program: '/root/check' } } }],
+  ])('requires consent for the access to %s', async (text, contents) => {
+    const world = await newCluster();
+    const { message, changes } = await run(world, guestRestore({}, contents));
+    expect([message.includes(text), message.includes('--allow-host-access'), changes], message).toEqual([true, true, []]);
+    expect((await succeed(world, guestRestore({ allowHostAccess: true }, contents))).warnings?.join()).toContain(text);
+    // The present guest already has that access.
+    await succeed(world, guestRestore({}, contents));
+  });
+
+  test('accepts an edited definition', async () => {
+    const world = await newCluster();
+    const huge = { edit: (text: string) => text.replace('>1024<', '>99999999<') };
+    expect((await run(world, guestRestore({}, huge))).message).toMatch(/not enough memory\n.*--definition/);
+    putFile(world.hosts[0].files, '/root/web.xml', domainXml('web', diskElement('vda', '/dev/sda')).replace('br0', 'br1'));
+    await succeed(world, guestRestore({ definition: '/root/web.xml' }, huge));
+    expect([definitionOf(world).includes('br1'), sourcesOf(world)]).toEqual([true, ['/dev/drbd0']]);
+  });
+});
+
+const setUuid = (name: string, uuid: string) => (world: World) => {
+  for (const { definitions } of world.hosts) definitions.set(name, definitionOf(world, name).replace(guestUuid(name), uuid));
+};
+const editConfig = (from: string, to: string) => (world: World) => {
+  world.clusterXml = world.clusterXml.replace(from, to);
+};
+
+test.each<[string, RestoreRequest, Contents, ((world: World) => void)?]>([
+  ['guest db already exists', { as: 'db' }, {}],
+  ['it has another UUID', {}, {}, setUuid('web', guestUuid('other'))],
+  ['the guest db has the same UUID as gone', {}, { guest: 'gone' }, setUuid('db', guestUuid('gone'))],
+  ['is not in cluster.xml', {}, { guest: 'old' }, (world) => withOriginal(world)],
+  ['keeps its settings', { attributes: { priority: '1' } }, {}],
+  ['more than one guest', {}, {}, editConfig('<vm name="web"/>', '<vm name="web"/><vm name="second"/>')],
+  ['lacks the disk vda', {}, { edit: (text) => text.replace("'vda'", "'vdz'") }],
+  ['must have the name web', {}, { edit: (text) => text.replace('>web<', '>db<') }],
+  ['is not a libvirt definition: line 1', {}, { edit: (text) => text.slice(0, 50) }],
+])('refused: %s', async (message, request, contents, prepare) => {
+  const world = await populatedWorld();
+  prepare?.(world);
+  const before = stateOf(world);
+  expect((await run(world, guestRestore(request, contents))).message).toContain(message);
+  expect(stateOf(world)).toEqual(before);
+});
