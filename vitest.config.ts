@@ -21,7 +21,7 @@ const PROGRAMS = [
   'test/{packages,run}.test.ts',
   'test/preflight/guests/newer-images.test.ts',
   'test/resources/node/{local-services,local-strays}.test.ts',
-  'test/storage/{images,sector-sizes}.test.ts',
+  'test/storage/{images,import-disks,sector-sizes}.test.ts',
   'test/web/program.test.ts',
 ];
 /** Real daemons that need root or a Debian package. */

@@ -35,6 +35,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'alerts/ntfy',
   'backup/freeze',
   'backup/timer',
+  'backup/restore',
   'blackout',
   'create/command',
   'create/hardware',

@@ -106,23 +106,42 @@ export async function initCluster(lab: VmLab, options = ''): Promise<void> {
   await together(lab);
 }
 
-/** Resets n2 to a new installation whose data disk contains garbage, and lets it join the cluster again. */
-export async function reinstall(lab: VmLab): Promise<void> {
-  const bootId = await lab.reach('n2');
+/** Resets a host to a new installation whose data disk contains garbage, and powers it off. */
+async function wipe(lab: VmLab, node: string): Promise<void> {
   await shell(
     lab,
-    'n2',
+    node,
     `systemctl stop picket; drbdadm down all; cd /disk; : >lvmlocal.conf; echo 'global { usage-count no; }' >drbd.d/global_common.conf
      rm -rf picket/* picket.conf/* drbd/* drbd.d/*.res .ssh/* /etc/libvirt/qemu/*.xml /var/lib/libvirt/images/*; sync`,
   );
-  await lab.powerOff('n2');
-  await writeFile(`${lab.directory}/nodes/n2/drbd0`, Buffer.alloc(DISK_MIB << 20, 0x5a));
-  await lab.powerOn('n2');
-  await lab.reach('n2', bootId);
-  await shell(lab, 'n2', 'virsh domcapabilities');
+  await lab.powerOff(node);
+  await writeFile(`${lab.directory}/nodes/${node}/drbd0`, Buffer.alloc(DISK_MIB << 20, 0x5a));
+}
+
+async function bootAgain(lab: VmLab, node: string, bootId: string): Promise<void> {
+  await lab.powerOn(node);
+  await lab.reach(node, bootId);
+  await shell(lab, node, 'virsh domcapabilities');
+}
+
+/** Wipes n2, and lets it join the cluster again. */
+export async function reinstall(lab: VmLab): Promise<void> {
+  const bootId = await lab.reach('n2');
+  await wipe(lab, 'n2');
+  await bootAgain(lab, 'n2', bootId);
   // The command reports the missing DRBD resources as errors.
   await asOperator(lab, 'picket init --start --yes || true');
   await together(lab);
+}
+
+/** Returns both hosts to the state after `createBareHosts`. Only the shared directory remains. */
+export async function wipeHosts(lab: VmLab): Promise<void> {
+  const bootIds = await Promise.all(lab.nodes.map((node) => lab.reach(node)));
+  for (const node of lab.nodes) await wipe(lab, node);
+  await Promise.all(lab.nodes.map((node, index) => bootAgain(lab, node, bootIds[index] ?? '')));
+  const settings = `printf %s '${FILES['drbd.d/global_common.conf']}' >/disk/drbd.d/global_common.conf`;
+  await Promise.all(lab.nodes.map((node) => shell(lab, node, settings)));
+  await shell(lab, 'n1', 'ssh-keyscan -T 60 n2 >/root/.ssh/known_hosts');
 }
 
 /** The guest's power button requires the i440FX chipset, and its console is written to the shared directory. */
