@@ -145,3 +145,9 @@ test.each([
   const { findings } = await disksHere(ports, noVolumes, guest(disk), []);
   expect(findings.map(({ text }) => text)).toEqual(expected);
 });
+
+test('the remedy for a missing image that Picket copies to each node is a rebuild of this node', async () => {
+  const domain = guest(file('/var/lib/libvirt/images/picket/web/cloud-init.iso'));
+  const { findings } = await disksHere(host({}), noVolumes, domain, [], [], 'node2');
+  expect(findings.map(({ fix }) => fix)).toEqual(['copy it from a peer with: picket node rebuild node2']);
+});
