@@ -18,6 +18,7 @@ import {
   nodeRebuild,
   pendingRebuild,
 } from './commands.ts';
+import { diskElement, guestImport, withOriginal } from './copies.ts';
 import { reboot } from './model/daemon.ts';
 import { run } from './model/run.ts';
 import { GIB, type Host, putFile, type World } from './model/state.ts';
@@ -193,6 +194,27 @@ test('an incomplete disk that the absent node may share is not replaced', async 
   await succeed(world, diskCreate('another'));
   peerReturns(world);
   await succeed(world, diskCreate('new'));
+});
+
+test('a guest is imported from local disks', async () => {
+  const world = await alone();
+  withOriginal(world);
+  expect((await succeed(world, guestImport())).warnings).toContainEqual(expect.stringContaining('only one copy'));
+  peerReturns(world);
+  await succeed(world, pendingRebuild());
+  expect(contentsOf(world, 'old')).toEqual([COPY, COPY]);
+});
+
+test('a guest is not imported from storage that the absent node can use', async () => {
+  const world = await alone('gfs2');
+  putFile(world.sharedFiles, '/images/old.qcow2', textOf(world.hosts[0], IMAGE));
+  withOriginal(world, diskElement('vda', '/images/old.qcow2', 'qcow2'));
+  expect(await run(world, guestImport())).toMatchObject({
+    message: expect.stringContaining('cannot verify that /images/old.qcow2 is not in use on node2'),
+    changes: [],
+  });
+  peerReturns(world);
+  await succeed(world, guestImport());
 });
 
 test('a failed creation is rolled back', async () => {

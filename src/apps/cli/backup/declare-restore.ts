@@ -47,6 +47,6 @@ export function declareRestore(guest: Command, run: Run): void {
       const request = { ...options, attributes: guestAttributes(options) };
       const given = /\/|\.(xml|ova|ovf|vmx)$/i.test(source) ? file(source) : source;
       const { planGuestImport } = await import('#src/apps/storage/copies/guest-import.ts');
-      await run(command, (cluster) => planGuestImport(cluster, given, request));
+      await run(command, (cluster) => planGuestImport(cluster, given, request), 'change-degraded');
     });
 }

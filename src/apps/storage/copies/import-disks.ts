@@ -2,10 +2,12 @@
 import { find, type XmlNode } from '#src/config/xml/tree.ts';
 import { parseJson } from '#src/host/json.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
+import { SHARED } from '#src/libvirt/image-locks.ts';
 import { compareImage, convertImage } from '../images/convert.ts';
 import type { Inventory } from '../inventory.ts';
-import { fail, type Node } from '../node.ts';
+import { fail, fileSystemAt, type Node, namesOf } from '../node.ts';
 import { pathOf } from '../tools/libvirt.ts';
+import { groupOn } from '../tools/lvm.ts';
 import type { SourceDisk } from './layout.ts';
 
 export interface OriginalDisk extends SourceDisk {
@@ -56,6 +58,7 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
       );
   }
   requireIdle(inventory, target, chain);
+  await requireUnshared(inventory, target, chain[0] ?? source);
   const backing = chain.length > 1 ? `, merged with ${chain.slice(1).join(', ')},` : '';
   const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
   return {
@@ -97,6 +100,19 @@ function requireIdle({ guests, local }: Inventory, target: string, chain: readon
   const open = local.volumes.find(({ isOpen, paths }) => isOpen && paths.includes(chain[0] ?? ''));
   if (open !== undefined)
     fail(`disk ${target}: the volume ${open.id} is open on ${local.name}. Unmount it, or stop the program that uses it`);
+}
+
+/** A node that has left, or has booted since its fence, may be running a guest that Picket does not manage (S1). */
+async function requireUnshared({ absent = [], local }: Inventory, target: string, path: string): Promise<void> {
+  if (absent.length === 0) return;
+  const volume = local.volumes.find(({ paths }) => paths.includes(path));
+  const isLocal = path.startsWith('/dev/')
+    ? volume !== undefined && groupOn(local, volume.group)?.isShared === false
+    : !SHARED.includes((await fileSystemAt(local, path)).type);
+  if (!isLocal)
+    fail(
+      `disk ${target}: cannot verify that ${path} is not in use on ${namesOf(absent)}. Run this command again when all nodes are online`,
+    );
 }
 
 /** Returns a text that changes with every write to one of the image files. A block device has no such time. */
