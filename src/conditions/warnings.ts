@@ -340,7 +340,8 @@ export const WARNINGS = {
   },
   'drbd.copy-unusable': {
     area: 'storage',
-    meaning: "A node's copy of a DRBD resource is missing, has no disk, is disconnected, or is being resynced.",
+    meaning:
+      "A node's copy of a DRBD resource is missing, has no disk, is disconnected, or is being resynced.",
     render({
       service,
       node,

@@ -36,7 +36,8 @@ export function drbdPrograms(
           return;
         }
         run.after(dice.between(10, 60), () => {
-          if (device === undefined || !world.side(device, node).isDefined) run.exit(1, '', 'not defined in your config (for this host).');
+          if (device === undefined || !world.side(device, node).isDefined)
+            run.exit(1, '', 'not defined in your config (for this host).');
           else
             void drbdadm(world, node, device, run.command.args).then((refusal) => {
               run.exit(refusal?.code ?? 0, '', refusal?.message);

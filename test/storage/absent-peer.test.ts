@@ -98,7 +98,8 @@ describe.each(DESIGNS)('%s', (design) => {
     peerReturns(world);
     await succeed(world, pendingRebuild());
     expect(contentsOf(world, 'new')).toEqual(copies(COPY));
-    for (const name of ['new-disk2', 'data', 'extra']) expect(contentsOf(world, name)).toEqual(copies('zeros'));
+    for (const name of ['new-disk2', 'data', 'extra'])
+      expect(contentsOf(world, name)).toEqual(copies('zeros'));
     expect(mediaOf(peer)).toHaveLength(2);
     expect(mediaOf(peer)).toEqual(mediaOf(local));
     expect([...local.running.keys()]).toEqual(['db', 'web', 'new']);
@@ -199,7 +200,9 @@ test('an incomplete disk that the absent node may share is not replaced', async 
 test('a guest is imported from local disks', async () => {
   const world = await alone();
   withOriginal(world);
-  expect((await succeed(world, guestImport())).warnings).toContainEqual(expect.stringContaining('only one copy'));
+  expect((await succeed(world, guestImport())).warnings).toContainEqual(
+    expect.stringContaining('only one copy'),
+  );
   peerReturns(world);
   await succeed(world, pendingRebuild());
   expect(contentsOf(world, 'old')).toEqual([COPY, COPY]);
@@ -261,16 +264,19 @@ describe('the returning node has', () => {
     return world;
   }
 
-  test.each(['disk', 'leftover'] as const)('another %s of the same name, which is set aside', async (kind) => {
-    const world = await withOtherDisk(kind);
-    const commands = /run there: (.*)$/.exec(await refusal(world))?.[1]?.split('; ') ?? [];
-    await succeed(world, async ({ nodes }) => ({
-      steps: commands.map((text) => ({ text, run: async () => nodes[1]?.run(text.split(' ')) })),
-      result: success(''),
-    }));
-    await succeed(world, pendingRebuild());
-    expect([contentsOf(world, 'new'), contentsOf(world, 'new.old')]).toEqual([[COPY, COPY], ['zeros']]);
-  });
+  test.each(['disk', 'leftover'] as const)(
+    'another %s of the same name, which is set aside',
+    async (kind) => {
+      const world = await withOtherDisk(kind);
+      const commands = /run there: (.*)$/.exec(await refusal(world))?.[1]?.split('; ') ?? [];
+      await succeed(world, async ({ nodes }) => ({
+        steps: commands.map((text) => ({ text, run: async () => nodes[1]?.run(text.split(' ')) })),
+        result: success(''),
+      }));
+      await succeed(world, pendingRebuild());
+      expect([contentsOf(world, 'new'), contentsOf(world, 'new.old')]).toEqual([[COPY, COPY], ['zeros']]);
+    },
+  );
 
   test('a leftover of the same name, which does not get the new disk replaced', async () => {
     const world = await alone();
@@ -287,7 +293,13 @@ describe('the returning node has', () => {
     putFile(peer.files, '/etc/drbd.d/old.res', textOf(local).replaceAll('new', 'old'));
     peerReturns(world);
     const [, path = ''] = /change its numbers in (\S+) there$/.exec(await refusal(world)) ?? [];
-    putFile(peer.files, path, textOf(peer, path).replace(/minor \d+/, 'minor 50').replaceAll(/:77\d\d/g, ':7850'));
+    putFile(
+      peer.files,
+      path,
+      textOf(peer, path)
+        .replace(/minor \d+/, 'minor 50')
+        .replaceAll(/:77\d\d/g, ':7850'),
+    );
     await succeed(world, pendingRebuild());
     expect(contentsOf(world, 'new')).toEqual([COPY, COPY]);
   });

@@ -19,7 +19,14 @@ import {
   nodeRebuild,
   pendingRebuild,
 } from './commands.ts';
-import { expectUnmixed, guestImport, guestRestore, hasFinishedRestore, withFirmware, withOriginal } from './copies.ts';
+import {
+  expectUnmixed,
+  guestImport,
+  guestRestore,
+  hasFinishedRestore,
+  withFirmware,
+  withOriginal,
+} from './copies.ts';
 import { reboot, reconcile } from './model/daemon.ts';
 import { replicate } from './model/replication.ts';
 import { run } from './model/run.ts';
@@ -270,7 +277,17 @@ function finalState(world: World, reboots: boolean): World {
 
 describe.each(CASES.map((one) => [one.name, one] as const))(
   '%s',
-  (_name, { design, prepare, command, destroys, contents, running = ['db', 'web'], isFinished, invariant, refusal }) => {
+  (_name, {
+    design,
+    prepare,
+    command,
+    destroys,
+    contents,
+    running = ['db', 'web'],
+    isFinished,
+    invariant,
+    refusal,
+  }) => {
     test.each([
       ['a crash', false],
       ['a crash and a reboot', true],

@@ -79,7 +79,11 @@ test('the returning peer receives a full copy while the disk is in use', async (
   const plan = await planNodeRebuild(cluster, 'n2', { pending: true, sshKeys: false });
   await execute(plan, log);
   expect(plan.result()).toMatchObject({ ok: true, rebuilt: ['data'] });
-  const state = await shell(lab, 'n1', `${inSync('data')}; drbdadm role data; lvs --noheadings -o lv_tags vg0`);
+  const state = await shell(
+    lab,
+    'n1',
+    `${inSync('data')}; drbdadm role data; lvs --noheadings -o lv_tags vg0`,
+  );
   expect(state.split(/\s+/)).toEqual(['Primary/Secondary', 'picket', '']);
   // The volume begins after 1 MiB of LVM's metadata.
   const expected = Buffer.concat([CONTENT, CONTENT.subarray(0, MIB)], 8 * MIB);

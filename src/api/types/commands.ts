@@ -301,7 +301,9 @@ export const drbdUseDataFields = {
   resource: drbdResource,
   node: shortText('Node whose copy of the data is to be used'),
   missingOn: optional(
-    shortText('For a new resource that is not in cluster.xml yet: the peer that has no copy and need not be off'),
+    shortText(
+      'For a new resource that is not in cluster.xml yet: the peer that has no copy and need not be off',
+    ),
   ),
   who: optional(operatorName, ''),
   dryRun: optional(flag('Only report the obstacles and the risk')),

@@ -123,7 +123,9 @@ export const guestAddFields = {
   ),
   dryRun: optional(flag('Only report what would change'), false),
   force: optional(flag('Add the guest even if a node cannot run it')),
-  without: optional(names('Nodes that will receive the disks later, and need not be able to run the guest yet')),
+  without: optional(
+    names('Nodes that will receive the disks later, and need not be able to run the guest yet'),
+  ),
   expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
   who: shortText('Name of the operator who adds the guest, for the record'),
 };
@@ -154,7 +156,9 @@ export type GuestFirmware = Infer<typeof GuestFirmware>;
 export const GuestFirmware = object({
   ok: flag(),
   message: text('Why the state cannot be read; empty if `ok`'),
-  state: optional(text('One line per file: its path, a tab, and its gzip data in base64. Absent if nothing is stored')),
+  state: optional(
+    text('One line per file: its path, a tab, and its gzip data in base64. Absent if nothing is stored'),
+  ),
 });
 
 export type GuestEditCommand = Fields<typeof guestEditFields>;

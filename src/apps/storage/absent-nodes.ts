@@ -6,9 +6,14 @@ import { type Cluster, type Node, namesOf } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 
 /** The absent nodes that a failover domain allows. */
-export function absentNodes({ absent = [], config }: Cluster, domain: string | undefined): readonly NodeConfig[] {
+export function absentNodes(
+  { absent = [], config }: Cluster,
+  domain: string | undefined,
+): readonly NodeConfig[] {
   const found = config.domains.find(({ name }) => name.toLowerCase() === domain?.toLowerCase());
-  return absent.filter(({ id }) => found?.restricted !== true || found.members.some(({ node }) => node === id));
+  return absent.filter(
+    ({ id }) => found?.restricted !== true || found.members.some(({ node }) => node === id),
+  );
 }
 
 /** The field with which `guests.add` accepts that these nodes cannot run the guest yet. */
@@ -21,7 +26,12 @@ export function rebuildCommand(node: string): string {
 }
 
 /** Adds the warning about the single copy, and the replication after each node's return. `subject` is like `the guest web0`. */
-export function withAbsentNodes(cluster: Cluster, domain: string | undefined, subject: string, plan: Plan): Plan {
+export function withAbsentNodes(
+  cluster: Cluster,
+  domain: string | undefined,
+  subject: string,
+  plan: Plan,
+): Plan {
   const absent = absentNodes(cluster, domain);
   if (absent.length === 0 || plan.steps.length === 0) return plan;
   const names = namesOf(absent);

@@ -143,7 +143,14 @@ async function planDisk(
       const nodes = inventory.nodes.filter(({ id }) => guest.nodes.some((node) => node.id === id));
       const chosen =
         creation.pool === undefined && pool !== undefined ? pool : choosePool(inventory, creation.pool);
-      return newDisk(inventory, chosen, { name, size, link, nodes, domain: guest.service.domain, tags: [tag] });
+      return newDisk(inventory, chosen, {
+        name,
+        size,
+        link,
+        nodes,
+        domain: guest.service.domain,
+        tags: [tag],
+      });
     }
     // A disk is slightly larger than requested, because volumes consist of whole extents.
     const isFinished =

@@ -37,7 +37,15 @@ export function planAddition(
   const { depend: storage, ...resources } = disks.service;
   const depend = [...new Set([...storage, ...(given?.['depend']?.match(/\S+/g) ?? [])])];
   const attributes = { ...given, ...(depend.length > 0 && { depend: depend.join(' ') }) };
-  const addition = { name, who, force, ...resources, attributes, ...withoutAbsent(cluster), ...(domain !== undefined && { domain }) };
+  const addition = {
+    name,
+    who,
+    force,
+    ...resources,
+    attributes,
+    ...withoutAbsent(cluster),
+    ...(domain !== undefined && { domain }),
+  };
   const id =
     service ?? `${addition.drbd.length > 0 || addition.volumes !== undefined ? 'service' : 'vm'}:${name}`;
   let owners: readonly string[] = [];
@@ -49,7 +57,9 @@ export function planAddition(
         dryRun: true,
         definition,
       });
-      const causes = [`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  ');
+      const causes = [`cannot ${verb} ${name}:`, ...(problems.length > 0 ? problems : [message])].join(
+        '\n  ',
+      );
       if (!ok) fail(remedy === undefined ? causes : `${causes}\n${remedy}`);
       const present = report?.nodes.filter(({ node }) => addition.without?.includes(node) !== true) ?? [];
       const findings = [...(report?.findings ?? []), ...present.flatMap((node) => node.findings)];

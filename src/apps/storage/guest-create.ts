@@ -103,7 +103,11 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     },
     addition.start,
   );
-  return withAbsentNodes(cluster, request.domain, `the guest ${name}`, { steps, warnings, result: addition.result });
+  return withAbsentNodes(cluster, request.domain, `the guest ${name}`, {
+    steps,
+    warnings,
+    result: addition.result,
+  });
 }
 
 export async function planGuestMedia(

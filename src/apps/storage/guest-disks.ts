@@ -179,7 +179,15 @@ async function planDisk(
   const { name, size, tag } = wanted;
   if (size !== undefined && isNew(inventory, wanted)) {
     const fill = await wanted.content?.();
-    return newDisk(inventory, choosePool(inventory, pool), { name, size, nodes, domain, link, fill, tags: [tag] });
+    return newDisk(inventory, choosePool(inventory, pool), {
+      name,
+      size,
+      nodes,
+      domain,
+      link,
+      fill,
+      tags: [tag],
+    });
   }
   const existing = requireDisk(inventory, name);
   if (size !== undefined && !hasTag(existing, tag))

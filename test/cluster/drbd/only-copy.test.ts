@@ -50,7 +50,12 @@ async function withoutNode1(absence: Absence, existed = false): Promise<World> {
     world.drbd.down(device, node);
     Object.assign(world.drbd.side(device, node), { isDefined: false, disk: 'Inconsistent', diverged: false });
   }
-  await play(world, absence === 'has left' ? { kind: 'leave', node: 1 } : { kind: 'fence', node: 2, target: 1, action: 'off' });
+  await play(
+    world,
+    absence === 'has left'
+      ? { kind: 'leave', node: 1 }
+      : { kind: 'fence', node: 2, target: 1, action: 'off' },
+  );
   expect(statusOf(world, 2).nodes[0]?.standing).toBe(absence === 'has left' ? 'left' : 'fenced');
   return world;
 }
@@ -58,7 +63,9 @@ async function withoutNode1(absence: Absence, existed = false): Promise<World> {
 const record = (world: World, more: Partial<DrbdUseDataCommand> = {}) =>
   asked(
     world,
-    world.host(2).daemon?.drbd.useData({ resource: 'r0', node: 'node2', who: 'root', missingOn: 'node1', ...more }),
+    world
+      .host(2)
+      .daemon?.drbd.useData({ resource: 'r0', node: 'node2', who: 'root', missingOn: 'node1', ...more }),
   );
 
 /** Leaves the device as `drbdadm primary --force` and `drbdadm secondary` do. */
@@ -90,7 +97,9 @@ async function rejoin(world: World, absence: Absence): Promise<void> {
 }
 
 const copyWarnings = (world: World, node: number) =>
-  (statusOf(world, node).conditions ?? []).filter((one) => hasCode(one, 'drbd.copy-unusable', 'drbd.split-brain'));
+  (statusOf(world, node).conditions ?? []).filter((one) =>
+    hasCode(one, 'drbd.copy-unusable', 'drbd.split-brain'),
+  );
 
 /** Does what `picket node rebuild node1` does. */
 async function rebuild(world: World): Promise<void> {

@@ -36,7 +36,12 @@ function depsWith(file: readonly string[]) {
 /** A dry run for a guest that runs on node1. */
 function add(
   command: Partial<GuestAddCommand>,
-  { on = ['node1'], findings = [] as readonly GuestFinding[], file = [] as readonly string[], nodes = [] as GuestReport['nodes'] } = {},
+  {
+    on = ['node1'],
+    findings = [] as readonly GuestFinding[],
+    file = [] as readonly string[],
+    nodes = [] as GuestReport['nodes'],
+  } = {},
 ) {
   const report: GuestReport = {
     name: 'web',
@@ -147,7 +152,10 @@ test('a guest can be planned on the only member', async () => {
   expect((await inspectAndAdd({ definition }, [], [1])).problems).toEqual([
     'node2: it is offline (see picket why node2)',
   ]);
-  expect(await inspectAndAdd({ definition, without: ['node2'] }, [], [1])).toMatchObject({ ok: true, problems: [] });
+  expect(await inspectAndAdd({ definition, without: ['node2'] }, [], [1])).toMatchObject({
+    ok: true,
+    problems: [],
+  });
 });
 
 test('a planned guest can be checked before libvirt has it, but cannot be added', async () => {

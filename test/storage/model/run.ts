@@ -115,7 +115,16 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
     .map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
   const local = nodes[0] ?? fail('there are no nodes');
   const client = createClient(world, (text) => admit(local.name, text));
-  const result = await planner({ config, nodes, absent, local, client, clock, random: createRandom(), who: 'root' })
+  const result = await planner({
+    config,
+    nodes,
+    absent,
+    local,
+    client,
+    clock,
+    random: createRandom(),
+    who: 'root',
+  })
     .then(async (plan) => {
       await execute(plan, (line) => output.push(line));
       return { ...plan.result(), destroys: plan.destroys, warnings: plan.warnings };

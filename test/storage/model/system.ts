@@ -33,10 +33,9 @@ export function fileAt({ world, host }: Call, path: string): Medium & { mode: nu
 
 export const SYSTEM_QUERIES: Programs = {
   ...Object.fromEntries(
-    ['sync', 'mkdir', 'chown', 'udevadm', 'lvmlockd --version', 'mkfs.gfs2 -V', 'xorrisofs -version'].map((name) => [
-      name,
-      () => '',
-    ]),
+    ['sync', 'mkdir', 'chown', 'udevadm', 'lvmlockd --version', 'mkfs.gfs2 -V', 'xorrisofs -version'].map(
+      (name) => [name, () => ''],
+    ),
   ),
   uname: () => 'x86_64\n',
   ip: () => 'virbr0 DOWN\nbr0 UP\n',
@@ -119,7 +118,8 @@ export const SYSTEM_CHANGES: Programs = {
     ),
   'systemd-run'({ host, args, value }) {
     const units = host.transientUnits ?? refuse('System has not been booted with systemd as init system');
-    if (units.has(value('--unit'))) refuse(`Unit ${value('--unit')} was already loaded or has a fragment file.`);
+    if (units.has(value('--unit')))
+      refuse(`Unit ${value('--unit')} was already loaded or has a fragment file.`);
     units.set(value('--unit'), args.slice(args.findIndex((one) => !one.startsWith('-'))));
   },
   'systemctl disable'({ host, last }) {

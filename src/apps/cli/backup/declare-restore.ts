@@ -11,17 +11,26 @@ import type { Planner } from '../storage/run-plan.ts';
 const FORCE = 'continue even if a node lacks the memory or fails another check';
 
 export function declareRestore(guest: Command, run: Run): void {
-  const restore = planned(guest, 'restore', 'restore a guest from a backup to new disks, and start it', 'guest restore /mnt/backup/web0')
+  const restore = planned(
+    guest,
+    'restore',
+    'restore a guest from a backup to new disks, and start it',
+    'guest restore /mnt/backup/web0',
+  )
     .argument('<source>', "directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST")
     .option('--as <name>', 'create a clone with this name, a new UUID and new MAC addresses', newName)
     .option('--connect', 'connect the network interfaces of the clone')
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
-    .option('--allow-host-access', 'accept the paths, devices and programs of the hosts that the backup names');
+    .option(
+      '--allow-host-access',
+      'accept the paths, devices and programs of the hosts that the backup names',
+    );
   withPlacement(restore)
     .option('--set <name=value...>', 'override attributes in cluster.xml; an empty value removes one')
     .option('--force', FORCE)
     .action(async (source: string, options: RestoreRequest & GuestAddOptions, command: Command) => {
-      if (options.connect === true && options.as === undefined) throw new CliError('--connect requires --as', 2);
+      if (options.connect === true && options.as === undefined)
+        throw new CliError('--connect requires --as', 2);
       const request = { ...options, attributes: guestAttributes(options) };
       const { openBackup } = await import('#src/apps/backup/open.ts');
       const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');
@@ -35,10 +44,12 @@ export function declareRestore(guest: Command, run: Run): void {
       await run(command, planner, 'change-degraded', options.as ?? '');
     });
 
-  const copy = planned(guest, 'import', 'copy a stopped guest to replicated disks, and start it', 'guest import web0').argument(
-    '<source>',
-    'name of a guest in the local libvirt, or a file with its definition',
-  );
+  const copy = planned(
+    guest,
+    'import',
+    'copy a stopped guest to replicated disks, and start it',
+    'guest import web0',
+  ).argument('<source>', 'name of a guest in the local libvirt, or a file with its definition');
   withPlacement(copy)
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')

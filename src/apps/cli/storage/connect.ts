@@ -34,7 +34,10 @@ export async function withCluster<T>(
     const configured = (await readConfig()).nodes;
     const offline = configured.filter((node) => !members.includes(node.name));
     for (const { name } of offline) {
-      requireDispensable(status.nodes.find((one) => one.name === name) ?? { name, standing: 'never' }, access);
+      requireDispensable(
+        status.nodes.find((one) => one.name === name) ?? { name, standing: 'never' },
+        access,
+      );
       if (access === 'list') printError(`${name} is offline, so its disks are not shown`);
     }
     const nodes: Node[] = [];
@@ -42,8 +45,7 @@ export async function withCluster<T>(
     for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
       const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
       const logins = node.name === status.node ? undefined : loginsTo(node, links);
-      const connection =
-        connections.get(node.name) ?? (await connect(node.name, logins, isChange(access)));
+      const connection = connections.get(node.name) ?? (await connect(node.name, logins, isChange(access)));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
     }

@@ -160,10 +160,12 @@ function declareDisk(disk: Command, run: Run, end: End): void {
       const { attach } = options;
       const { planDiskCreate } = await import('#src/apps/storage/disk-create.ts');
       const { planDiskAttach } = await import('#src/apps/storage/disk-attach.ts');
-      await run(command, (cluster) =>
-        attach === undefined
-          ? planDiskCreate(cluster, name, options)
-          : planDiskAttach(cluster, name, attach, options),
+      await run(
+        command,
+        (cluster) =>
+          attach === undefined
+            ? planDiskCreate(cluster, name, options)
+            : planDiskAttach(cluster, name, attach, options),
         'change-degraded',
       );
     });

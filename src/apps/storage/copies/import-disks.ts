@@ -34,15 +34,30 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
   const { target, source: written } = diskOf(disk);
   const source = await sourceOf(local, disk);
   if (!source.startsWith('/'))
-    fail(`disk ${target}: cannot find "${written}" on ${local.name}. Specify an absolute path, or start its storage pool`);
+    fail(
+      `disk ${target}: cannot find "${written}" on ${local.name}. Specify an absolute path, or start its storage pool`,
+    );
   // A guest can write any header to a raw disk, so the format is never probed.
   const format = find(disk, 'driver')[0]?.attributes['type'] ?? 'raw';
-  const text = await local.run(['qemu-img', 'info', '--backing-chain', '--output=json', '-f', format, source]);
-  const layers = [parseJson<Layer | Layer[]>(text) ?? fail(`cannot parse the output of qemu-img info for ${source}`)].flat();
+  const text = await local.run([
+    'qemu-img',
+    'info',
+    '--backing-chain',
+    '--output=json',
+    '-f',
+    format,
+    source,
+  ]);
+  const layers = [
+    parseJson<Layer | Layer[]>(text) ?? fail(`cannot parse the output of qemu-img info for ${source}`),
+  ].flat();
   const size = layers[0]?.['virtual-size'] || fail(`disk ${target}: ${source} is empty`);
   const flatten = `Convert it to a plain image with qemu-img convert, and change disk ${target} to that image`;
   if (layers.some(({ encrypted }) => encrypted)) fail(`disk ${target}: ${source} is encrypted. ${flatten}`);
-  const chain = await resolved(local, layers.map(({ filename = source }) => filename));
+  const chain = await resolved(
+    local,
+    layers.map(({ filename = source }) => filename),
+  );
   for (const [index, layer] of declaredLayers(disk).entries()) {
     const [special] = ['encryption', 'slices', 'dataStore'].filter(
       (name) => find(layer, name).length + find(layer, 'source', name).length > 0,
@@ -73,7 +88,12 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
       {
         text: `Compare ${path} with ${source}`,
         run: (report) =>
-          compareImage(clock, local, { source, target: path, options: ['-f', format, '-F', 'raw'], size }, report),
+          compareImage(
+            clock,
+            local,
+            { source, target: path, options: ['-f', format, '-F', 'raw'], size },
+            report,
+          ),
       },
     ],
   };
@@ -94,16 +114,26 @@ async function resolved(node: Node, paths: readonly string[]): Promise<readonly 
 
 /** QEMU's locks do not protect a raw image from readers, or any image from other nodes. */
 function requireIdle({ guests, local }: Inventory, target: string, chain: readonly string[]): void {
-  const writer = guests.find(({ disks }) => disks.some(({ isAttached, image }) => isAttached && chain.includes(image)));
+  const writer = guests.find(({ disks }) =>
+    disks.some(({ isAttached, image }) => isAttached && chain.includes(image)),
+  );
   if (writer !== undefined)
-    fail(`${writer.name} is running on ${writer.node.name} and uses the image of disk ${target}. Shut it down first`);
+    fail(
+      `${writer.name} is running on ${writer.node.name} and uses the image of disk ${target}. Shut it down first`,
+    );
   const open = local.volumes.find(({ isOpen, paths }) => isOpen && paths.includes(chain[0] ?? ''));
   if (open !== undefined)
-    fail(`disk ${target}: the volume ${open.id} is open on ${local.name}. Unmount it, or stop the program that uses it`);
+    fail(
+      `disk ${target}: the volume ${open.id} is open on ${local.name}. Unmount it, or stop the program that uses it`,
+    );
 }
 
 /** A node that has left, or has booted since its fence, may be running a guest that Picket does not manage (S1). */
-async function requireUnshared({ absent = [], local }: Inventory, target: string, path: string): Promise<void> {
+async function requireUnshared(
+  { absent = [], local }: Inventory,
+  target: string,
+  path: string,
+): Promise<void> {
   if (absent.length === 0) return;
   const volume = local.volumes.find(({ paths }) => paths.includes(path));
   const isLocal = path.startsWith('/dev/')

@@ -28,7 +28,12 @@ export interface ResourceFile {
 }
 
 /** `absent` is the second node of the resource, if `disk.nodes` has only the first. */
-export async function planResourceFile(survey: Survey, group: string, disk: NewDisk, absent?: NodeConfig): Promise<ResourceFile> {
+export async function planResourceFile(
+  survey: Survey,
+  group: string,
+  disk: NewDisk,
+  absent?: NodeConfig,
+): Promise<ResourceFile> {
   const { name, nodes, isShared } = disk;
   const { minor, port } = await freeNumbers(survey, name, absent !== undefined);
   const ips = await replicationAddresses(survey, disk, absent === undefined ? nodes : [...nodes, absent]);

@@ -30,7 +30,8 @@ export function drbdPools(survey: Survey): readonly Pool[] {
   const local = survey.nodes.flatMap(({ groups }) => groups.filter(({ isShared }) => !isShared));
   const used = replicatedResources(survey.nodes).flatMap(({ copies }) => backed(copies));
   const isAssumed = ({ name, tags }: Group): boolean =>
-    (survey.absent ?? []).length > 0 && (tags.includes(OWNED) || used.some(({ volume }) => volume.group === name));
+    (survey.absent ?? []).length > 0 &&
+    (tags.includes(OWNED) || used.some(({ volume }) => volume.group === name));
   return [...Map.groupBy(local, ({ name }) => name)]
     .filter(([, groups]) => new Set(groups.map(({ uuid }) => uuid)).size > 1 || groups.some(isAssumed))
     .map(([name, groups]) => ({
@@ -104,7 +105,11 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
     setTag: (tag, isSet) => settled(nodes.map((node) => tagVolume(node, id, tag, isSet))),
   };
   if (peer !== undefined) {
-    steps.push(...zeroing, ...firstUse(survey, name, fill?.(path) ?? []), recordOnlyCopy(survey, local, name, peer));
+    steps.push(
+      ...zeroing,
+      ...firstUse(survey, name, fill?.(path) ?? []),
+      recordOnlyCopy(survey, local, name, peer),
+    );
     return { ...handle, steps };
   }
   steps.push(
