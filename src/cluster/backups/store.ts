@@ -53,7 +53,7 @@ export function turnOf(backups: Backups, claim: Update<'claim'>, nodeName: NodeC
   const message =
     run !== undefined && isRunning && !sameProcess(run, claim.run)
       ? `a scheduled backup is already running on ${nodeName(run.node)} (process ${run.pid})`
-      : 'no backup is due';
+      : 'every guest has a good backup for this period';
   return { turn: 'taken', guests: [], message };
 }
 
