@@ -15,10 +15,16 @@ const MAX_NAMES = 4;
 
 export function failedBackup(facts: Schedule & Named<'error'>): Wording {
   const { lastNode, guests, error } = facts;
-  const retry = whenRepaired('the cause is corrected', run(lastNode, 'systemctl', 'start', '--no-block', UNIT));
+  const retry = whenRepaired(
+    'the cause is corrected',
+    run(lastNode, 'systemctl', 'start', '--no-block', UNIT),
+  );
   return {
     cause: guests.length === 0 ? error : `${firstOf(guests, MAX_NAMES)}: ${error}`,
-    remedies: [advise`${checkLog(lastNode)}. Correct the cause, then retry with: ${retry}`, endSchedule(facts)],
+    remedies: [
+      advise`${checkLog(lastNode)}. Correct the cause, then retry with: ${retry}`,
+      endSchedule(facts),
+    ],
   };
 }
 
@@ -33,7 +39,10 @@ export function overdueBackup(
   const timer = run(lastNode, 'systemctl', 'status', `${UNIT}.timer`, `${UNIT}.service`);
   return {
     cause: `no recent backup of ${firstOf(guests, MAX_NAMES)}; ${state}`,
-    remedies: [isSilent ? advise`check the timer on each node: ${timer}` : checkLog(lastNode), endSchedule(facts)],
+    remedies: [
+      isSilent ? advise`check the timer on each node: ${timer}` : checkLog(lastNode),
+      endSchedule(facts),
+    ],
   };
 }
 

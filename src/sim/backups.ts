@@ -18,14 +18,16 @@ export function startBackup(
 ): boolean {
   const guest = service.slice(service.indexOf(':') + 1);
   const { daemon, processes } = host;
-  const id = daemon && processes.spawn({ file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity }, () => {});
+  const id =
+    daemon && processes.spawn({ file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity }, () => {});
   if (daemon === undefined || id === undefined) return false;
   const command = { ...id, target: '/backup' };
   function report(fields: Pick<BackupReport, 'guest' | 'state' | 'error'>): void {
     void host.daemon?.backups.report({ ...command, scheduled, ...fields });
   }
   const finish = (): void => {
-    const result = outcome === 'fails' ? ({ state: 'failed', error: 'no space' } as const) : ({ state: 'done' } as const);
+    const result =
+      outcome === 'fails' ? ({ state: 'failed', error: 'no space' } as const) : ({ state: 'done' } as const);
     if (outcome !== 'is-killed' && processes.alive(id)) {
       report({ guest, ...result });
       if (scheduled) report(result);
@@ -33,7 +35,9 @@ export function startBackup(
     processes.kill(id);
   };
   const start = Math.floor(daemon.status().at / DAY) * DAY;
-  const claim = scheduled ? daemon.backups.claim({ ...command, start, next: start + DAY, guests: [guest] }) : undefined;
+  const claim = scheduled
+    ? daemon.backups.claim({ ...command, start, next: start + DAY, guests: [guest] })
+    : undefined;
   void Promise.resolve(claim).then((reply) => {
     if (reply?.turn === 'taken') return void processes.kill(id);
     report({ guest, state: 'running' });

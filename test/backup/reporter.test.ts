@@ -22,7 +22,10 @@ function bench(turn: BackupTurn['turn'] = 'granted', fault: () => Error | undefi
     claim: () => answer(() => ({ turn, guests: ['db'], message: '' })),
     endSchedule: vi.fn(),
   };
-  const reporter = createBackupReporter({ backups }, { target: '/backup', warn: (text) => warnings.push(text) });
+  const reporter = createBackupReporter(
+    { backups },
+    { target: '/backup', warn: (text) => warnings.push(text) },
+  );
   return { reporter, reports, warnings };
 }
 
@@ -48,7 +51,10 @@ test('frequent progress causes one report, and none follows the result', async (
 test('a failure is reported for the guest and the run, and reaches the caller', async () => {
   const { reporter, reports } = bench();
   const error = new Error('no space left');
-  const run = reporter.scheduled(CLAIM, async ([due = '']) => void (await reporter.guest(due, () => Promise.reject(error))));
+  const run = reporter.scheduled(
+    CLAIM,
+    async ([due = '']) => void (await reporter.guest(due, () => Promise.reject(error))),
+  );
   await expect(run).rejects.toBe(error);
   expect(reports.map(({ guest, state, scheduled, error: text }) => [guest, state, scheduled, text])).toEqual([
     ['db', 'running', true, undefined],

@@ -133,7 +133,10 @@ export const METRICS = {
   ),
   guest_backup_duration_seconds: gauge('Duration of the last good backup of the guest.', GUEST),
   guest_backup_running: gauge('Whether a backup of the guest is running.', GUEST),
-  guest_backup_progress_ratio: gauge('Progress of the running backup from 0 to 1; absent while unknown.', GUEST),
+  guest_backup_progress_ratio: gauge(
+    'Progress of the running backup from 0 to 1; absent while unknown.',
+    GUEST,
+  ),
   guest_backup_failed: gauge('Whether the last scheduled backup of the guest failed.', GUEST),
   guest_backup_overdue: gauge('Whether a scheduled backup of the guest is overdue.', GUEST),
 

@@ -282,7 +282,9 @@ function degradedMetrics(degraded: readonly DegradedStatus[] = []): readonly Met
 
 function backupMetrics({ backups }: StatusDocument): readonly Metric[] {
   const { guests = [], schedules = [] } = backups ?? {};
-  const each = (value: (one: GuestBackupStatus) => number | boolean | undefined): readonly Sample<'guest'>[] =>
+  const each = (
+    value: (one: GuestBackupStatus) => number | boolean | undefined,
+  ): readonly Sample<'guest'>[] =>
     guests.flatMap((one) => {
       const found = value(one);
       return found === undefined ? [] : [{ labels: { guest: one.guest }, value: found }];
@@ -290,9 +292,18 @@ function backupMetrics({ backups }: StatusDocument): readonly Metric[] {
   const listedAs = (problem: 'failed' | 'overdue') =>
     each(({ guest }) => schedules.some((schedule) => schedule[problem].includes(guest)));
   return [
-    metric('guest_backup_timestamp_seconds', each(({ lastGood }) => seconds(lastGood?.at ?? 0))),
-    metric('guest_backup_duration_seconds', each(({ lastGood }) => (lastGood ? seconds(lastGood.took) : undefined))),
-    metric('guest_backup_running', each(({ running }) => running !== null)),
+    metric(
+      'guest_backup_timestamp_seconds',
+      each(({ lastGood }) => seconds(lastGood?.at ?? 0)),
+    ),
+    metric(
+      'guest_backup_duration_seconds',
+      each(({ lastGood }) => (lastGood ? seconds(lastGood.took) : undefined)),
+    ),
+    metric(
+      'guest_backup_running',
+      each(({ running }) => running !== null),
+    ),
     metric(
       'guest_backup_progress_ratio',
       each(({ running }) => (typeof running?.percent === 'number' ? running.percent / 100 : undefined)),

@@ -3,8 +3,8 @@ import {
   count,
   duration,
   type Fields,
-  type Infer,
   flag,
+  type Infer,
   integer,
   list,
   nullable,
@@ -18,7 +18,9 @@ import {
 } from './schema.ts';
 
 /** A target has at most one schedule, so it also identifies the schedule. */
-export const backupTarget = text('Where the backups are stored; credentials are removed before it is recorded');
+export const backupTarget = text(
+  'Where the backups are stored; credentials are removed before it is recorded',
+);
 
 const command = {
   target: backupTarget,

@@ -76,7 +76,8 @@ export function createBackupReporter(
     } catch (error) {
       // Only whole words are sent, because the daemon could not recognize the password in a truncated URL.
       const message = errorMessage(error);
-      const text = message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
+      const text =
+        message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
       await send({ ...subject, state: 'failed', error: text });
       throw error;
     }
@@ -90,7 +91,9 @@ export function createBackupReporter(
         const percent = Math.min(100, Math.floor(fraction * 100));
         if (isOver || !(percent > shown)) return;
         shown = percent;
-        void last.then(() => (percent === shown && !isOver ? send({ guest, state: 'running', percent }) : undefined));
+        void last.then(() =>
+          percent === shown && !isOver ? send({ guest, state: 'running', percent }) : undefined,
+        );
       }
       void send({ guest, state: 'running' });
       const run = () =>
@@ -102,11 +105,17 @@ export function createBackupReporter(
     async scheduled({ start, next, guests }, work) {
       const turn = await client.backups
         .claim({ start, next, guests, ...command })
-        .catch((error: unknown): BackupTurn => ({ turn: 'unrecorded', guests, message: errorMessage(error) }));
+        .catch(
+          (error: unknown): BackupTurn => ({ turn: 'unrecorded', guests, message: errorMessage(error) }),
+        );
       if (turn.turn === 'taken') return turn;
       if (turn.turn === 'unrecorded') warn(`another node may perform this run too: ${turn.message}`);
       scheduled = true;
-      await reported({}, () => work(turn.guests), () => ({}));
+      await reported(
+        {},
+        () => work(turn.guests),
+        () => ({}),
+      );
       return turn;
     },
   };

@@ -84,7 +84,9 @@ function textOf(one: Condition, self: string): string {
   const statement = ends === undefined ? text : (summary ?? text);
   const origin = reportedBy ?? self;
   const isLocal = kind === 'warning' ? (node ?? origin) === origin : statement.includes('this node');
-  return isLocal && !isClusterWide(one) && !mentions(statement, origin) ? `${origin}: ${statement}` : statement;
+  return isLocal && !isClusterWide(one) && !mentions(statement, origin)
+    ? `${origin}: ${statement}`
+    : statement;
 }
 
 function remediesOf({ text, ends, steps, action, causes = [] }: State): readonly string[] {

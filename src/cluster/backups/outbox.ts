@@ -33,7 +33,8 @@ export function createOutbox(
   /** The view whose coordinator does not support the updates. */
   let refusedIn: Epoch | undefined;
 
-  const isWaiting = (): boolean => pending.length > 0 && epoch() !== undefined && !sameEpoch(epoch(), refusedIn);
+  const isWaiting = (): boolean =>
+    pending.length > 0 && epoch() !== undefined && !sameEpoch(epoch(), refusedIn);
 
   async function send(): Promise<void> {
     while (isWaiting()) {
@@ -78,5 +79,7 @@ function supersedes(update: Pending, earlier: Pending): boolean {
   if (update.guest !== earlier.guest) return false;
   if (earlier.kind === 'start') return sameProcess(update.run, earlier.run);
   const isSameKind = (update.run.period === undefined) === (earlier.run.period === undefined);
-  return update.kind === 'result' && isSameKind && (update.error === undefined || earlier.error !== undefined);
+  return (
+    update.kind === 'result' && isSameKind && (update.error === undefined || earlier.error !== undefined)
+  );
 }

@@ -39,7 +39,11 @@ export function dueGuests({ schedules }: Backups, { run, period, guests }: Updat
   return due.length > 0 || schedule?.error !== undefined ? due : undefined;
 }
 
-export function applyUpdates(before: Backups, updates: readonly BackupUpdate[], situation: Situation): Backups {
+export function applyUpdates(
+  before: Backups,
+  updates: readonly BackupUpdate[],
+  situation: Situation,
+): Backups {
   const guests = new Map(before.guests);
   const schedules = new Map(before.schedules);
   const after = { guests, schedules };
@@ -120,7 +124,13 @@ function reported(before: GuestBackups, update: Update<'start' | 'result'>, now:
   if (error !== undefined)
     return { ...before, running, failure: { at, node, target, scheduled: run.period !== undefined, error } };
   const { failure: _, ...rest } = before;
-  const good = { at: since, took: Math.max(0, at - since), node, target, ...(consistency && { consistency }) };
+  const good = {
+    at: since,
+    took: Math.max(0, at - since),
+    node,
+    target,
+    ...(consistency && { consistency }),
+  };
   return { ...rest, running, good };
 }
 
@@ -132,11 +142,14 @@ function credited(schedule: Schedule, { run, guest, at, error }: Update<'result'
   }
   const { period } = run;
   const entry = entryOf(schedule, guest);
-  if (period === undefined || entry === undefined || isLater(entry.goodFor, period.start, now)) return schedule;
+  if (period === undefined || entry === undefined || isLater(entry.goodFor, period.start, now))
+    return schedule;
   // A failure that is recorded late must not replace the result of a successful retry, which is never repeated.
   if (error !== undefined && isDone(entry, period)) return schedule;
   const next =
-    error === undefined ? { goodFor: period.start, deadline: deadlineAfter(period, at) } : { ...entry, error };
+    error === undefined
+      ? { goodFor: period.start, deadline: deadlineAfter(period, at) }
+      : { ...entry, error };
   return { ...schedule, guests: { ...schedule.guests, [guest]: next } };
 }
 

@@ -45,7 +45,11 @@ export function interruptions(
   });
 }
 
-export function turnOf(backups: Backups, claim: Update<'claim'>, nodeName: NodeContext['nodeName']): BackupTurn {
+export function turnOf(
+  backups: Backups,
+  claim: Update<'claim'>,
+  nodeName: NodeContext['nodeName'],
+): BackupTurn {
   const guests = dueGuests(backups, claim);
   if (guests !== undefined)
     return { turn: 'granted', guests, message: `${nodeName(claim.run.node)} performs the run` };
@@ -76,7 +80,8 @@ export async function storeUpdates(
   const values = backupValues(isCurrent ? withoutRemovedGuests(updated, now) : updated);
   const changes = new Map(changedKeys(ledger, values).map((key) => [key, values.get(key)]));
   const isComplete = agreement.activeView?.members.length === config().nodes.length;
-  for (const key of backupValues(stored).keys()) if (!values.has(key)) changes.set(key, isComplete ? null : {});
+  for (const key of backupValues(stored).keys())
+    if (!values.has(key)) changes.set(key, isComplete ? null : {});
   for (const { key, value } of isComplete ? ledger.values() : [])
     if (isBackupKey(key) && !values.has(key) && sameJson(value, {})) changes.set(key, null);
   if (!(await agreement.replicate(changes))) return result('AGAIN', 'the membership has changed; try again');

@@ -49,11 +49,13 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
 
   function situation(): Situation {
     const { guestType = 'vm' } = deps.node;
-    const services = deps.config().services.flatMap(({ id, resources }) =>
-      resources
-        .flatMap(withDescendants)
-        .flatMap(({ type, name }) => (type === guestType ? [[name, id] as const] : [])),
-    );
+    const services = deps
+      .config()
+      .services.flatMap(({ id, resources }) =>
+        resources
+          .flatMap(withDescendants)
+          .flatMap(({ type, name }) => (type === guestType ? [[name, id] as const] : [])),
+      );
     return { services: new Map(services), now: clock.wall() };
   }
 
@@ -64,7 +66,7 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
     return deps.rpc().forward('backups', { updates });
   }
 
-  const isUsed = (): boolean => outbox.pending().length > 0 || deps.ledger().keys().some(isBackupKey);
+  const isUsed = (): boolean => outbox.pending().length > 0 || [...deps.ledger().keys()].some(isBackupKey);
 
   /** The records, including everything that this node knows but the coordinator has not stored. */
   function current(): Backups {

@@ -133,7 +133,9 @@ export const CALLS = {
   /** Returns the backups and scheduled runs whose processes exist on the member. */
   'backups-running': member(
     none,
-    object({ running: list(object({ run: BackupRun, guest: optional(text()), percent: v.optional(number()) })) }),
+    object({
+      running: list(object({ run: BackupRun, guest: optional(text()), percent: v.optional(number()) })),
+    }),
   ),
 
   /** Returns the member's versions of cluster.xml. */

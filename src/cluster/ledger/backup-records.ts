@@ -3,8 +3,8 @@
  * on unchanged. An empty record replaces a removed one while a node is absent, so that the node cannot bring it back.
  */
 import { flag, type Infer, list, number, object, optional, record, text } from '#src/api/types/schema.ts';
-import { conforms } from '#src/cluster/base/validation.ts';
 import { BackupRun } from '#src/cluster/base/backup-update.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
 export type GuestBackups = Infer<typeof GuestBackups>;
@@ -16,7 +16,9 @@ const GuestBackups = object({
     object({ at: number(), took: number(), node: number(), target: text(), consistency: optional(text()) }),
   ),
   /** Removed by the next good backup. */
-  failure: optional(object({ at: number(), node: number(), target: text(), scheduled: flag(), error: text() })),
+  failure: optional(
+    object({ at: number(), node: number(), target: text(), scheduled: flag(), error: text() }),
+  ),
 });
 
 export type ScheduledGuest = Infer<typeof ScheduledGuest>;
@@ -58,7 +60,8 @@ export function readBackups(ledger: Ledger): Backups {
   const schedules = new Map<string, Schedule>();
   for (const { key, value } of ledger.values()) {
     if (key.startsWith(GUEST) && conforms(GuestBackups, value)) guests.set(key.slice(GUEST.length), value);
-    if (key.startsWith(SCHEDULE) && conforms(Schedule, value)) schedules.set(key.slice(SCHEDULE.length), value);
+    if (key.startsWith(SCHEDULE) && conforms(Schedule, value))
+      schedules.set(key.slice(SCHEDULE.length), value);
   }
   return { guests, schedules };
 }

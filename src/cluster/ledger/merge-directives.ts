@@ -118,7 +118,8 @@ function withoutOverruled(sides: readonly MemberLedger[]): readonly Ledger[] {
   return sides.map((side) => {
     const fencers = sides.filter((other) => overrules(other, side) && !overrules(side, other));
     const isVoid = (key: string): boolean =>
-      (isServiceKey(key) || isGuestKey(key) || isBackupKey(key)) && fencers.some(({ ledger }) => ledger.has(key));
+      (isServiceKey(key) || isGuestKey(key) || isBackupKey(key)) &&
+      fencers.some(({ ledger }) => ledger.has(key));
     return fencers.length === 0 ? side.ledger : new Map([...side.ledger].filter(([key]) => !isVoid(key)));
   });
 }

@@ -10,7 +10,10 @@ export function whyBackups(id: string, status: StatusDocument): Pick<Why, 'known
   for (const { guest, running, lastGood, lastFailure } of guests.filter(({ service }) => service === id)) {
     const of = ({ target }: { readonly target: string }): string => `backup of ${guest} to ${target}`;
     if (lastGood !== null)
-      known.push({ at: lastGood.at, text: `last good ${of(lastGood)} (${duration(status.at - lastGood.at)} ago)` });
+      known.push({
+        at: lastGood.at,
+        text: `last good ${of(lastGood)} (${duration(status.at - lastGood.at)} ago)`,
+      });
     if (lastFailure !== null)
       known.push({ at: lastFailure.at, text: `${of(lastFailure)} failed: ${lastFailure.error}` });
     if (running !== null) {
@@ -21,7 +24,9 @@ export function whyBackups(id: string, status: StatusDocument): Pick<Why, 'known
       const hasFailed = schedule.failed.includes(guest);
       if (!hasFailed && !schedule.overdue.includes(guest)) continue;
       const code = hasFailed ? 'backup.failed' : 'backup.overdue';
-      const warning = status.conditions?.find((one) => hasCode(one, code) && one.resource === schedule.target);
+      const warning = status.conditions?.find(
+        (one) => hasCode(one, code) && one.resource === schedule.target,
+      );
       const [fix] = warning?.ends ?? [];
       const problem = `the scheduled ${of(schedule)} ${hasFailed ? 'failed' : 'is overdue'}`;
       if (fix !== undefined) next.push({ text: `${problem}; ${fix.text}`, steps: fix.steps });

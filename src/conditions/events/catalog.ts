@@ -31,7 +31,13 @@ const clusterEvent = rules('cluster');
 /** Grouped by subject: `failed` under `fence` defines `fence.failed`. */
 const CATALOG = {
   backup: {
-    aborted: clusterEvent('info', 'the backup of a guest failed or was interrupted', 'service', 'node', 'reason'),
+    aborted: clusterEvent(
+      'info',
+      'the backup of a guest failed or was interrupted',
+      'service',
+      'node',
+      'reason',
+    ),
     completed: clusterEvent('info', 'the backup of a guest is complete', 'service', 'node', 'ms'),
     failed: clusterEvent('warning', 'a scheduled backup run failed or was interrupted', 'node', 'reason'),
     started: clusterEvent('info', 'the backup of a guest has started', 'service', 'node'),

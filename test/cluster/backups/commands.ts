@@ -25,7 +25,10 @@ export interface Command {
 
 export function command(world: World, node: number, target = TARGET): Command {
   const host = world.host(node);
-  const spawned = host.processes.spawn({ file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity }, () => {});
+  const spawned = host.processes.spawn(
+    { file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity },
+    () => {},
+  );
   const id = spawned ?? { pid: 0, startTicks: 0 };
   let scheduled = false;
   const report: Command['report'] = async (fields) => {
@@ -41,7 +44,10 @@ export function command(world: World, node: number, target = TARGET): Command {
     report,
     async backUp(name, error) {
       await report({ guest: name, state: 'running' });
-      const end = error === undefined ? ({ state: 'done', consistency: 'frozen' } as const) : ({ state: 'failed', error } as const);
+      const end =
+        error === undefined
+          ? ({ state: 'done', consistency: 'frozen' } as const)
+          : ({ state: 'failed', error } as const);
       await report({ guest: name, ...end });
     },
     kill: () => void host.processes.kill(id),
@@ -59,7 +65,9 @@ export async function poll(
   if (turn !== 'taken') {
     for (const name of due) await run.backUp(name, failing.includes(name) ? 'no space left' : undefined);
     const hasFailed = due.some((name) => failing.includes(name));
-    await run.report(hasFailed ? { state: 'failed', error: 'not all guests were backed up' } : { state: 'done' });
+    await run.report(
+      hasFailed ? { state: 'failed', error: 'not all guests were backed up' } : { state: 'done' },
+    );
   }
   run.kill();
   return turn === 'taken' ? undefined : due;

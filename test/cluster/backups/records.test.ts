@@ -7,9 +7,20 @@ import { Agreement } from '#src/membership/agreement.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { check } from '#src/views/status/check.ts';
-import { backupOf, cluster, codesOf, command, DAY, GUESTS, later, poll, TARGET, warningsOf } from './commands.ts';
+import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+import {
+  backupOf,
+  cluster,
+  codesOf,
+  command,
+  DAY,
+  GUESTS,
+  later,
+  poll,
+  TARGET,
+  warningsOf,
+} from './commands.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -37,27 +48,35 @@ test('a cluster without backups shows none', async () => {
   expect(statusOf(await cluster(), 1)).not.toHaveProperty('backups');
 });
 
-test.each([1, 2])('all nodes show the progress on node %i, which is never written to the ledger', async (node) => {
-  const world = await cluster();
-  const run = command(world, node);
-  const since = statusOf(world, node).at;
-  await run.report({ guest: 'web', state: 'running' });
-  const writes = vi.spyOn(Agreement.prototype, 'replicate');
-  for (let percent = 1; percent <= 40; percent++) await run.report({ guest: 'web', state: 'running', percent });
-  await world.run(3_000);
-  expect(writes.mock.calls.flatMap(([values]) => [...values.keys()])).toEqual([]);
-  for (const at of [1, 2])
-    expect(backupOf(world, at)?.running).toMatchObject({ node: `node${node}`, percent: 40, scheduled: false });
-  expect(v.safeParse(StatusDocument, statusOf(world, 1)).issues).toBeUndefined();
-  await run.report({ guest: 'web', state: 'done', consistency: 'frozen' });
-  for (const at of [1, 2])
-    expect(backupOf(world, at)).toMatchObject({
-      running: null,
-      lastGood: { at: since, target: TARGET, consistency: 'frozen' },
-    });
-  const names = eventsOf(world, 3 - node).flatMap(({ name }) => (name.startsWith('backup.') ? name : []));
-  expect(names).toEqual(['backup.started', 'backup.completed']);
-});
+test.each([1, 2])(
+  'all nodes show the progress on node %i, which is never written to the ledger',
+  async (node) => {
+    const world = await cluster();
+    const run = command(world, node);
+    const since = statusOf(world, node).at;
+    await run.report({ guest: 'web', state: 'running' });
+    const writes = vi.spyOn(Agreement.prototype, 'replicate');
+    for (let percent = 1; percent <= 40; percent++)
+      await run.report({ guest: 'web', state: 'running', percent });
+    await world.run(3_000);
+    expect(writes.mock.calls.flatMap(([values]) => [...values.keys()])).toEqual([]);
+    for (const at of [1, 2])
+      expect(backupOf(world, at)?.running).toMatchObject({
+        node: `node${node}`,
+        percent: 40,
+        scheduled: false,
+      });
+    expect(v.safeParse(StatusDocument, statusOf(world, 1)).issues).toBeUndefined();
+    await run.report({ guest: 'web', state: 'done', consistency: 'frozen' });
+    for (const at of [1, 2])
+      expect(backupOf(world, at)).toMatchObject({
+        running: null,
+        lastGood: { at: since, target: TARGET, consistency: 'frozen' },
+      });
+    const names = eventsOf(world, 3 - node).flatMap(({ name }) => (name.startsWith('backup.') ? name : []));
+    expect(names).toEqual(['backup.started', 'backup.completed']);
+  },
+);
 
 test('manual backups cause no warning, however they end and however old they are', async () => {
   const world = await cluster();
@@ -67,7 +86,10 @@ test('manual backups cause no warning, however they end and however old they are
   await run.report({ guest: 'db', state: 'running' });
   run.kill();
   await later(world, 30 * DAY);
-  expect(backupOf(world, 1)).toMatchObject({ lastGood: { target: TARGET }, lastFailure: { error: 'no space left' } });
+  expect(backupOf(world, 1)).toMatchObject({
+    lastGood: { target: TARGET },
+    lastFailure: { error: 'no space left' },
+  });
   expect(backupOf(world, 1, 'db')).toMatchObject({
     running: null,
     lastFailure: { error: 'the command on node2 exited without reporting a result' },
@@ -109,22 +131,25 @@ test.each([1, 2])('a backup continues through a daemon restart on node %i', asyn
   expect(await poll(world, 1, { guests: ['web'] })).toBeUndefined();
 });
 
-test.each([1, 2])('if node %i dies, its run fails, and the peer backs up the remaining guests', async (node) => {
-  const world = await cluster();
-  const peer = 3 - node;
-  const run = command(world, node);
-  await run.claim();
-  await run.backUp('web');
-  await run.report({ guest: 'db', state: 'running' });
-  world.host(node).powerOff();
-  await world.until('the backup has failed', () => codesOf(world, peer).length > 0, 20_000);
-  expect(warningsOf(world, peer)[0]?.cause).toBe(`db: node${node} stopped responding during the backup`);
-  expect(backupOf(world, peer, 'db')?.running).toBeNull();
-  expect(await poll(world, peer)).toEqual(['db']);
-  await powerOn(world, node);
-  expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
-  expect(await poll(world, node)).toBeUndefined();
-});
+test.each([1, 2])(
+  'if node %i dies, its run fails, and the peer backs up the remaining guests',
+  async (node) => {
+    const world = await cluster();
+    const peer = 3 - node;
+    const run = command(world, node);
+    await run.claim();
+    await run.backUp('web');
+    await run.report({ guest: 'db', state: 'running' });
+    world.host(node).powerOff();
+    await world.until('the backup has failed', () => codesOf(world, peer).length > 0, 20_000);
+    expect(warningsOf(world, peer)[0]?.cause).toBe(`db: node${node} stopped responding during the backup`);
+    expect(backupOf(world, peer, 'db')?.running).toBeNull();
+    expect(await poll(world, peer)).toEqual(['db']);
+    await powerOn(world, node);
+    expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
+    expect(await poll(world, node)).toBeUndefined();
+  },
+);
 
 test('what a node recorded alone before it was fenced does not replace a later result', async () => {
   const world = await cluster();
@@ -205,7 +230,12 @@ test('no credential of the target reaches the status or the events', async () =>
 /** The node then lacks the calls and the tracker, like one that runs an earlier release. Returns the undo function. */
 function downgrade(world: World, node: number): () => void {
   const { request } = Membership.prototype;
-  const calls = vi.spyOn(Membership.prototype, 'request').mockImplementation(function (this: Membership, to, body, ms) {
+  const calls = vi.spyOn(Membership.prototype, 'request').mockImplementation(function (
+    this: Membership,
+    to,
+    body,
+    ms,
+  ) {
     const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backups');
     return request.call(this, to, isNew ? { ...body, command: 'unknown' } : body, ms);
   });

@@ -1,15 +1,26 @@
 /** A schedule runs once per cluster, and its warnings appear and end when an operator expects it. */
 import { expect, test } from 'vitest';
 import { problemsOf } from '#src/cluster/alerts/problems.ts';
-import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { check } from '#src/views/status/check.ts';
+import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { cluster, codesOf, command, DAY, GUESTS, HOUR, later, poll, TARGET, warningsOf } from './commands.ts';
 
 test('of simultaneous claims, exactly one is granted', async () => {
   const world = await cluster(3);
   const claims = world.hosts.map(({ id, daemon, processes }) => {
-    const process = processes.spawn({ file: 'picket-backup', args: [], env: {}, timeout: Infinity }, () => {});
-    const claim = { pid: 0, startTicks: 0, ...process, target: TARGET, start: 0, next: DAY + id, guests: GUESTS };
+    const process = processes.spawn(
+      { file: 'picket-backup', args: [], env: {}, timeout: Infinity },
+      () => {},
+    );
+    const claim = {
+      pid: 0,
+      startTicks: 0,
+      ...process,
+      target: TARGET,
+      start: 0,
+      next: DAY + id,
+      guests: GUESTS,
+    };
     return daemon?.backups.claim(claim);
   });
   const turns = await asked(world, Promise.all(claims));
@@ -18,7 +29,11 @@ test('of simultaneous claims, exactly one is granted', async () => {
 
 test('each period is backed up once, even if the clocks disagree about it', async () => {
   const world = await cluster();
-  expect([await poll(world, 2), await poll(world, 1), await poll(world, 2)]).toEqual([GUESTS, undefined, undefined]);
+  expect([await poll(world, 2), await poll(world, 1), await poll(world, 2)]).toEqual([
+    GUESTS,
+    undefined,
+    undefined,
+  ]);
   world.apply({ kind: 'clock', node: 1, by: DAY });
   expect([await poll(world, 1), await poll(world, 2)]).toEqual([GUESTS, undefined]);
   world.apply({ kind: 'clock', node: 2, by: DAY });

@@ -45,7 +45,9 @@ test('picket why shows the history and the remedy', async () => {
     'backup of g0 to /mnt/backup is running on node2 (43 %)',
   ]);
   expect((await why('g0'))?.next).toEqual([]);
-  expect((await why('g29'))?.next[0]?.text).toMatch(/^the scheduled backup of g29 .* failed; check the log on node2/);
+  expect((await why('g29'))?.next[0]?.text).toMatch(
+    /^the scheduled backup of g29 .* failed; check the log on node2/,
+  );
 });
 
 test('the metrics', () => {
@@ -59,7 +61,7 @@ test('the metrics', () => {
       ),
     );
   expect(of('g0')).toMatchObject({ running: 1, progress_ratio: 0.43, failed: 0, overdue: 0 });
-  expect(Math.round((status.at / 1_000 - of('g0')['timestamp_seconds']) / 3_600)).toBe(9);
+  expect(Math.round((status.at / 1_000 - Number(of('g0')['timestamp_seconds'])) / 3_600)).toBe(9);
   expect(of('g29')).toEqual({ timestamp_seconds: 0, running: 0, failed: 1, overdue: 0 });
 });
 

@@ -66,7 +66,9 @@ export function Service({ id }: { readonly id: string }): VNode {
                       <span class="dim">Unknown. The QEMU guest agent can report them.</span>
                     )),
                   Memory: service.memory.text,
-                  Backup: service.backup !== undefined && <Backup name={service.name} backup={service.backup} />,
+                  Backup: service.backup !== undefined && (
+                    <Backup name={service.name} backup={service.backup} />
+                  ),
                 }}
               />
             </Explanation>

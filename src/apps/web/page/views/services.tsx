@@ -129,7 +129,8 @@ interface RowProps {
 }
 
 function Row({ service, columns, checked, toggle }: RowProps): VNode {
-  const { id, name, kind, tone, state, owner, why, addresses, memory, disks, backup, since, percent } = service;
+  const { id, name, kind, tone, state, owner, why, addresses, memory, disks, backup, since, percent } =
+    service;
   return (
     <tr data-service={id} class={checked ? 'checked' : ''}>
       {toggle && (
