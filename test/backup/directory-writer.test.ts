@@ -9,6 +9,7 @@ import { openBackup, openStore } from '#src/apps/backup/open.ts';
 import type { NbdDisk } from '#src/apps/backup/store.ts';
 import { MIB } from '#src/apps/storage/values.ts';
 import { must } from '#test/lab/run.ts';
+import { commandsOf } from '#test/lab/systemd-hosts.ts';
 import { backUp, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
 
 const FIRST = '2026-01-31T020000Z';
@@ -64,6 +65,19 @@ test('backups of the same second get separate names, in their order', async () =
   for (let count = 0; count < 11; count++) sources.push((await backUp(store, [])).source);
   expect(basename(sources[10] ?? '')).toBe(`${FIRST}-11`);
   expect((await store.list('web0')).map(({ source }) => source)).toEqual(sources);
+});
+
+test("the manual's command keeps the newest seven backups of each guest", async () => {
+  const { to, store } = await setUp();
+  const onDay = (day: number) => ({ time: `2026-01-0${day}T02:00:00.000Z` });
+  for (let day = 1; day <= 9; day++) await backUp(store, [], onDay(day));
+  await backUp(store, [], onDay(1), 'db');
+  const before = await store.list('web0');
+  const command = await commandsOf('backup.md', 'Back up to a directory');
+  expect(command).toContain(' /mnt/backup/');
+  await must(['sh', '-ec', command.replace('/mnt/backup', `"${to}"`)]);
+  expect(await store.list('web0')).toEqual(before.slice(2));
+  expect(await store.list('db')).toHaveLength(1);
 });
 
 test("a guest's name cannot lead out of the target", async () => {

@@ -90,12 +90,12 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
   time: v.message(v.pipe(v.string(), v.check(isTime)), 'must be a time such as 2026-01-31T02:00:00.000Z'),
   consistency: oneOf(CONSISTENCIES),
   service: object({
-    domain: v.exactOptional(label),
+    domain: v.exactOptional(matching(/^\P{Cc}*$/u, 'must be the name of a failover domain')),
     attributes: v.pipe(
       // Valibot's record would also accept an array.
       v.custom<Record<string, string>>((value) => !Array.isArray(value), 'must be an object'),
       v.record(
-        matching(/^[A-Za-z_][\w.-]*$/, 'must be the name of an attribute'),
+        matching(/^[\p{L}_][\p{L}\d_.:-]*$/u, 'must be the name of an attribute'),
         v.string('must be a string'),
         'must be an object',
       ),
@@ -104,7 +104,7 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
   files: list(object({ role: oneOf(ROLES), name, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
   disks: list(
     object({
-      target: matching(/^[a-z][a-z\d]{1,31}$/, 'must be a device name such as vda'),
+      target: matching(/^[a-z]\w{1,31}$/, 'must be a device name such as vda'),
       format: oneOf(['qcow2', 'raw']),
       virtualSize: bytes(1, Number.MAX_SAFE_INTEGER),
       name,

@@ -1,0 +1,132 @@
+/** The hosts and the measurements of bench:backup. */
+import { readFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { MIB } from '#src/apps/storage/values.ts';
+import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
+import { domainXml } from '#test/lab/guest/guest.ts';
+import { addDisk, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
+import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
+import { failoverDomain, LONG_DEADTIME } from '#test/lab/picket.ts';
+import { must } from '#test/lab/run.ts';
+import { openSsh } from '#test/lab/ssh.ts';
+import { createSystemdHosts, type SystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import { memoryMiB, processTree } from './usage.ts';
+
+export const GUESTS = ['small', 'large'] as const;
+
+export interface Comparison {
+  readonly picketMs: number;
+  readonly plainMs: number;
+  readonly peakMiB: number;
+}
+
+export interface Round {
+  readonly backup: Comparison;
+  readonly restore: Comparison;
+}
+
+export interface BackupHosts {
+  round(guest: string, run: number): Promise<Round>;
+  readonly destroy: () => Promise<void>;
+}
+
+const SLOW = { timeout: 3_600_000 };
+const PID_FILE = '/run/bench.pid';
+const SAMPLE_MS = 100;
+/** The sha256sum of Debian 12 does not use the CPU's SHA instructions, and would flatter Picket. */
+const CHECKSUM = 'openssl dgst -sha256';
+
+export async function createBackupHosts(smallMiB: number, runs: number): Promise<BackupHosts> {
+  const missing = (await systemdMissing()) ?? (await libvirtMissing());
+  if (missing !== undefined) throw new Error(`bench:backup ${missing}`);
+  const hosts = await createSystemdHosts(async (lab) => {
+    await installLibvirt(lab);
+    for (const guest of GUESTS) {
+      const size = smallMiB * MIB * (guest === 'small' ? 1 : 10);
+      const clones = Array.from({ length: runs }, (_, run) => `${guest}${run}`);
+      for (const name of [guest, `${guest}-plain`, ...clones]) await addDisk(lab, name, Buffer.alloc(0), size);
+      // The constant key produces no boot signature, so the guest idles in its BIOS.
+      const noise = `head -c ${size} /dev/zero | openssl enc -aes-128-ctr -K ${'1'.repeat(32)} -iv ${'0'.repeat(32)}`;
+      await must(['sh', '-c', `${noise} | dd of=${lab.shared}/${guest}.raw bs=4M conv=notrunc,fsync`], SLOW);
+      const definition = domainXml(guest, { disk: `/dev/luns/${guest}`, console: '' }, {});
+      await writeFile(`${lab.shared}/${guest}.xml`, definition.replace(/<serial.*/, ''));
+    }
+  });
+  try {
+    await startGuests(hosts);
+  } catch (error) {
+    await hosts.lab.destroy();
+    throw error;
+  }
+  return { round: (guest, run) => round(hosts, guest, run), destroy: () => hosts.lab.destroy() };
+}
+
+async function startGuests(hosts: SystemdHosts): Promise<void> {
+  const { lab, shell } = hosts;
+  await installLibvirtUnits(hosts, await obtainLibvirtUnits());
+  await openSsh(hosts);
+  for (const node of lab.nodes) await shell(node, 'ln -s /run/luns /dev/luns; mkdir -p /var/lib/libvirt/images');
+  for (const guest of GUESTS) await shell('n1', `virsh define ${lab.shared}/${guest}.xml`);
+  const vms = GUESTS.map((guest) => `<vm name="${guest}" domain="first" migrate_transport="tcp"/>`);
+  await startPicket(hosts, {
+    name: 'bench',
+    timing: { deadtime: LONG_DEADTIME },
+    fence: { agent: 'fence_ipmi' },
+    rm: `<rm><failoverdomains>${failoverDomain('first', lab.nodes)}</failoverdomains>${vms.join('')}</rm>`,
+  });
+  await hosts.statusWhen('n1', 'the guests on n1', ({ services }) =>
+    services.every(({ owner, state }) => owner === 'n1' && state === 'started'),
+  );
+}
+
+async function round(hosts: SystemdHosts, guest: string, run: number): Promise<Round> {
+  const { shared } = hosts.lab;
+  const [to, clone] = [`${shared}/backups`, `${guest}${run}`];
+  const shell = (lines: string): Promise<string> => hosts.shell('n1', lines, SLOW);
+  // A real backup is not in the page cache when it is restored.
+  const evict = `find ${to} -name '*.qcow2' -exec dd if={} iflag=nocache count=0 status=none ';'`;
+
+  async function timed(lines: string): Promise<number> {
+    await shell(evict);
+    const begin = performance.now();
+    await shell(lines);
+    return Math.round(performance.now() - begin);
+  }
+
+  async function compare(plain: string, picket: string): Promise<Comparison> {
+    const plainMs = await timed(plain);
+    const proc = await hosts.lab.inside('n1', '/proc');
+    const pidFile = await hosts.lab.inside('n1', PID_FILE);
+    let peakMiB = 0;
+    const sampler = setInterval(() => {
+      peakMiB = Math.max(peakMiB, treeMiB(pidFile, proc));
+    }, SAMPLE_MS);
+    const picketMs = await timed(`echo $$ >${PID_FILE}; exec ${picket}`).finally(() => clearInterval(sampler));
+    return { picketMs, plainMs, peakMiB: Math.round(peakMiB) };
+  }
+
+  await shell(`mkdir ${to}`);
+  const [image, device] = [`${to}/plain.qcow2`, `/dev/luns/${guest}-plain`];
+  const backup = await compare(
+    `qemu-img convert -U -T none -t none -f raw -O qcow2 /dev/luns/${guest} ${image}; sync ${image}; ${CHECKSUM} ${image}`,
+    `picket guest backup ${guest} --to ${to}`,
+  );
+  // The hosts have no LVM, so the restore runs from the sources with a pool of prepared disks.
+  const restore = await compare(
+    `${CHECKSUM} ${image}; qemu-img convert -n --target-is-zero -t none -f qcow2 -O raw ${image} ${device}; sync ${device}`,
+    `${PICKET_WITH_POOL} guest restore ${to}/${guest} --as ${clone} --yes`,
+  );
+  await shell(`cmp ${shared}/${guest}.raw ${shared}/${clone}.raw; rm -r ${to}`);
+  for (const name of [clone, `${guest}-plain`]) await shell(`blkdiscard --force /dev/luns/${name}`);
+  return { backup, restore };
+}
+
+/** Returns 0 if the command is not running, or if one of its processes exits during the sample. */
+function treeMiB(pidFile: string, proc: string): number {
+  try {
+    const pids = processTree(Number(readFileSync(pidFile, 'utf8')), proc);
+    return pids.reduce((sum, pid) => sum + memoryMiB(pid, proc, 'RssAnon'), 0);
+  } catch {
+    return 0;
+  }
+}
