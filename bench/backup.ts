@@ -44,7 +44,17 @@ function summary(command: keyof Round): Readonly<Record<string, unknown>> {
   });
   const [few, many] = [figures(small), figures(large)];
   const added = (field: 'picketMs' | 'plainMs'): number => many[field].median - few[field].median;
-  return { small: few, large: many, marginalPercent: Math.round((100 * added('picketMs')) / added('plainMs')) };
+  return {
+    small: few,
+    large: many,
+    marginalPercent: Math.round((100 * added('picketMs')) / added('plainMs')),
+  };
 }
 
-report({ bench: 'backup', ...numbers, backup: summary('backup'), restore: summary('restore'), load: loadavg()[0] });
+report({
+  bench: 'backup',
+  ...numbers,
+  backup: summary('backup'),
+  restore: summary('restore'),
+  load: loadavg()[0],
+});

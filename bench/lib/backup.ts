@@ -9,7 +9,12 @@ import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units
 import { failoverDomain, LONG_DEADTIME } from '#test/lab/picket.ts';
 import { must } from '#test/lab/run.ts';
 import { openSsh } from '#test/lab/ssh.ts';
-import { createSystemdHosts, type SystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import {
+  createSystemdHosts,
+  type SystemdHosts,
+  startPicket,
+  systemdMissing,
+} from '#test/lab/systemd-hosts.ts';
 import { memoryMiB, processTree } from './usage.ts';
 
 export const GUESTS = ['small', 'large'] as const;
@@ -44,7 +49,8 @@ export async function createBackupHosts(smallMiB: number, runs: number): Promise
     for (const guest of GUESTS) {
       const size = smallMiB * MIB * (guest === 'small' ? 1 : 10);
       const clones = Array.from({ length: runs }, (_, run) => `${guest}${run}`);
-      for (const name of [guest, `${guest}-plain`, ...clones]) await addDisk(lab, name, Buffer.alloc(0), size);
+      for (const name of [guest, `${guest}-plain`, ...clones])
+        await addDisk(lab, name, Buffer.alloc(0), size);
       // The constant key produces no boot signature, so the guest idles in its BIOS.
       const noise = `head -c ${size} /dev/zero | openssl enc -aes-128-ctr -K ${'1'.repeat(32)} -iv ${'0'.repeat(32)}`;
       await must(['sh', '-c', `${noise} | dd of=${lab.shared}/${guest}.raw bs=4M conv=notrunc,fsync`], SLOW);
@@ -65,7 +71,8 @@ async function startGuests(hosts: SystemdHosts): Promise<void> {
   const { lab, shell } = hosts;
   await installLibvirtUnits(hosts, await obtainLibvirtUnits());
   await openSsh(hosts);
-  for (const node of lab.nodes) await shell(node, 'ln -s /run/luns /dev/luns; mkdir -p /var/lib/libvirt/images');
+  for (const node of lab.nodes)
+    await shell(node, 'ln -s /run/luns /dev/luns; mkdir -p /var/lib/libvirt/images');
   for (const guest of GUESTS) await shell('n1', `virsh define ${lab.shared}/${guest}.xml`);
   const vms = GUESTS.map((guest) => `<vm name="${guest}" domain="first" migrate_transport="tcp"/>`);
   await startPicket(hosts, {
@@ -101,7 +108,9 @@ async function round(hosts: SystemdHosts, guest: string, run: number): Promise<R
     const sampler = setInterval(() => {
       peakMiB = Math.max(peakMiB, treeMiB(pidFile, proc));
     }, SAMPLE_MS);
-    const picketMs = await timed(`echo $$ >${PID_FILE}; exec ${picket}`).finally(() => clearInterval(sampler));
+    const picketMs = await timed(`echo $$ >${PID_FILE}; exec ${picket}`).finally(() =>
+      clearInterval(sampler),
+    );
     return { picketMs, plainMs, peakMiB: Math.round(peakMiB) };
   }
 

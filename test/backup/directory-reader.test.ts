@@ -113,18 +113,23 @@ test.for([
   ['-F raw -b ../../vda vda.qcow2 8M', 'refers to a backing file'],
   ['-o data_file=../outside,data_file_raw=on vda.qcow2 8M', 'refers to an external data file'],
   ['vda.qcow2 9M', 'holds a disk of 9437184 bytes instead of 8388608'],
-] as const)('an image from "qemu-img create %s" is refused despite a valid checksum', async ([args, cause]) => {
-  const { source, manifest, shell } = await setUp();
-  await shell(`qemu-img create -f qcow2 ${args}`);
-  rewriteManifest(source, manifest);
-  await expect(openBackup(source)).rejects.toThrow(`vda.qcow2 ${cause}`);
-});
+] as const)(
+  'an image from "qemu-img create %s" is refused despite a valid checksum',
+  async ([args, cause]) => {
+    const { source, manifest, shell } = await setUp();
+    await shell(`qemu-img create -f qcow2 ${args}`);
+    rewriteManifest(source, manifest);
+    await expect(openBackup(source)).rejects.toThrow(`vda.qcow2 ${cause}`);
+  },
+);
 
 test('a file that is replaced after the backup was opened is checked again', async () => {
   const { home, source, shell } = await setUp();
   const backup = await openBackup(source);
   await shell('mv vda.qcow2 ..; ln -s ../vda.qcow2 .');
-  const copies = backup.manifest.disks.map((disk) => backup.copyDisk(disk, writeDisk(`${home}/new`, 8 * MIB)));
+  const copies = backup.manifest.disks.map((disk) =>
+    backup.copyDisk(disk, writeDisk(`${home}/new`, 8 * MIB)),
+  );
   await expect(Promise.all(copies)).rejects.toThrow('vda.qcow2 is a symbolic link');
 });
 

@@ -170,7 +170,10 @@ test('a copy in progress stops when the free space falls below the reserve, and 
 
 test('a target below a missing mount is refused until that is mounted', async () => {
   const { home, to } = await setUp();
-  writeFileSync(`${home}/fstab`, `# a ${home} b\n/dev/a / ext4\nnas:/b\t${to.replaceAll(' ', '\\040')}/ nfs\n`);
+  writeFileSync(
+    `${home}/fstab`,
+    `# a ${home} b\n/dev/a / ext4\nnas:/b\t${to.replaceAll(' ', '\\040')}/ nfs\n`,
+  );
   symlinkSync(to, `${home}/link`);
   const backUpTo = (path: string) => backUp(openDirectoryStore(path, `${home}/fstab`), []);
   for (const path of [to, `${to}/picket`, `${home}/link`])

@@ -77,7 +77,10 @@ test('a manifest that could not be read is not written', () => {
 });
 
 test('any text is either refused in one line, or names only files in its own directory', () => {
-  const fields = fc.tuple(fc.constantFrom(...pathsOf(STORED)), fc.oneof(fc.jsonValue(), damaged('vda.qcow2')));
+  const fields = fc.tuple(
+    fc.constantFrom(...pathsOf(STORED)),
+    fc.oneof(fc.jsonValue(), damaged('vda.qcow2')),
+  );
   const texts = fc.oneof(
     damaged(TEXT),
     fields.map(([path, value]) => changed(path, value)),

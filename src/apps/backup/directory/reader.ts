@@ -47,7 +47,8 @@ export async function openDirectoryBackup(source: string): Promise<Backup> {
   if (await exists(join(directory, MANIFEST_FILE))) return openOne(directory);
 
   const complete: string[] = [];
-  for (const path of await backupsIn(directory)) if (await exists(join(path, MANIFEST_FILE))) complete.push(path);
+  for (const path of await backupsIn(directory))
+    if (await exists(join(path, MANIFEST_FILE))) complete.push(path);
   const [newest, previous] = complete.toReversed();
   if (newest === undefined) return fail(await whyNoBackup(directory));
   // An older backup is never substituted, because the operator expects the newest data.
@@ -142,11 +143,14 @@ async function copyDisk(
     if (code === 0)
       return syncPath(target).catch((error: unknown) => Promise.reject(hostError(error, `write ${target}`)));
     // Unless the target has failed, the checksum shows whether the cause is a damaged backup.
-    if (!reason.includes(target) && !/error while writing|output file is smaller/.test(reason)) await verified;
+    if (!reason.includes(target) && !/error while writing|output file is smaller/.test(reason))
+      await verified;
     fail(`cannot copy ${join(source, name)} to ${target}: ${reason}`);
   };
   const verified = verify();
-  await Promise.all([verified, copy(verified)].map((work) => work.catch((error: unknown) => stop.abort(error))));
+  await Promise.all(
+    [verified, copy(verified)].map((work) => work.catch((error: unknown) => stop.abort(error))),
+  );
   stop.signal.throwIfAborted();
 }
 
@@ -159,9 +163,15 @@ function withDisk<T>(source: string, disk: StoredDisk, work: (handle: FileHandle
   });
 }
 
-function withStored<T>(source: string, file: StoredFile, work: (handle: FileHandle) => Promise<T>): Promise<T> {
+function withStored<T>(
+  source: string,
+  file: StoredFile,
+  work: (handle: FileHandle) => Promise<T>,
+): Promise<T> {
   return withFile(source, file.name, async (handle, size) =>
-    size === file.size ? work(handle) : damaged(source, file.name, `has ${size} bytes instead of ${file.size}`),
+    size === file.size
+      ? work(handle)
+      : damaged(source, file.name, `has ${size} bytes instead of ${file.size}`),
   );
 }
 

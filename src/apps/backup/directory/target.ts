@@ -30,7 +30,9 @@ export async function requireTarget(directory: string, fstab: string): Promise<v
     (point) => path.startsWith(`${point}/`) && !mounted.includes(point),
   );
   if (missing !== undefined)
-    fail(`cannot back up to ${directory}: ${missing} is listed in ${fstab}, but is not mounted. Mount it first`);
+    fail(
+      `cannot back up to ${directory}: ${missing} is listed in ${fstab}, but is not mounted. Mount it first`,
+    );
   if (isDirectory === undefined)
     fail(`${directory} does not exist on this node. Mount its file system, or create the directory`);
   if (!isDirectory) fail(`${directory} is not a directory. Specify a directory or a restic repository`);

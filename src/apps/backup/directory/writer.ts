@@ -55,7 +55,8 @@ async function begin(directory: string, guest: string): Promise<BackupWriter> {
     await lock.close().catch(() => {});
   }
   try {
-    for (const name of await namesIn(parent)) if (name.startsWith(INCOMPLETE)) await remove(join(parent, name));
+    for (const name of await namesIn(parent))
+      if (name.startsWith(INCOMPLETE)) await remove(join(parent, name));
     await requireReserve(directory);
     partial = await mkdtemp(join(parent, INCOMPLETE));
     await requirePrivate(partial);
