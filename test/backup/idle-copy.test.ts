@@ -13,7 +13,8 @@ const it = test.skipIf(process.getuid?.() !== 0);
 let device = '';
 
 /** Each letter stands for one MiB. */
-const blocks = (letters: string): Buffer => Buffer.concat([...letters].map((letter) => Buffer.alloc(MIB, letter)));
+const blocks = (letters: string): Buffer =>
+  Buffer.concat([...letters].map((letter) => Buffer.alloc(MIB, letter)));
 const printing = (output: (line: string) => string) => ({
   attempt: async (argv: readonly string[]) => ({ code: 0, stdout: output(argv.join(' ')), stderr: '' }),
 });
@@ -34,19 +35,34 @@ afterAll(async () => {
   await rm(directory, { recursive: true });
 });
 
-const segments = (type = 'linear'): string => `  /dev/vg/db|/dev/mapper/vg-db|linear|${device}|2048|2048|2048|0|2|6144
+const segments = (
+  type = 'linear',
+): string => `  /dev/vg/db|/dev/mapper/vg-db|linear|${device}|2048|2048|2048|0|2|6144
   /dev/vg/db2|/dev/mapper/vg-db2|linear|${device}|0|2048|2048|2|1|2048
   /dev/vg/db|/dev/mapper/vg-db|${type}|${device}|0|2048|2048|3|1|6144
   ||free|${device}|0|2048|2048|4|1|0
 `;
 
 it('reads the extents of an inactive volume in their logical order', async () => {
-  await expectContent(await inactiveVolume(printing(() => segments()), '/dev/vg/db', descriptor), 'EBC');
+  await expectContent(
+    await inactiveVolume(
+      printing(() => segments()),
+      '/dev/vg/db',
+      descriptor,
+    ),
+    'EBC',
+  );
 });
 
 it('refuses a volume that is unknown, incomplete or not linear', async () => {
   for (const text of ['', segments().replace(/.*\n/, ''), segments('striped')])
-    await expect(inactiveVolume(printing(() => text), '/dev/vg/db', descriptor)).rejects.toThrow('not accessible');
+    await expect(
+      inactiveVolume(
+        printing(() => text),
+        '/dev/vg/db',
+        descriptor,
+      ),
+    ).rejects.toThrow('not accessible');
 });
 
 it("reads DRBD's backing disk without the metadata, and detects writes and a stale copy", async () => {

@@ -16,12 +16,25 @@ const config = good(TEXT);
 const guest = guestsOf(config).get('db') ?? fail('there is no guest');
 
 function status(service: Partial<ServiceStatus> = {}, peer = 'member'): StatusDocument {
-  const stopped = { id: 'service:db', state: 'disabled', owner: null, lastOwner: 'n2', since: 1, frozen: false };
-  const nodes = [{ id: 1, name: 'n1', standing: 'member' }, { id: 2, name: 'n2', standing: peer }];
+  const stopped = {
+    id: 'service:db',
+    state: 'disabled',
+    owner: null,
+    lastOwner: 'n2',
+    since: 1,
+    frozen: false,
+  };
+  const nodes = [
+    { id: 1, name: 'n1', standing: 'member' },
+    { id: 2, name: 'n2', standing: peer },
+  ];
   return { node: 'n1', nodes, services: [{ ...stopped, ...service }] } as unknown as StatusDocument;
 }
 
-function place(document: StatusDocument, ready: readonly (boolean | undefined)[] = [true, true]): Placement | string {
+function place(
+  document: StatusDocument,
+  ready: readonly (boolean | undefined)[] = [true, true],
+): Placement | string {
   const ranks = ready.map((storageReady, index) => ({ node: `n${index + 1}`, storageReady }));
   return placeBackup(config, guest, document, ranks as unknown as Explanation['nodes']);
 }

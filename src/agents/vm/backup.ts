@@ -45,7 +45,8 @@ export async function endBackup(guest: Guest, cause: string): Promise<boolean> {
     const phase = (await recordOf(operation))?.phase ?? 'over';
     if (phase === 'over') return true;
     if (guest.cancelled() || guest.left() <= 0) break;
-    if (clock.now() - began < OWN_ABORT_MS || (phase === 'starting' && (await mayBeFrozen(operation)))) continue;
+    if (clock.now() - began < OWN_ABORT_MS || (phase === 'starting' && (await mayBeFrozen(operation))))
+      continue;
     const job = await guest.call(['backup-dumpxml', name]);
     if (job.kind !== 'done' || !job.stdout.includes(JOB_SOCKET)) return true;
     await guest.call(['domjobabort', name]);

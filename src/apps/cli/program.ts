@@ -3,6 +3,7 @@ import { Command, CommanderError, Help, Option } from 'commander';
 import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
+import { declareBackup } from './backup/declare-backup.ts';
 import { declareConfig } from './config-commands.ts';
 import { declareDrbd } from './drbd-commands.ts';
 import type { EventsOptions } from './events-command.ts';
@@ -21,7 +22,6 @@ import { declareInit, declareNode, declareService, declareWitness } from './setu
 import { declareSimulate } from './simulate/declare.ts';
 import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
-import { declareBackup } from './backup/declare-backup.ts';
 import { declareStorage } from './storage/declare.ts';
 import { subcommand } from './subcommand.ts';
 import { print } from './terminal.ts';

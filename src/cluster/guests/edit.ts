@@ -208,7 +208,10 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
       if (record === undefined) return { ok: true, message: '' };
       const state = await deps.store.obtain(record.digest);
       return state === undefined
-        ? { ok: false, message: `cannot read the UEFI variables and TPM state of ${name}: ${unavailable(record.by)}` }
+        ? {
+            ok: false,
+            message: `cannot read the UEFI variables and TPM state of ${name}: ${unavailable(record.by)}`,
+          }
         : { ok: true, message: '', state };
     },
     edit,

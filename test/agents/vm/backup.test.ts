@@ -5,7 +5,8 @@ import { type Script, scriptLibvirt } from './scripted-libvirt.ts';
 
 const PATHS = backupPaths('/nowhere', 'g');
 const TARGET = { nodeName: 'n2', addresses: ['10.0.0.2'] };
-const JOB = '<domainbackup><server socket="/var/lib/libvirt/qemu/domain-1-g/picket-backup.sock"/></domainbackup>';
+const JOB =
+  '<domainbackup><server socket="/var/lib/libvirt/qemu/domain-1-g/picket-backup.sock"/></domainbackup>';
 const NO_JOB = { error: 'no domain backup job present' };
 
 async function withBackup(initial: Partial<BackupRecord>, script: Script = {}, attributes = {}) {
@@ -13,14 +14,20 @@ async function withBackup(initial: Partial<BackupRecord>, script: Script = {}, a
   const { agent, operation, calls } = libvirt;
   const { files } = operation.ports;
   const record = (fields: Partial<BackupRecord>) =>
-    files.writeDurably(PATHS.record, Buffer.from(JSON.stringify({ phase: 'copying', excusedUntil: 0, ...fields })));
+    files.writeDurably(
+      PATHS.record,
+      Buffer.from(JSON.stringify({ phase: 'copying', excusedUntil: 0, ...fields })),
+    );
   await record(initial);
   return {
     ...libvirt,
     record,
     migrate: async () => agent.migration?.migrate(operation, TARGET, () => {}),
     cause: async () => new TextDecoder().decode(await files.read(PATHS.cancel)),
-    changes: () => calls.map((call) => call.split(' ')[0] ?? '').filter((verb) => ['migrate', 'domjobabort'].includes(verb)),
+    changes: () =>
+      calls
+        .map((call) => call.split(' ')[0] ?? '')
+        .filter((verb) => ['migrate', 'domjobabort'].includes(verb)),
   };
 }
 
@@ -50,7 +57,10 @@ it('a frozen guest does not migrate', async () => {
 it('a stop cancels the backup without waiting for it', async () => {
   const domstate = ['running (booted)', 'shut off (shutdown)'];
   const { agent, operation, during, cause, now } = await withBackup({}, { domstate });
-  expect([await during(agent.stop(operation)), await cause()]).toEqual([{ ok: true }, 'the guest is being stopped']);
+  expect([await during(agent.stop(operation)), await cause()]).toEqual([
+    { ok: true },
+    'the guest is being stopped',
+  ]);
   expect(now()).toBeLessThan(1_000);
 });
 
@@ -59,10 +69,16 @@ it.each([
   ['the liveness check', { alive: 'agent' }],
 ])('%s tolerates a freeze for a limited time', async (_, attributes) => {
   const script = {
-    dumpxml: ['<domain><name>g</name><devices><channel><target name="org.qemu.guest_agent.0" state="connected"/></channel></devices></domain>'],
+    dumpxml: [
+      '<domain><name>g</name><devices><channel><target name="org.qemu.guest_agent.0" state="connected"/></channel></devices></domain>',
+    ],
     domtime: [{ error: 'Command guest-get-time has been disabled' }],
   };
-  const { agent, operation, during, advance } = await withBackup({ excusedUntil: 30_000 }, script, attributes);
+  const { agent, operation, during, advance } = await withBackup(
+    { excusedUntil: 30_000 },
+    script,
+    attributes,
+  );
   async function secondMonitor() {
     await during(agent.monitor({ ...operation, periodic: true }, 10));
     return (await during(agent.monitor({ ...operation, periodic: true }, 10))).status;

@@ -25,11 +25,15 @@ echo IO-ERROR 00000000
 export async function installAgentGuest(directory: string): Promise<void> {
   const kernel = await obtainKernel();
   const built = await cached('agent-guest', [kernel.version, INIT, ...MODULES], async (work) => {
-    await must(['sh', '-ec', 'apt-get download qemu-guest-agent; dpkg-deb -x *.deb package'], { cwd: work, timeout: 120_000 });
+    await must(['sh', '-ec', 'apt-get download qemu-guest-agent; dpkg-deb -x *.deb package'], {
+      cwd: work,
+      timeout: 120_000,
+    });
     await writeFile(`${work}/init`, INIT, { mode: 0o755 });
     const agent = `${work}/package/usr/sbin/qemu-ga`;
     const files: Record<string, string> = { init: `${work}/init`, 'bin/qemu-ga': agent };
-    for (const [library] of (await must(['ldd', agent])).matchAll(/\/\S+/g)) files[library] = await realpath(library);
+    for (const [library] of (await must(['ldd', agent])).matchAll(/\/\S+/g))
+      files[library] = await realpath(library);
     const modules: string[] = [];
     for (const file of await moduleFiles(kernel, MODULES)) {
       modules.push(`${work}/${basename(file, '.xz')}`);

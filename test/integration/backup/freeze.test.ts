@@ -4,7 +4,18 @@ import { expect, test } from 'vitest';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { must } from '#test/lab/run.ts';
 import { installAgentGuest } from './agent-guest.ts';
-import { backUp, diskOf, expectReleased, helperPids, holdingStep, lab, missing, shell, ticks, useHosts } from './hosts.ts';
+import {
+  backUp,
+  diskOf,
+  expectReleased,
+  helperPids,
+  holdingStep,
+  lab,
+  missing,
+  shell,
+  ticks,
+  useHosts,
+} from './hosts.ts';
 
 const labTest = test.skipIf(missing);
 const DEVICES = `<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
@@ -20,15 +31,23 @@ useHosts({
     for (const name of ['db', 'data']) await addDisk(hosts, name, await readFile(`${shared}/empty.raw`));
     const options = 'console=ttyS0 quiet mitigations=off cryptomgr.notests no_timer_check';
     const boot = `<kernel>${shared}/vmlinux</kernel><initrd>${shared}/initrd</initrd><cmdline>${options}</cmdline>`;
-    return definition.replace('>4</memory>', '>192</memory>').replace('</os>', `${boot}</os>`).replace('</devices>', `${DEVICES}</devices>`);
+    return definition
+      .replace('>4</memory>', '>192</memory>')
+      .replace('</os>', `${boot}</os>`)
+      .replace('</devices>', `${DEVICES}</devices>`);
   },
 });
 
 const whileFrozen = (meanwhile: () => Promise<unknown>) =>
-  holdingStep('n1', 'backup-begin', () => backUp('n2'), async () => {
-    await expect(shell('n1', 'virsh domtime db')).rejects.toThrow('disabled');
-    await meanwhile();
-  });
+  holdingStep(
+    'n1',
+    'backup-begin',
+    () => backUp('n2'),
+    async () => {
+      await expect(shell('n1', 'virsh domtime db')).rejects.toThrow('disabled');
+      await meanwhile();
+    },
+  );
 
 labTest('both file systems are clean, and have the writes that were only in memory', async () => {
   await expect.poll(() => shell('n1', 'virsh domtime db')).toContain('Time');
@@ -45,7 +64,7 @@ labTest('both file systems are clean, and have the writes that were only in memo
   await expectReleased('n1');
 });
 
-labTest("a frozen guest is thawed after the processes on its node are killed", async () => {
+labTest('a frozen guest is thawed after the processes on its node are killed', async () => {
   const result = await whileFrozen(async () => shell('n1', `kill -KILL ${await helperPids('n1')}`));
   expect(result?.ok).toBe(false);
   await expectReleased('n1');
@@ -63,7 +82,7 @@ labTest('a migration waits for the thaw, and the liveness check reports nothing'
   expect(await shell('n1', 'picket events')).not.toContain('liveness check');
 });
 
-labTest("a stopped guest has its TPM state, even while the node that ran it last is down", async () => {
+labTest('a stopped guest has its TPM state, even while the node that ran it last is down', async () => {
   await shell('n1', 'picket disable vm:db');
   const state = await shell('n2', 'base64 -w0 /var/lib/libvirt/swtpm/*/tpm2/tpm2-00.permall');
   await shell('n1', 'rm -rf /var/lib/libvirt/swtpm/*');

@@ -9,7 +9,12 @@ import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units
 import { DEADTIME, failoverDomain } from '#test/lab/picket.ts';
 import { must } from '#test/lab/run.ts';
 import { openSsh } from '#test/lab/ssh.ts';
-import { createSystemdHosts, type SystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import {
+  createSystemdHosts,
+  type SystemdHosts,
+  startPicket,
+  systemdMissing,
+} from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
 
 export const missing: string | undefined = (await systemdMissing()) ?? (await libvirtMissing());
@@ -75,7 +80,8 @@ export function useHosts({ prepare, attributes, elements = '' }: GuestPlan): voi
   });
   afterEach(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(await hosts.lastOutput());
-    for (const node of hosts.lab.nodes) if (await hosts.lab.alive(node)) await shell(node, 'rm -f /run/hold-* /run/held-*');
+    for (const node of hosts.lab.nodes)
+      if (await hosts.lab.alive(node)) await shell(node, 'rm -f /run/hold-* /run/held-*');
   });
   afterAll(() => hosts?.lab.destroy());
 }
@@ -98,16 +104,23 @@ export async function guestConsole(): Promise<readonly ConsoleLine[]> {
 /** Waits for further writes of the guest, and returns the count of the last one. */
 export async function ticks(count = 2): Promise<number> {
   const { length } = await guestConsole();
-  const next = async () => (await guestConsole()).slice(length).filter(({ word }) => word === 'TICK')[count - 1]?.count;
-  return until('writes of the guest', next, 90_000, async () => (await readFile(`${hosts.lab.shared}/console`, 'utf8')).slice(-2_000));
+  const next = async () =>
+    (await guestConsole()).slice(length).filter(({ word }) => word === 'TICK')[count - 1]?.count;
+  return until('writes of the guest', next, 90_000, async () =>
+    (await readFile(`${hosts.lab.shared}/console`, 'utf8')).slice(-2_000),
+  );
 }
 
 /** The command runs as the unit `backup`, as it would from a timer. A killed command has no result. */
 export async function backUp(node: string, ...options: readonly string[]): Promise<Result | undefined> {
   const output = '/run/backup.json';
   const command = `picket guest backup db --json --to ${target()} ${options.join(' ')}`;
-  await shell(node, `rm -f ${output}; systemd-run --quiet --collect --unit backup -p StandardOutput=file:${output} -p StandardError=journal ${command}`);
-  const hasEnded = async () => (await hosts.unit(node, 'backup', 'LoadState'))['LoadState'] === 'not-found' || undefined;
+  await shell(
+    node,
+    `rm -f ${output}; systemd-run --quiet --collect --unit backup -p StandardOutput=file:${output} -p StandardError=journal ${command}`,
+  );
+  const hasEnded = async () =>
+    (await hosts.unit(node, 'backup', 'LoadState'))['LoadState'] === 'not-found' || undefined;
   await until('the end of the backup', hasEnded, 120_000, undefined, 100);
   const text = await shell(node, `cat ${output}`);
   return text === '' ? undefined : JSON.parse(text).guests[0];
@@ -122,7 +135,8 @@ export async function holdingStep(
 ): Promise<Result | undefined> {
   await shell(node, `rm -f /run/held-${step}; touch /run/hold-${step}`);
   const result = backup();
-  const isHeld = async () => (await hosts.lab.exec(node, ['test', '-e', `/run/held-${step}`])).code === 0 || undefined;
+  const isHeld = async () =>
+    (await hosts.lab.exec(node, ['test', '-e', `/run/held-${step}`])).code === 0 || undefined;
   await until(`the step ${step}`, isHeld, 40_000, undefined, 50);
   await meanwhile();
   await shell(node, `rm /run/hold-${step}`);
@@ -147,8 +161,10 @@ export function helperPids(node: string): Promise<string> {
 /** Waits until the node has no job, scratch file or helper, and the guest writes. */
 export async function expectReleased(node: string): Promise<void> {
   const leftovers = async (): Promise<string> =>
-    (await shell(node, `virsh domjobinfo db | grep Backup || true; find ${SCRATCH} /proc/$(cat /run/libvirt/qemu/db.pid)/fd -name '*.scratch' -o -lname '*.scratch*'`)) +
-    (await lockHolders(node)).join();
+    (await shell(
+      node,
+      `virsh domjobinfo db | grep Backup || true; find ${SCRATCH} /proc/$(cat /run/libvirt/qemu/db.pid)/fd -name '*.scratch' -o -lname '*.scratch*'`,
+    )) + (await lockHolders(node)).join();
   await expect.poll(leftovers, { timeout: 60_000, interval: 200 }).toBe('');
   await ticks();
   expect((await guestConsole()).filter(({ word }) => word === 'IO-ERROR')).toEqual([]);
@@ -157,7 +173,8 @@ export async function expectReleased(node: string): Promise<void> {
 /** Verifies the checksums of all complete backups, and returns their names. */
 export async function intactBackups(): Promise<readonly string[]> {
   const names = (await readdir(`${target()}/db`)).filter((name) => /^\d/.test(name));
-  for (const name of names) await must(['sha256sum', '--check', 'SHA256SUMS'], { cwd: `${target()}/db/${name}` });
+  for (const name of names)
+    await must(['sha256sum', '--check', 'SHA256SUMS'], { cwd: `${target()}/db/${name}` });
   return names;
 }
 

@@ -8,7 +8,23 @@ import { assembleGuest } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { ifThorough } from '#test/thorough.ts';
-import { backUp, diskOf, expectReleased, guestConsole, helperPids, holdingStep, intactBackups, lab, missing, type Result, SCRATCH, shell, startedOn, ticks, useHosts } from './hosts.ts';
+import {
+  backUp,
+  diskOf,
+  expectReleased,
+  guestConsole,
+  helperPids,
+  holdingStep,
+  intactBackups,
+  lab,
+  missing,
+  type Result,
+  SCRATCH,
+  shell,
+  startedOn,
+  ticks,
+  useHosts,
+} from './hosts.ts';
 
 const CLUSTER = 1 << 16;
 const CLUSTERS = 256;
@@ -31,18 +47,27 @@ useHosts({
 function newestCount(disk: Buffer): number {
   const counts = Array.from({ length: CLUSTERS }, (_, cluster) => disk.readUInt32LE(cluster * CLUSTER + 512));
   const newest = Math.max(...counts);
-  for (let count = newest; count > Math.max(0, newest - CLUSTERS); count--) expect(counts[count % CLUSTERS]).toBe(count);
+  for (let count = newest; count > Math.max(0, newest - CLUSTERS); count--)
+    expect(counts[count % CLUSTERS]).toBe(count);
   return newest;
 }
 
 async function expectOnePointInTime(node: string): Promise<Result | undefined> {
   const before = await ticks();
   let held = 0;
-  const result = await holdingStep(node, 'convert', () => backUp(node), async () => {
-    held = await ticks();
-    await ticks(10);
-  });
-  const [first, second] = [newestCount(await diskOf(result, 'vda')), newestCount(await diskOf(result, 'vdb'))];
+  const result = await holdingStep(
+    node,
+    'convert',
+    () => backUp(node),
+    async () => {
+      held = await ticks();
+      await ticks(10);
+    },
+  );
+  const [first, second] = [
+    newestCount(await diskOf(result, 'vda')),
+    newestCount(await diskOf(result, 'vdb')),
+  ];
   expect([0, 1]).toContain(first - second);
   expect(second).toBeGreaterThanOrEqual(before);
   expect(first).toBeLessThanOrEqual(held);
@@ -84,7 +109,11 @@ always('a backup from the other node has one point in time, the definition and t
 labTest('so does a backup on the node that runs the guest, and a dry run changes nothing', async () => {
   await expectOnePointInTime('n1');
   const before = await intactBackups();
-  expect(await backUp('n2', '--dry-run')).toMatchObject({ ok: true, node: 'n1', disks: [{ target: 'vda' }, { target: 'vdb' }] });
+  expect(await backUp('n2', '--dry-run')).toMatchObject({
+    ok: true,
+    node: 'n1',
+    disks: [{ target: 'vda' }, { target: 'vdb' }],
+  });
   expect(await intactBackups()).toEqual(before);
 });
 
@@ -105,11 +134,15 @@ labTest('a guest that a full scratch disk has paused continues, even if the help
   async function fillUp(): Promise<void> {
     const pids = await helperPids('n1');
     await shell('n1', `kill -STOP ${pids}; cat /dev/zero >${path}/filler || true`);
-    await expect.poll(() => shell('n1', 'journalctl -u picket')).toContain('the guest was paused because a disk is full');
+    await expect
+      .poll(() => shell('n1', 'journalctl -u picket'))
+      .toContain('the guest was paused because a disk is full');
     await ticks();
     await shell('n1', `kill -CONT ${pids}`);
   }
-  expect(await interrupt(() => duringCopy(fillUp, '--scratch', path))).toContain('paused because a disk is full');
+  expect(await interrupt(() => duringCopy(fillUp, '--scratch', path))).toContain(
+    'paused because a disk is full',
+  );
 });
 
 labTest('a killed command', async () => {
@@ -117,7 +150,9 @@ labTest('a killed command', async () => {
 });
 
 labTest("killed processes on the guest's node", async () => {
-  const error = await interrupt(() => duringCopy(async () => shell('n1', `kill -KILL ${await helperPids('n1')}`)));
+  const error = await interrupt(() =>
+    duringCopy(async () => shell('n1', `kill -KILL ${await helperPids('n1')}`)),
+  );
   expect(error).toContain('connection to the backup helper on n1 was lost');
 });
 
@@ -138,7 +173,15 @@ async function stalledReader(node: string): Promise<void> {
   await once(socket, 'readable');
   const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
   const read = hex('25609513 0000 0000 0000000000000001 0000000000000000 00800000');
-  socket.write(Buffer.concat([hex('00000003'), Buffer.from('IHAVEOPT'), hex('00000001 00000003'), Buffer.from('vda'), read]));
+  socket.write(
+    Buffer.concat([
+      hex('00000003'),
+      Buffer.from('IHAVEOPT'),
+      hex('00000001 00000003'),
+      Buffer.from('vda'),
+      read,
+    ]),
+  );
   await until('the first data', () => socket.readableLength > 4096 || undefined);
 }
 
@@ -155,18 +198,23 @@ labTest('a stalled reader delays neither a pause nor a migration, which cancels 
   await shell('n1', 'picket migrate vm:db n1');
 });
 
-labTest('a stop cancels the backup, a stopped guest is copied exactly, and a start discards that copy', async () => {
-  expect((await duringCopy(() => shell('n1', 'picket disable vm:db')))?.error).toContain('the guest is being stopped');
-  const result = await backUp('n2');
-  expect(result?.consistency).toBe('stopped');
-  expect((await diskOf(result, 'vda')).equals(await readFile(`${lab().shared}/db.raw`))).toBe(true);
-  expect((await diskOf(result, 'vdb')).equals(await readFile(`${lab().shared}/data.raw`))).toBe(true);
-  const before = await intactBackups();
-  const started = await duringCopy(() => shell('n1', 'picket enable vm:db n1'));
-  expect(started?.error).toMatch(/was started|is running/);
-  await expectReleased('n1');
-  expect(await intactBackups()).toEqual(before);
-});
+labTest(
+  'a stop cancels the backup, a stopped guest is copied exactly, and a start discards that copy',
+  async () => {
+    expect((await duringCopy(() => shell('n1', 'picket disable vm:db')))?.error).toContain(
+      'the guest is being stopped',
+    );
+    const result = await backUp('n2');
+    expect(result?.consistency).toBe('stopped');
+    expect((await diskOf(result, 'vda')).equals(await readFile(`${lab().shared}/db.raw`))).toBe(true);
+    expect((await diskOf(result, 'vdb')).equals(await readFile(`${lab().shared}/data.raw`))).toBe(true);
+    const before = await intactBackups();
+    const started = await duringCopy(() => shell('n1', 'picket enable vm:db n1'));
+    expect(started?.error).toMatch(/was started|is running/);
+    await expectReleased('n1');
+    expect(await intactBackups()).toEqual(before);
+  },
+);
 
 labTest('a host crash leaves no scratch file, and the survivor backs the guest up alone', async () => {
   const before = await intactBackups();

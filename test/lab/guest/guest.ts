@@ -33,7 +33,10 @@ export interface GuestFiles {
 }
 
 /** Assembles the boot sector in `directory` and resolves with its path. Rejects with the output of `as` or `ld`. */
-export async function assembleGuest(directory: string, source = join(import.meta.dirname, 'tick.S')): Promise<string> {
+export async function assembleGuest(
+  directory: string,
+  source = join(import.meta.dirname, 'tick.S'),
+): Promise<string> {
   const [object, sector] = [`${directory}/tick.o`, `${directory}/tick.bin`];
   await must(['as', '--32', source, '-o', object]);
   const layout = ['-m', 'elf_i386', '-Ttext', '0x7c00', '--oformat', 'binary', '-e', 'start'];

@@ -55,8 +55,11 @@ export async function captureGuest(
   const service = settingsOf(text, guestIn(config, name));
   const writer = await store.begin(name, config.name);
   try {
-    const { node, uuid, time, consistency, disks, warnings } = await withExport(deps, name, false, (...exported) =>
-      copy(deps, writer, progress, ...exported),
+    const { node, uuid, time, consistency, disks, warnings } = await withExport(
+      deps,
+      name,
+      false,
+      (...exported) => copy(deps, writer, progress, ...exported),
     );
     const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
     const onProgress = progressMeter(deps.clock, (line) => deps.report(`checksums: ${line}`), total);
@@ -103,7 +106,8 @@ async function withExport(
   work: (exported: Export, socket: string, signal: AbortSignal) => Promise<void>,
 ): Promise<Export & { readonly node: string }> {
   const { config, guest, status, placement } = await settle(deps, name);
-  const node = config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
+  const node =
+    config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
   const stopped = placement.isRunning ? {} : { stopped: await stateOf(deps, name, placement) };
   const connection = await deps.connect(node, status, name);
   const over = new AbortController();
@@ -115,7 +119,14 @@ async function withExport(
   try {
     signal.throwIfAborted();
     const { attributes } = guest.resource;
-    const exported = await connection.export({ guest: name, node, attributes, scratch: deps.scratch, ...stopped, dryRun });
+    const exported = await connection.export({
+      guest: name,
+      node,
+      attributes,
+      scratch: deps.scratch,
+      ...stopped,
+      dryRun,
+    });
     // If the copy has failed because the export ended, the helper has the better explanation.
     await work(exported, connection.socket, signal).finally(connection.finish);
     if (!placement.isRunning) await requireStillStopped(deps, name, placement);
@@ -132,7 +143,7 @@ async function locate({ client, readConfig }: CaptureDeps, name: string) {
   const { config } = await readConfig();
   const guest = guestIn(config, name);
   const status = await client.status();
-  const ranks = (await client.explain(guest.service)).explanations[0]?.nodes ?? [];
+  const ranks = (await client.explain(guest.service))[0]?.nodes ?? [];
   return { config, guest, status, ranks };
 }
 
@@ -144,7 +155,8 @@ async function settle(deps: CaptureDeps, name: string) {
     const { config, guest, status, ranks } = await locate(deps, name);
     const placement = placeBackup(config, guest, status, ranks);
     if (typeof placement !== 'string') return { config, guest, status, placement };
-    if (status.services.some(({ id, state }) => id === guest.service && state === 'migrating')) end = clock.now() + SETTLE_MS;
+    if (status.services.some(({ id, state }) => id === guest.service && state === 'migrating'))
+      end = clock.now() + SETTLE_MS;
     if (clock.now() >= end) fail(placement);
     if (placement !== reported) report(`waiting, because ${placement}`);
     reported = placement;
@@ -152,7 +164,11 @@ async function settle(deps: CaptureDeps, name: string) {
 }
 
 /** A node receives the newest UEFI variables and TPM state as files only when it starts the guest. */
-async function stateOf({ client }: CaptureDeps, name: string, { node, service }: Placement): Promise<StoppedGuest> {
+async function stateOf(
+  { client }: CaptureDeps,
+  name: string,
+  { node, service }: Placement,
+): Promise<StoppedGuest> {
   const { definition } = await client.guests.definition(name);
   if (service.lastOwner === node || firmwarePaths(definition).length === 0) return { definition };
   const { ok, message, state } = await client.guests.firmware(name);
@@ -160,8 +176,16 @@ async function stateOf({ client }: CaptureDeps, name: string, { node, service }:
   return { definition, ...(state !== undefined && { firmware: state }) };
 }
 
-async function watch({ client, clock }: CaptureDeps, placement: Placement, over: AbortController): Promise<void> {
-  for (await pause(clock, WATCH_MS, over.signal); !over.signal.aborted; await pause(clock, WATCH_MS, over.signal)) {
+async function watch(
+  { client, clock }: CaptureDeps,
+  placement: Placement,
+  over: AbortController,
+): Promise<void> {
+  for (
+    await pause(clock, WATCH_MS, over.signal);
+    !over.signal.aborted;
+    await pause(clock, WATCH_MS, over.signal)
+  ) {
     // The daemon may be restarting.
     const status = await client.status().catch(() => undefined);
     const cause = status && objection(placement, status);
@@ -172,9 +196,14 @@ async function watch({ client, clock }: CaptureDeps, placement: Placement, over:
 async function requireStillStopped(deps: CaptureDeps, name: string, placement: Placement): Promise<void> {
   await waitFor(deps.clock, DAEMON_RESTART_MS, async () => {
     const found = await locate(deps, name).catch(() => undefined);
-    if (found?.status.view?.quorate !== true) return 'cannot verify that the guest has stayed stopped; see picket status';
-    const isStale = found.ranks.some(({ node, storageReady }) => node === placement.node && storageReady === false);
-    const cause = objection(placement, found.status) ?? (isStale ? `the copy on ${placement.node} is no longer current` : undefined);
+    if (found?.status.view?.quorate !== true)
+      return 'cannot verify that the guest has stayed stopped; see picket status';
+    const isStale = found.ranks.some(
+      ({ node, storageReady }) => node === placement.node && storageReady === false,
+    );
+    const cause =
+      objection(placement, found.status) ??
+      (isStale ? `the copy on ${placement.node} is no longer current` : undefined);
     if (cause !== undefined) throw abortedBecause(cause);
     return undefined;
   });

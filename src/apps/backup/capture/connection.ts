@@ -7,7 +7,14 @@ import { createClock } from '#src/host/clock.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Program, pause } from '#src/host/ports.ts';
 import { whenEnded } from '#src/host/shell.ts';
-import { type Export, type ExportRequest, KEEPALIVE_MS, type Reply, type Request, runFile } from '../source/protocol.ts';
+import {
+  type Export,
+  type ExportRequest,
+  KEEPALIVE_MS,
+  type Reply,
+  type Request,
+  runFile,
+} from '../source/protocol.ts';
 
 export interface Connection {
   /** The local socket of the NBD exports. */
@@ -22,7 +29,11 @@ export interface Connection {
 }
 
 /** Resolves when the helper is ready. If the program exits before that, the code of the HostError is its exit code. */
-export async function connectHelper({ file, args, env }: Program, guest: string, node: string): Promise<Connection> {
+export async function connectHelper(
+  { file, args, env }: Program,
+  guest: string,
+  node: string,
+): Promise<Connection> {
   const isRemote = file === 'ssh';
   const socket = runFile(guest, isRemote ? `${process.pid}.tunnel` : 'nbd');
   const options = ['ExitOnForwardFailure=yes', 'StreamLocalBindUnlink=yes', 'ControlPath=none'];
@@ -40,7 +51,11 @@ export async function connectHelper({ file, args, env }: Program, guest: string,
   }
 
   async function keepAlive(): Promise<void> {
-    for (const clock = createClock(); !failure.signal.aborted; await pause(clock, KEEPALIVE_MS, failure.signal))
+    for (
+      const clock = createClock();
+      !failure.signal.aborted;
+      await pause(clock, KEEPALIVE_MS, failure.signal)
+    )
       child.stdin.write('\n');
   }
 
@@ -61,7 +76,12 @@ export async function connectHelper({ file, args, env }: Program, guest: string,
   }
 
   whenEnded(child, ({ code, message }) =>
-    end(new HostError(String(child.exitCode ?? code), isReady ? `the connection to the backup helper on ${node} was lost: ${message}` : message)),
+    end(
+      new HostError(
+        String(child.exitCode ?? code),
+        isReady ? `the connection to the backup helper on ${node} was lost: ${message}` : message,
+      ),
+    ),
   );
   createInterface({ input: child.stdout }).on('line', (line) => {
     // Other lines come from a login script.
@@ -78,7 +98,8 @@ export async function connectHelper({ file, args, env }: Program, guest: string,
   return {
     socket,
     failed: failure.signal,
-    export: async (request) => ((await send({ type: 'export', request })) as Extract<Reply, { type: 'exported' }>).export,
+    export: async (request) =>
+      ((await send({ type: 'export', request })) as Extract<Reply, { type: 'exported' }>).export,
     finish: async () => void (await send({ type: 'finish' })),
     close,
   };

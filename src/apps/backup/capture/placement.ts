@@ -39,9 +39,12 @@ export function placeBackup(
       : `${owner}, which runs the guest, is not a member; see picket why ${owner}`;
   if (!STOPPED.includes(state)) return `${id} is still ${state}; ${advice}`;
   if (isUnmanaged(status, service))
-    fail(`${id} is frozen or in maintenance, so Picket could not detect a start during the backup. Try again when it is managed`);
+    fail(
+      `${id} is frozen or in maintenance, so Picket could not detect a start during the backup. Try again when it is managed`,
+    );
   // S6: DRBD's UpToDate is not sufficient, so the copy must be one from which the cluster would start the guest.
-  const isCurrent = (node: string): boolean => ranks.find((one) => one.node === node)?.storageReady ?? guest.drbd.length === 0;
+  const isCurrent = (node: string): boolean =>
+    ranks.find((one) => one.node === node)?.storageReady ?? guest.drbd.length === 0;
   const storageOn = (node: string): readonly ServiceStatus[] =>
     status.services.filter((one) => configured.depend.some((depend) => one.id === `${depend}@${node}`));
   const candidates = members
@@ -66,7 +69,9 @@ export function objection(placement: Placement, status: StatusDocument): string 
   if (isRunning) return undefined;
   if (service.since !== before.since || !STOPPED.includes(service.state) || isUnmanaged(status, service))
     return 'the guest was started, or its service changed state';
-  const stopping = status.services.find(({ id, state }) => storage.includes(id) && !['started', 'checking'].includes(state));
+  const stopping = status.services.find(
+    ({ id, state }) => storage.includes(id) && !['started', 'checking'].includes(state),
+  );
   return stopping && `${stopping.id} is ${stopping.state}`;
 }
 

@@ -7,7 +7,9 @@ import type { ServiceSettings } from '../manifest.ts';
 /** The attributes come from the text, because the model cannot distinguish a default from a setting. */
 export function settingsOf(clusterXml: string, { service, resource }: KeptGuest): ServiceSettings {
   const [kind = '', ...name] = service.split(':');
-  const element = find(readTree(clusterXml), 'rm', kind).find(({ attributes }) => attributes['name'] === name.join(':'));
+  const element = find(readTree(clusterXml), 'rm', kind).find(
+    ({ attributes }) => attributes['name'] === name.join(':'),
+  );
   const isOfService = ([key]: readonly [string, string]): boolean => Object.hasOwn(GUEST_INSIDE, key);
   const { domain, ...attributes } = Object.fromEntries([
     ...Object.entries(resource.attributes).filter((entry) => !isOfService(entry)),

@@ -16,7 +16,9 @@ export function writableDisks(definition: string): readonly Drive[] {
   const disks = drivesOf(definition).filter((drive) => isDisk(drive) && !drive.readonly);
   const encrypted = disks.find(({ element }) => descendants(element, 'encryption').length > 0);
   if (encrypted !== undefined)
-    fail(`libvirt encrypts disk ${encrypted.target}, and the backup would store it decrypted. Back it up from within the guest`);
+    fail(
+      `libvirt encrypts disk ${encrypted.target}, and the backup would store it decrypted. Back it up from within the guest`,
+    );
   return disks.length > 0 ? disks : fail('the guest has no writable disk');
 }
 
@@ -25,7 +27,10 @@ export function omittedDisks(saved: readonly Drive[], ...definitions: readonly s
   const warnings = definitions
     .flatMap((definition) => drivesOf(definition))
     .filter((drive) => isDisk(drive) && !saved.some(({ target }) => target === drive.target))
-    .map(({ target, readonly }) => `disk ${target} is not in the backup, because ${readonly ? 'it is read-only' : 'the running guest does not have it yet'}`);
+    .map(
+      ({ target, readonly }) =>
+        `disk ${target} is not in the backup, because ${readonly ? 'it is read-only' : 'the running guest does not have it yet'}`,
+    );
   return [...new Set(warnings)];
 }
 
@@ -42,7 +47,8 @@ export async function firmwareFiles(definition: string, recorded?: string): Prom
     if (path?.startsWith('/') !== true) return [];
     return recorded !== undefined && synchronized.includes(path) ? recordedAt(recorded, path) : filesAt(path);
   };
-  const tpmName = (path: string): string => (relative(tpm ?? '', path) || basename(path)).replaceAll('/', '_');
+  const tpmName = (path: string): string =>
+    (relative(tpm ?? '', path) || basename(path)).replaceAll('/', '_');
   return [
     ...(await read(nvram)).map(([, data]) => exported('nvram', 'nvram.fd', data)),
     ...(await read(tpm)).map(([path, data]) => exported('tpm', `tpm-${tpmName(path)}`, data)),

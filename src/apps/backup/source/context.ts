@@ -45,7 +45,11 @@ export async function lockGuest(guest: string, seconds?: number): Promise<Contex
 
   function attempt([file = '', ...args]: readonly string[], timeout = TIMEOUT_MS): Promise<Exit> {
     const { promise, resolve } = Promise.withResolvers<Exit>();
-    const child = spawn(file, args, { env: ENVIRONMENT, stdio: ['ignore', 'pipe', 'pipe', lock.fd], timeout });
+    const child = spawn(file, args, {
+      env: ENVIRONMENT,
+      stdio: ['ignore', 'pipe', 'pipe', lock.fd],
+      timeout,
+    });
     const output = { stdout: '', stderr: '' };
     for (const name of ['stdout', 'stderr'] as const)
       child[name]?.setEncoding('utf8').on('data', (text: string) => {
@@ -66,7 +70,17 @@ export async function lockGuest(guest: string, seconds?: number): Promise<Contex
 }
 
 export function reasonOf({ code, stderr }: Exit): string {
-  return shortened(oneLine(stderr.replaceAll(/^error: /gm, '').trim().replaceAll('\n', '; ')), 600) || `exit code ${code}`;
+  return (
+    shortened(
+      oneLine(
+        stderr
+          .replaceAll(/^error: /gm, '')
+          .trim()
+          .replaceAll('\n', '; '),
+      ),
+      600,
+    ) || `exit code ${code}`
+  );
 }
 
 /** Returns the standard output, or throws if the program fails. */

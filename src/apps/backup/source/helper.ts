@@ -24,7 +24,8 @@ export interface Command {
 /** Resolves only if the export has shown one point in time until the command finished. */
 export async function exportGuest(request: ExportRequest, command: Command): Promise<void> {
   const { guest, stopped, dryRun } = request;
-  const context = (await lockGuest(guest, LOCK_SECONDS)) ?? fail('another backup of the guest is in progress');
+  const context =
+    (await lockGuest(guest, LOCK_SECONDS)) ?? fail('another backup of the guest is in progress');
   await release(context, RELEASE_MS);
   const over = new AbortController();
   try {
@@ -34,7 +35,8 @@ export async function exportGuest(request: ExportRequest, command: Command): Pro
     if (!dryRun) await relay(runFile(guest, 'nbd'), source.socket, over.signal);
     command.exported(source.export);
     for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) await source.poll();
-    if (!command.hasFinished()) fail('the backup helper was terminated, or lost its connection to the command');
+    if (!command.hasFinished())
+      fail('the backup helper was terminated, or lost its connection to the command');
     if (!dryRun) await source.verify();
   } finally {
     over.abort();

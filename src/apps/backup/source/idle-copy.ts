@@ -32,7 +32,12 @@ export async function findIdleCopy(
   if (path === undefined) return inactiveVolume(runner, source, descriptor);
   const minor = /^\/dev\/drbd(\d+)$/.exec(path)?.[1];
   if (minor !== undefined)
-    return drbdCopy(runner, host, Number(minor), SECTOR * Number(await readFile(`/sys/block/drbd${minor}/size`, 'utf8')));
+    return drbdCopy(
+      runner,
+      host,
+      Number(minor),
+      SECTOR * Number(await readFile(`/sys/block/drbd${minor}/size`, 'utf8')),
+    );
   if ((await stat(path)).isBlockDevice()) return { node: device(path), version: async () => '' };
   return {
     node: { driver: 'file', filename: source, locking: 'off' },
@@ -44,18 +49,32 @@ export async function findIdleCopy(
 }
 
 /** A Secondary cannot be opened, so this reads the backing disk, whose data precedes any internal metadata. */
-export async function drbdCopy(runner: Runner, host: ExportRequest['node'], minor: number, size: number): Promise<IdleCopy> {
+export async function drbdCopy(
+  runner: Runner,
+  host: ExportRequest['node'],
+  minor: number,
+  size: number,
+): Promise<IdleCopy> {
   const [found] = (parseDefinitions(await run(runner, ['drbdadm', 'dump-xml'])) ?? []).flatMap((definition) =>
-    (hostOf(definition, host)?.volumes ?? []).filter((one) => one.minor === minor).map(({ disk }) => ({ name: definition.name, disk })),
+    (hostOf(definition, host)?.volumes ?? [])
+      .filter((one) => one.minor === minor)
+      .map(({ disk }) => ({ name: definition.name, disk })),
   );
-  const { name, disk } = found ?? fail(`no DRBD resource of this node has the device /dev/drbd${minor}; see drbdadm dump`);
+  const { name, disk } =
+    found ?? fail(`no DRBD resource of this node has the device /dev/drbd${minor}; see drbdadm dump`);
   return {
     node: { driver: 'raw', size, file: device(disk) },
     async version() {
-      const status = parseStatusText(await run(runner, ['drbdsetup', 'status']))?.find((one) => one.name === name);
-      if (!isUpToDate(status)) fail(`the copy of DRBD ${name} is ${copyProblem(status)}. Try again when it is UpToDate`);
+      const status = parseStatusText(await run(runner, ['drbdsetup', 'status']))?.find(
+        (one) => one.name === name,
+      );
+      if (!isUpToDate(status))
+        fail(`the copy of DRBD ${name} is ${copyProblem(status)}. Try again when it is UpToDate`);
       // The counter includes replicated writes and resyncs, but not metadata.
-      return (await run(runner, ['drbdsetup', 'status', name, '--statistics'])).match(/\bwritten:\d+/g)?.join() ?? '';
+      return (
+        (await run(runner, ['drbdsetup', 'status', name, '--statistics'])).match(/\bwritten:\d+/g)?.join() ??
+        ''
+      );
     },
   };
 }
@@ -66,13 +85,17 @@ export async function drbdCopy(runner: Runner, host: ExportRequest['node'], mino
  */
 export async function inactiveVolume(runner: Runner, source: string, descriptor: string): Promise<IdleCopy> {
   const version = (): Promise<string> => extentsOf(runner, source);
-  await writeFile(descriptor, `version=1\nCID=fffffffe\nparentCID=ffffffff\ncreateType="monolithicFlat"\n${await version()}`);
+  await writeFile(
+    descriptor,
+    `version=1\nCID=fffffffe\nparentCID=ffffffff\ncreateType="monolithicFlat"\n${await version()}`,
+  );
   const file = { driver: 'file', filename: descriptor, cache: { direct: false } };
   return { node: { driver: 'vmdk', ...DIRECT, file }, version };
 }
 
 async function extentsOf({ attempt }: Runner, source: string): Promise<string> {
-  const fields = 'lv_path,lv_dm_path,segtype,pv_name,seg_start,pe_start,vg_extent_size,pvseg_start,pvseg_size,lv_size';
+  const fields =
+    'lv_path,lv_dm_path,segtype,pv_name,seg_start,pe_start,vg_extent_size,pvseg_start,pvseg_size,lv_size';
   const format = ['--noheadings', '--units', 's', '--nosuffix', '--separator', '|'];
   const { stdout } = await attempt(['lvm', 'pvs', '--segments', ...format, '-o', fields]);
   const segments = stdout

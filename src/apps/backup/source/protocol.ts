@@ -47,7 +47,9 @@ export interface Export {
 }
 
 /** `finish` ends the export. The data that was read is valid only if the reply is `finished`. */
-export type Request = { readonly type: 'export'; readonly request: ExportRequest } | { readonly type: 'finish' };
+export type Request =
+  | { readonly type: 'export'; readonly request: ExportRequest }
+  | { readonly type: 'finish' };
 
 /** `failed` can arrive at any time. The helper sends it, like `finished`, after it has released the guest. */
 export type Reply =

@@ -30,9 +30,18 @@ export async function startGuard(context: Context): Promise<void> {
   const [file, args] = [commandFile('picket'), ['backup-helper', `--release=${context.guest}`]];
   if (existsSync('/run/systemd/system')) {
     const unit = ['--quiet', '--collect', '--description=Release a guest after a Picket backup'];
-    const restart = ['--property=Restart=on-abnormal', '--property=RestartForceExitStatus=SIGTERM SIGINT SIGHUP'];
+    const restart = [
+      '--property=Restart=on-abnormal',
+      '--property=RestartForceExitStatus=SIGTERM SIGINT SIGHUP',
+    ];
     // systemd expands variables in arguments.
-    await run(context, ['systemd-run', ...unit, ...restart, file, ...args.map((one) => one.replaceAll('$', '$$$$'))]);
+    await run(context, [
+      'systemd-run',
+      ...unit,
+      ...restart,
+      file,
+      ...args.map((one) => one.replaceAll('$', '$$$$')),
+    ]);
     return;
   }
   const child = spawn(file, args, { env: ENVIRONMENT, detached: true, stdio: 'ignore' });
@@ -76,7 +85,9 @@ export async function release(context: Context, patience: Millis): Promise<void>
       break;
     } catch (error) {
       if (clock.now() >= end)
-        fail(`${errorMessage(error)}. To release the guest manually, run on its node: virsh domjobabort ${guest}; virsh domfsthaw ${guest}`);
+        fail(
+          `${errorMessage(error)}. To release the guest manually, run on its node: virsh domjobabort ${guest}; virsh domfsthaw ${guest}`,
+        );
       await pause(clock, delay);
     }
   }
@@ -84,9 +95,13 @@ export async function release(context: Context, patience: Millis): Promise<void>
   await writeRecord(context, { ...record, phase: 'over', mayBeFrozen: false, excusedUntil });
 }
 
-async function releaseOnce(context: Context, { domainId, mayBeFrozen, scratchFiles }: BackupRecord): Promise<void> {
+async function releaseOnce(
+  context: Context,
+  { domainId, mayBeFrozen, scratchFiles }: BackupRecord,
+): Promise<void> {
   const id = await context.attempt(virsh(context, 'domid'));
-  if (id.code !== 0 && !id.stderr.includes('failed to get domain')) fail(`cannot query the guest: ${reasonOf(id)}`);
+  if (id.code !== 0 && !id.stderr.includes('failed to get domain'))
+    fail(`cannot query the guest: ${reasonOf(id)}`);
   const isSameInstance = id.stdout.trim() === domainId;
   if (isSameInstance && (await hasJob(context))) await context.attempt(virsh(context, 'domjobabort'));
   for (const file of scratchFiles) await rm(file, { force: true });

@@ -30,15 +30,23 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   if (await isXenHost(files)) fail('libvirt cannot back up a running Xen guest. Stop the guest first');
   const live = await run(context, virsh(context, 'dumpxml'));
   const domainId =
-    readTree(live)?.attributes['id'] ?? fail(`the guest is not running, although its service is started; see picket why ${guest}`);
+    readTree(live)?.attributes['id'] ??
+    fail(`the guest is not running, although its service is started; see picket why ${guest}`);
   const disks = writableDisks(live);
   const inactive = await run(context, virsh(context, 'dumpxml', '--inactive'));
-  const targets = (drives: readonly Drive[]): string => drives.map(({ target }) => target).sort().join();
+  const targets = (drives: readonly Drive[]): string =>
+    drives
+      .map(({ target }) => target)
+      .sort()
+      .join();
   // A restore requires a definition with exactly the disks of the backup.
   const definition =
-    targets(writableDisks(inactive)) === targets(disks) ? inactive : await run(context, virsh(context, 'dumpxml', '--migratable'));
+    targets(writableDisks(inactive)) === targets(disks)
+      ? inactive
+      : await run(context, virsh(context, 'dumpxml', '--migratable'));
   const job = parseJobInfo(await run(context, virsh(context, 'domjobinfo')));
-  if (job.type !== 'None') fail(`libvirt is busy with the guest (${job.operation}). Try again when that job has finished`);
+  if (job.type !== 'None')
+    fail(`libvirt is busy with the guest (${job.operation}). Try again when that job has finished`);
   const socket = `${DOMAIN_DIRECTORIES}/${await directoryOf(domainId)}/${JOB_SOCKET}`;
 
   async function poll(): Promise<void> {
@@ -53,7 +61,9 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   const hasAgent = agent === 'connected' && (await agentResponds(context));
   const warnings = [
     ...omittedDisks(disks, live, inactive),
-    ...(agent === 'none' || hasAgent ? [] : ['the guest agent does not respond, so the file systems are not frozen']),
+    ...(agent === 'none' || hasAgent
+      ? []
+      : ['the guest agent does not respond, so the file systems are not frozen']),
   ];
 
   async function begin(): Promise<Pick<Export, 'time' | 'consistency' | 'files'>> {
@@ -63,14 +73,27 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
     await writeFile(runFile(guest, 'xml'), jobXml(live, disks, scratchFiles, socket));
     await startGuard(context);
     const excused = (time: Millis): Millis => bootTime(clock) + time;
-    const record: BackupRecord = { phase: 'starting', excusedUntil: excused(STARTING_MS), domainId, mayBeFrozen: hasAgent, scratchFiles };
+    const record: BackupRecord = {
+      phase: 'starting',
+      excusedUntil: excused(STARTING_MS),
+      domainId,
+      mayBeFrozen: hasAgent,
+      scratchFiles,
+    };
     await writeRecord(context, record);
     // picketd writes its note before it reads the record, so at least one side detects the other.
-    if ((await readHandoverNote({ runDirectory: RUN_DIRECTORY, resource: { name: guest }, ports: { files } })) !== undefined)
+    if (
+      (await readHandoverNote({
+        runDirectory: RUN_DIRECTORY,
+        resource: { name: guest },
+        ports: { files },
+      })) !== undefined
+    )
       fail('the guest is migrating. Run the backup again');
 
     const freeze = hasAgent ? await context.attempt(virsh(context, 'domfsfreeze')) : undefined;
-    if (freeze?.code === -1) fail('the guest agent did not freeze the file systems in time. Check its log in the guest');
+    if (freeze?.code === -1)
+      fail('the guest agent did not freeze the file systems in time. Check its log in the guest');
     const begun = await context.attempt(virsh(context, 'backup-begin', '--backupxml', runFile(guest, 'xml')));
     if (begun.code !== 0) fail(`libvirt cannot begin the backup: ${reasonOf(begun)}`);
     const time = new Date(clock.wall()).toISOString();
@@ -78,22 +101,38 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
     for (const file of scratchFiles) await rm(file);
     const firmware = await firmwareFiles(live);
     const isFrozen = freeze !== undefined && (await thaw(context)) && freeze.code === 0;
-    await writeRecord(context, { ...record, phase: 'copying', mayBeFrozen: false, excusedUntil: excused(hasAgent ? AFTER_THAW_MS : 0) });
+    await writeRecord(context, {
+      ...record,
+      phase: 'copying',
+      mayBeFrozen: false,
+      excusedUntil: excused(hasAgent ? AFTER_THAW_MS : 0),
+    });
     if (freeze !== undefined && !isFrozen)
-      warnings.push(`the guest agent did not ${freeze.code === 0 ? 'keep the file systems frozen' : `freeze the file systems: ${reasonOf(freeze)}`}`);
-    return { time, consistency: isFrozen ? 'frozen' : 'crash-consistent', files: [definitionFile(definition), ...firmware] };
+      warnings.push(
+        `the guest agent did not ${freeze.code === 0 ? 'keep the file systems frozen' : `freeze the file systems: ${reasonOf(freeze)}`}`,
+      );
+    return {
+      time,
+      consistency: isFrozen ? 'frozen' : 'crash-consistent',
+      files: [definitionFile(definition), ...firmware],
+    };
   }
 
-  const point = dryRun ? ({ time: '', consistency: hasAgent ? 'frozen' : 'crash-consistent', files: [] } as const) : await begin();
+  const point = dryRun
+    ? ({ time: '', consistency: hasAgent ? 'frozen' : 'crash-consistent', files: [] } as const)
+    : await begin();
   // The job prevents a resize, so the sizes are read after it has begun.
-  const sizes = await Promise.all(disks.map(async ({ target }) => ({ target, virtualSize: await capacityOf(context, target) })));
+  const sizes = await Promise.all(
+    disks.map(async ({ target }) => ({ target, virtualSize: await capacityOf(context, target) })),
+  );
   return {
     export: { ...point, uuid, disks: sizes, warnings },
     socket,
     poll,
     async verify() {
       await poll();
-      if (!(await hasJob(context))) fail('the guest has stopped, or another program has aborted the backup job');
+      if (!(await hasJob(context)))
+        fail('the guest has stopped, or another program has aborted the backup job');
     },
   };
 }
@@ -106,7 +145,12 @@ async function directoryOf(domainId: string): Promise<string> {
   return inUse ?? found[0] ?? fail(`cannot find the guest's directory in ${DOMAIN_DIRECTORIES}`);
 }
 
-function jobXml(live: string, disks: readonly Drive[], scratchFiles: readonly string[], socket: string): string {
+function jobXml(
+  live: string,
+  disks: readonly Drive[],
+  scratchFiles: readonly string[],
+  socket: string,
+): string {
   const elements = drivesOf(live).map(({ target }) => {
     const file = scratchFiles[disks.findIndex((disk) => disk.target === target)];
     return file === undefined
@@ -117,6 +161,7 @@ function jobXml(live: string, disks: readonly Drive[], scratchFiles: readonly st
 }
 
 async function capacityOf(context: Context, target: string): Promise<number> {
-  const [, bytes] = /^Capacity: +(\d+)$/m.exec(await run(context, virsh(context, 'domblkinfo', '--device', target))) ?? [];
+  const [, bytes] =
+    /^Capacity: +(\d+)$/m.exec(await run(context, virsh(context, 'domblkinfo', '--device', target))) ?? [];
   return Number(bytes ?? fail(`libvirt does not report the size of disk ${target}`));
 }

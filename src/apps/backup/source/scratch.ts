@@ -9,9 +9,13 @@ const LARGEST_RESERVE = 4096 * MIB;
 
 export async function requireScratchSpace(directory: string): Promise<void> {
   const { bavail, blocks, bsize } = await statfs(directory).catch((error: unknown) =>
-    fail(`cannot use the scratch directory ${directory}: ${errorMessage(error)}. Create it, or specify another one with --scratch`),
+    fail(
+      `cannot use the scratch directory ${directory}: ${errorMessage(error)}. Create it, or specify another one with --scratch`,
+    ),
   );
   const reserve = Math.min(LARGEST_RESERVE, (blocks * bsize) / 10);
   if (bavail * bsize < reserve)
-    fail(`the scratch directory ${directory} has less than ${sizeText(reserve)} free. Free some space, specify another directory with --scratch, or run the backup when the guest writes less`);
+    fail(
+      `the scratch directory ${directory} has less than ${sizeText(reserve)} free. Free some space, specify another directory with --scratch, or run the backup when the guest writes less`,
+    );
 }

@@ -33,15 +33,25 @@ export async function exportStopped(
   const copies = await Promise.all(
     drives.map(async (drive) => {
       const { target, element } = drive;
-      const copy = await findIdleCopy(context, request.node, await pathOf(context, drive), runFile(guest, `${target}.vmdk`));
+      const copy = await findIdleCopy(
+        context,
+        request.node,
+        await pathOf(context, drive),
+        runFile(guest, `${target}.vmdk`),
+      );
       // The format is never probed, because the guest controls the content of a raw disk.
       const driver = find(element, 'driver')[0]?.attributes['type'] ?? 'raw';
-      return { target, version: copy.version, node: { driver, 'read-only': true, 'force-share': true, file: copy.node } };
+      return {
+        target,
+        version: copy.version,
+        node: { driver, 'read-only': true, 'force-share': true, file: copy.node },
+      };
     }),
   );
 
   async function version(): Promise<string> {
-    if ((await livingQemu(files, guest)) !== undefined) fail(`the guest is running, although its service was stopped; see picket why ${guest}`);
+    if ((await livingQemu(files, guest)) !== undefined)
+      fail(`the guest is running, although its service was stopped; see picket why ${guest}`);
     return (await Promise.all(copies.map((copy) => copy.version()))).join();
   }
 
@@ -49,7 +59,13 @@ export async function exportStopped(
   const time = new Date(clock.wall()).toISOString();
   const disks = await Promise.all(
     copies.map(async ({ target, node }) => {
-      const info = await run(context, ['qemu-img', 'info', '-U', '--output=json', `json:${JSON.stringify(node)}`]);
+      const info = await run(context, [
+        'qemu-img',
+        'info',
+        '-U',
+        '--output=json',
+        `json:${JSON.stringify(node)}`,
+      ]);
       return { target, virtualSize: Number(JSON.parse(info)['virtual-size']) };
     }),
   );
@@ -67,13 +83,17 @@ export async function exportStopped(
     socket,
     poll: async () => {},
     async verify() {
-      if ((await version()) !== before) fail('a disk of the stopped guest changed during the backup. Run it again');
+      if ((await version()) !== before)
+        fail('a disk of the stopped guest changed during the backup. Run it again');
     },
   };
 }
 
 /** A start prefers the guest's own file to the cluster's definition. */
-async function definitionOf({ guest, attributes }: ExportRequest, { definition }: StoppedGuest): Promise<string> {
+async function definitionOf(
+  { guest, attributes }: ExportRequest,
+  { definition }: StoppedGuest,
+): Promise<string> {
   const paths = candidateFiles(guest, attributes, driverOf(QEMU_URI), true);
   const texts = await Promise.all(paths.map((path) => readTextOrEmpty(files, path)));
   return (
@@ -84,7 +104,9 @@ async function definitionOf({ guest, attributes }: ExportRequest, { definition }
 
 async function pathOf(context: Context, { kind, source, target, element }: Drive): Promise<string> {
   if (kind === 'network' || find(element, 'source', 'slices').length > 0)
-    fail(`disk ${target} is not accessible while the guest is stopped. Start the guest, and run the backup again`);
+    fail(
+      `disk ${target} is not accessible while the guest is stopped. Start the guest, and run the backup again`,
+    );
   if (kind !== 'volume') return source;
   const [pool = '', ...volume] = source.split('/');
   return (await run(context, ['virsh', 'vol-path', '--pool', pool, '--vol', volume.join('/')])).trim();
@@ -102,8 +124,17 @@ async function serve(
     ...['--blockdev', JSON.stringify({ ...node, 'node-name': target })],
     ...['--export', `type=nbd,id=${target}-export,node-name=${target}`],
   ]);
-  const server = ['qemu-storage-daemon', '--pidfile', pidFile, '--nbd-server', `addr.type=unix,addr.path=${socket}`];
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...server, ...options], { env: ENVIRONMENT, signal: over });
+  const server = [
+    'qemu-storage-daemon',
+    '--pidfile',
+    pidFile,
+    '--nbd-server',
+    `addr.type=unix,addr.path=${socket}`,
+  ];
+  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...server, ...options], {
+    env: ENVIRONMENT,
+    signal: over,
+  });
   let failure: string | undefined;
   whenEnded(child, ({ message }) => {
     failure ??= message;

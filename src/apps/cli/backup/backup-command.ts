@@ -1,7 +1,12 @@
 /** `picket guest backup`: backs up guests one after another. A failure does not affect the remaining guests. */
 import type { ControlClient } from '#src/api/client.ts';
 import { runAfterCommand } from '#src/apps/backup/after-command.ts';
-import { type CaptureDeps, type Captured, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
+import {
+  type CaptureDeps,
+  type Captured,
+  captureGuest,
+  previewBackup,
+} from '#src/apps/backup/capture/capture.ts';
 import { openStore } from '#src/apps/backup/open.ts';
 import { createBackupReporter } from '#src/apps/backup/reporter.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
@@ -26,9 +31,16 @@ export interface BackupOptions {
   readonly json?: boolean;
 }
 
-type Result = { readonly guest: string } & (({ readonly ok: true } & Captured) | { readonly ok: false; readonly error: string });
+type Result = { readonly guest: string } & (
+  | ({ readonly ok: true } & Captured)
+  | { readonly ok: false; readonly error: string }
+);
 
-export async function backUpGuests(client: ControlClient, names: readonly string[], options: BackupOptions): Promise<number> {
+export async function backUpGuests(
+  client: ControlClient,
+  names: readonly string[],
+  options: BackupOptions,
+): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
   const { scratch, schedule, after, dryRun = false, json = false } = options;
   const readConfig: CaptureDeps['readConfig'] = async () => {
@@ -38,12 +50,23 @@ export async function backUpGuests(client: ControlClient, names: readonly string
   const { config } = await readConfig();
   const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
   const store = openStore(options.to);
-  const reporter = createBackupReporter(client, { target: store.location, warn: (text) => printError(`Warning: ${text}`) });
+  const reporter = createBackupReporter(client, {
+    target: store.location,
+    warn: (text) => printError(`Warning: ${text}`),
+  });
   const interrupted = interruption();
 
   async function backUp(guest: string): Promise<Result> {
     const report = (line: string): void => printError(`${guest}: ${line}`);
-    const deps = { client, clock: createClock(), readConfig, connect: connectTo, scratch, report, interrupted };
+    const deps = {
+      client,
+      clock: createClock(),
+      readConfig,
+      connect: connectTo,
+      scratch,
+      report,
+      interrupted,
+    };
     try {
       interrupted.throwIfAborted();
       const captured = await (dryRun
@@ -60,7 +83,8 @@ export async function backUpGuests(client: ControlClient, names: readonly string
 
   const results: Result[] = [];
   const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
-  const failures = (): string => `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
+  const failures = (): string =>
+    `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
   if (period === undefined || dryRun) {
     for (const guest of selectGuests(config, names)) results.push(await backUp(guest));
     if (results.length === 0 && !json) print('The cluster has no guests');
@@ -87,7 +111,10 @@ function selectGuests(config: ClusterConfig, names: readonly string[]): readonly
   const all = [...guestsOf(config).keys()];
   const unknown = names.find((name) => !all.includes(name));
   if (unknown !== undefined)
-    throw new CliError(`there is no guest ${unknown} in cluster.xml${all.length === 0 ? '' : `. Its guests are ${listed(all)}`}`, 2);
+    throw new CliError(
+      `there is no guest ${unknown} in cluster.xml${all.length === 0 ? '' : `. Its guests are ${listed(all)}`}`,
+      2,
+    );
   return names.length === 0 ? all : [...new Set(names)];
 }
 

@@ -8,15 +8,29 @@ import type { BackupOptions } from './backup-command.ts';
 /** `guest` must already be declared. */
 export function declareBackup(program: Command, end: End): void {
   const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
-  subcommand(guest, 'backup [name...]', 'back up guests, even while they are running', 'guest backup web0 --to /mnt/backup')
+  subcommand(
+    guest,
+    'backup [name...]',
+    'back up guests, even while they are running',
+    'guest backup web0 --to /mnt/backup',
+  )
     .option('--all', 'back up all guests')
     .requiredOption('--to <target>', 'directory on this node, or restic:REPOSITORY')
-    .option('--scratch <directory>', "directory on the guest's node for the blocks that it overwrites meanwhile", (path) => resolve(path), '/var/lib/libvirt/images')
-    .option('--schedule <calendar>', 'skip the guests that any node has backed up since this systemd calendar event')
+    .option(
+      '--scratch <directory>',
+      "directory on the guest's node for the blocks that it overwrites meanwhile",
+      (path) => resolve(path),
+      '/var/lib/libvirt/images',
+    )
+    .option(
+      '--schedule <calendar>',
+      'skip the guests that any node has backed up since this systemd calendar event',
+    )
     .option('--after <command>', 'run this shell command once all guests have been backed up')
     .option('--dry-run', 'show what would be backed up, and change nothing')
     .action(async (names: readonly string[], options: BackupOptions, command: Command) => {
-      if (names.length > 0 === (options.all === true)) throw new CliError('specify either the names of guests or --all', 2);
+      if (names.length > 0 === (options.all === true))
+        throw new CliError('specify either the names of guests or --all', 2);
       const { backUpGuests } = await import('./backup-command.ts');
       await end(command, (client) => backUpGuests(client, names, options));
     });
@@ -27,7 +41,8 @@ export function declareBackup(program: Command, end: End): void {
     .option('--release <guest>', 'wait for the helper to exit, then abort its job and thaw the guest')
     .action(async ({ release }: { readonly release?: string }) => {
       if (release !== undefined) return (await import('#src/apps/backup/source/release.ts')).guard(release);
-      if (process.stdin.isTTY) throw new CliError('this command is internal; see picket guest backup --help', 2);
+      if (process.stdin.isTTY)
+        throw new CliError('this command is internal; see picket guest backup --help', 2);
       await (await import('./helper-command.ts')).serveBackup();
     });
 }

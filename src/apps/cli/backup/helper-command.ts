@@ -1,7 +1,12 @@
 /** `picket backup-helper`: exchanges messages with `picket guest backup` on standard input and output. */
 import { createInterface } from 'node:readline';
 import { exportGuest } from '#src/apps/backup/source/helper.ts';
-import { type ExportRequest, KEEPALIVE_MS, type Reply, type Request } from '#src/apps/backup/source/protocol.ts';
+import {
+  type ExportRequest,
+  KEEPALIVE_MS,
+  type Reply,
+  type Request,
+} from '#src/apps/backup/source/protocol.ts';
 import { createClock } from '#src/host/clock.ts';
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';

@@ -8,12 +8,20 @@ import { CliError } from '../run.ts';
 import { asRoot } from '../setup/ports.ts';
 import { logIn, loginsTo, SSH_FAILED } from '../storage/login.ts';
 
-export async function connectTo(node: NodeConfig, status: StatusDocument, guest: string): Promise<Connection> {
+export async function connectTo(
+  node: NodeConfig,
+  status: StatusDocument,
+  guest: string,
+): Promise<Connection> {
   const { name } = node;
   const logins = loginsTo(node, status.nodes.find((one) => one.name === name)?.links);
   try {
     if (name === status.node)
-      return await connectHelper(asRoot(undefined, [commandFile('picket'), 'backup-helper'], false), guest, name);
+      return await connectHelper(
+        asRoot(undefined, [commandFile('picket'), 'backup-helper'], false),
+        guest,
+        name,
+      );
     return await logIn(logins, false, ({ address, keyName }) =>
       connectHelper(asRoot(address, ['picket', 'backup-helper'], false, keyName), guest, name),
     );
