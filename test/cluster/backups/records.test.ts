@@ -144,6 +144,9 @@ test.each([1, 2])(
     await world.until('the backup has failed', () => codesOf(world, peer).length > 0, 20_000);
     expect(warningsOf(world, peer)[0]?.cause).toBe(`db: node${node} stopped responding during the backup`);
     expect(backupOf(world, peer, 'db')?.running).toBeNull();
+    // The run may still be writing until its node is confirmed off.
+    expect(await poll(world, peer)).toBeUndefined();
+    await world.until('the node is fenced', () => statusOf(world, peer).nodes[node - 1]?.standing === 'fenced');
     expect(await poll(world, peer)).toEqual(['db']);
     await powerOn(world, node);
     expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
