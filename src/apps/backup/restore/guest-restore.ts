@@ -75,10 +75,10 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
       `${[`the backup gives ${name} access to the hosts:`, ...access].join('\n  ')}\nIf you trust the backup and no other guest uses these, specify --allow-host-access. ${REMEDY}`,
     );
 
-  const { force = false, pool, link } = request;
+  const kept = keptDisks(inventory, previous);
+  const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
     present === undefined || isFinishing ? undefined : planRollback(inventory, present, archive, { force, remedy: REMEDY });
-  const kept = keptDisks(inventory, previous);
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
   const plan = await planGuestCopy(inventory, {
     verb: 'restore',
@@ -177,6 +177,11 @@ function requireReplaceable(
   if (uuids.some((uuid) => uuid !== textAt(domain, 'uuid')))
     fail(`the present guest ${name} is not the one in the backup, because it has another UUID. ${remedy}`);
   if (!isManaged) fail(`guest ${name} is defined in libvirt, but is not in cluster.xml. ${remedy}`);
+}
+
+/** A rollback stays in the pool of the present disks. */
+function poolOf({ disks, pools }: Inventory, [first]: readonly string[]): string | undefined {
+  return pools.find((pool) => disks.some((disk) => disk.name === first && disk.pool === pool.name))?.name;
 }
 
 /** Returns the names of the disks in a definition, or the paths of those that Picket does not know. */

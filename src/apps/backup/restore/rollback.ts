@@ -73,7 +73,9 @@ export function planRollback(
     });
     if (stored === undefined) return [];
     const command = { name, who, text: definition, skipValidate: true, dryRun: true };
-    const { ok, message, problems } = await client.guests.edit(command);
+    const { ok, code, message, problems } = await client.guests.edit(command);
+    // The newest state of the present guest is not required for replacing it.
+    if (code === 'AGAIN') return [`The definition was not checked: ${message}`];
     if (ok && (force || problems.length === 0)) return problems;
     const lines = [`cannot restore ${name}:`, ...(problems.length > 0 ? problems : [message])].join('\n  ');
     return fail(`${lines}\n${remedy}${ok ? '. To restore the guest anyway, specify --force' : ''}`);

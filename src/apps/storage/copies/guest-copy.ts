@@ -56,7 +56,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const name = textAt(copy.domain, 'name');
   const nodes = nodesOfDomain(inventory, settings.domain);
   if (!nodes.includes(inventory.local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
-  const domain = withoutConflicts(inventory, copy.domain);
+  const domain = withoutConflicts(inventory, copy);
   const isDefined = layout.finished.length > 0;
   const managed = guestsOf(inventory.config).get(name)?.service;
   const disks = await planDisks(inventory, nodes, layout.disks, settings, isDefined);
@@ -125,13 +125,13 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
 }
 
 /** A guest that has been renamed keeps its UUID and its NVRAM file. */
-function withoutConflicts({ guests }: Inventory, given: XmlNode): XmlNode {
+function withoutConflicts({ guests }: Inventory, { verb, domain: given }: GuestCopy): XmlNode {
   const [name, uuid] = [textAt(given, 'name'), textAt(given, 'uuid')];
   const others = guests.flatMap((guest) => (guest.name === name ? [] : (readTree(guest.xml) ?? [])));
   const twin = others.find((other) => textAt(other, 'uuid') === uuid);
   if (twin !== undefined)
     fail(
-      `the guest ${textAt(twin, 'name')} has the same UUID as ${name} (${uuid}). Remove that guest first, or use a new identity`,
+      `the guest ${textAt(twin, 'name')} has the same UUID as ${name} (${uuid}). Remove that guest first, or ${verb === 'restore' ? 'restore a clone with --as' : 'delete <uuid> from the definition'}`,
     );
   const userOf = (path: string | undefined): XmlNode | undefined =>
     others.find((other) => path !== undefined && firmwarePathsOf(other).nvram === path);
