@@ -39,13 +39,13 @@ test.each(DESIGNS)('only the disks change, and the result says how to go back (%
   expect([local.files.has(IMAGE), contentsOf(world, 'backup')[0]]).toEqual([true, 'data of backup']);
 });
 
-test('a volume with the name of the guest is kept, and any name of a guest gets a valid disk name', async () => {
+test('a volume with the name of the guest is kept, and a name that LVM rejects gets a valid disk name', async () => {
   const world = await populatedWorld();
   addVolume(world.hosts[0], 'vg0/old');
   withOriginal(world, diskElement('vda', '/dev/vg0/old'));
-  withOriginal(world, FILE, 'Windows 2019');
-  for (const name of ['old', 'Windows 2019']) await succeed(world, guestImport(name));
-  expect(['old', 'old-r2', 'vm-Windows-2019'].map((name) => contentsOf(world, name)[0])).toEqual([
+  withOriginal(world, FILE, '2019+sql');
+  for (const name of ['old', '2019+sql']) await succeed(world, guestImport(name));
+  expect(['old', 'old-r2', 'vm-2019-sql'].map((name) => contentsOf(world, name)[0])).toEqual([
     'data of old',
     'copy of /dev/vg0/old',
     `copy of ${IMAGE}`,
@@ -99,6 +99,7 @@ test.each<[string, string, ((world: World) => unknown)?]>([
   ['<encryption> is not supported', 'old', (world) => withOriginal(world, diskElement('vda', IMAGE, 'qcow2', '<encryption/>'))],
   ['picket guest add old', 'old', (world) => withOriginal(world, diskElement('vda', IMAGE, 'raw', '<shareable/>'))],
   ['Specify an absolute path', 'old', (world) => withOriginal(world, diskElement('vda', 'old.raw'))],
+  ['rename the guest with virsh domrename', 'Windows 2019'],
   ['web is already in cluster.xml', 'web'],
   ['guest missing is not defined', 'missing'],
   ['/root/old.xml does not exist', '/root/old.xml'],

@@ -33,6 +33,8 @@ export async function planGuestImport(cluster: Cluster, source: string, request:
   const service = guestsOf(inventory.config).get(name)?.service;
   if (service !== undefined && originals.length === defined.length)
     fail(`${name} is already in cluster.xml. To move it to new disks, first run: picket service remove ${service}`);
+  if (!/^[\w.+@-]{1,64}$/.test(name))
+    fail(`cluster.xml does not allow the name "${name}". Use at most 64 letters, digits and . _ - + @, and ${file === undefined ? 'rename the guest with virsh domrename' : `change <name> in ${source}`}`);
   if (service === undefined) await requireStopped(nodes, name);
   for (const original of originals) await requireNoMetadata(original);
 
