@@ -17,7 +17,10 @@ export const MAC = '52:54:00:11:22:33';
 export const GENID = '11111111-2222-4333-8444-555555555555';
 
 export function firmwareFilesOf(name: string, uuid = guestUuid(name)): readonly [nvram: string, tpm: string] {
-  return [`/var/lib/libvirt/qemu/nvram/${name}_VARS.fd`, `/var/lib/libvirt/swtpm/${uuid}/tpm2/tpm2-00.permall`];
+  return [
+    `/var/lib/libvirt/qemu/nvram/${name}_VARS.fd`,
+    `/var/lib/libvirt/swtpm/${uuid}/tpm2/tpm2-00.permall`,
+  ];
 }
 
 export function firmwareOn({ files }: Host, name: string, uuid?: string): readonly (string | undefined)[] {
@@ -67,13 +70,21 @@ function backupOf(local: Node, contents: Contents): Backup {
       { ...stored, role: 'nvram', name: 'nvram.fd' },
       { ...stored, role: 'tpm', name: 'tpm-tpm2_tpm2-00.permall' },
     ],
-    disks: targets.map((target) => ({ ...stored, target, name: `${target}.qcow2`, format: 'qcow2', virtualSize: size })),
+    disks: targets.map((target) => ({
+      ...stored,
+      target,
+      name: `${target}.qcow2`,
+      format: 'qcow2',
+      virtualSize: size,
+    })),
   };
   return {
     source: '/backup',
     manifest,
     readFile: async ({ role }) =>
-      Buffer.from(role === 'definition' ? edit(domainXml(guest, disks.join('') + devices)) : `restored ${role}`),
+      Buffer.from(
+        role === 'definition' ? edit(domainXml(guest, disks.join('') + devices)) : `restored ${role}`,
+      ),
     async copyDisk({ name, target }, path) {
       await local.run(['qemu-img', 'convert', '--target-is-zero', name, path]);
       if (target === contents.damaged) fail(`${name} is damaged`);
@@ -91,7 +102,8 @@ export function guestImport(source = 'old', request: ImportRequest = {}): Planne
 
 /** Gives web firmware state that is newer than the backup. */
 export function withFirmware({ hosts }: World): void {
-  for (const { files } of hosts) for (const path of firmwareFilesOf('web')) putFile(files, path, 'present', 0o600);
+  for (const { files } of hosts)
+    for (const path of firmwareFilesOf('web')) putFile(files, path, 'present', 0o600);
 }
 
 /** Defines the stopped guest `old` on node1, by default with a file and a logical volume. */
@@ -118,6 +130,7 @@ export function expectUnmixed({ clusterXml, hosts }: World): void {
 
 /** After that, the same command is another rollback. */
 export function hasFinishedRestore(world: World): boolean {
-  const isRestored = world.hosts[0].running.has('web') && world.hosts[0].definitions.get('web')?.includes(MAC);
+  const isRestored =
+    world.hosts[0].running.has('web') && world.hosts[0].definitions.get('web')?.includes(MAC);
   return isRestored === true && !JSON.stringify(stateOf(world)).includes('picket_starting');
 }

@@ -31,7 +31,10 @@ test.each(DESIGNS)('only the disks change, and the result says how to go back (%
   const { message } = await succeed(world, guestImport());
   expect(apartFromDisks(local.definitions.get('old'))).toBe(apartFromDisks(original));
   expect(local.definitions.get('old')?.match(/type='raw' cache='none'/g)).toHaveLength(2);
-  expect([contentsOf(world, 'old')[0], contentsOf(world, 'old-disk2')[0]]).toEqual([`copy of ${IMAGE}`, 'copy of /dev/vg0/backup']);
+  expect([contentsOf(world, 'old')[0], contentsOf(world, 'old-disk2')[0]]).toEqual([
+    `copy of ${IMAGE}`,
+    'copy of /dev/vg0/backup',
+  ]);
   expect(firmwareOn(peer, 'old')).toEqual(['original', 'original']);
   expect(message).toContain(`picket guest remove old; virsh define ${SAVED}`);
   await succeed(world, guestRemove('old'));
@@ -54,8 +57,14 @@ test('a volume with the name of the guest is kept, and a name that LVM rejects g
 
 test('a file from virt-v2v, which has no UUID and no firmware state, is imported from UTF-16 too', async () => {
   const world = await populatedWorld();
-  const xml = domainXml('old', FILE).replace(/<uuid>.*<\/uuid>/, '').replace(/<nvram>.*<\/nvram>/, "<nvram template='/usr/share/OVMF/VARS.fd'/>");
-  putFile(world.hosts[0].files, '/var/tmp/old.xml', Buffer.from(`\uFEFF${xml}`, 'utf16le').toString('latin1'));
+  const xml = domainXml('old', FILE)
+    .replace(/<uuid>.*<\/uuid>/, '')
+    .replace(/<nvram>.*<\/nvram>/, "<nvram template='/usr/share/OVMF/VARS.fd'/>");
+  putFile(
+    world.hosts[0].files,
+    '/var/tmp/old.xml',
+    Buffer.from(`\uFEFF${xml}`, 'utf16le').toString('latin1'),
+  );
   const { warnings } = await succeed(world, guestImport('/var/tmp/old.xml'));
   expect(warnings?.join()).toMatch(/No UEFI variables.*No TPM state/);
   expect(parseDomain(world.hosts[0].definitions.get('old') ?? '')?.uuid).toMatch(/^[\da-f-]{36}$/);
@@ -77,7 +86,10 @@ test('the guest is undefined during the copy, and defined again if the copy fail
 
 test.each<[string, (world: World) => void]>([
   ['was defined again', (world) => withOriginal(world)],
-  ['was written during the copy', ({ hosts: [{ files }] }) => putFile(files, IMAGE, '{"virtual-size":1073741824}')],
+  [
+    'was written during the copy',
+    ({ hosts: [{ files }] }) => putFile(files, IMAGE, '{"virtual-size":1073741824}'),
+  ],
 ])('the copies are not used if the guest %s, and are made again', async (message, interfere) => {
   const world = await withOld();
   const observe = (): void => {
@@ -94,10 +106,22 @@ test.each<[string, string, ((world: World) => unknown)?]>([
   ['is suspended to disk', 'old', ({ hosts }) => Object.assign(hosts[0], { suspended: ['old'] })],
   ['snapshot-delete --metadata old', 'old', ({ hosts }) => Object.assign(hosts[0], { snapshots: ['old'] })],
   ['vg0/backup is open', 'old', ({ hosts }) => hosts[0].open.push('/dev/vg0/backup')],
-  ['is defined on node2. Run this command there', 'far', ({ hosts }) => hosts[1].definitions.set('far', domainXml('far', ''))],
+  [
+    'is defined on node2. Run this command there',
+    'far',
+    ({ hosts }) => hosts[1].definitions.set('far', domainXml('far', '')),
+  ],
   ['another guest on node2', 'old', ({ hosts }) => hosts[1].definitions.set('old', domainXml('far', ''))],
-  ['<encryption> is not supported', 'old', (world) => withOriginal(world, diskElement('vda', IMAGE, 'qcow2', '<encryption/>'))],
-  ['picket guest add old', 'old', (world) => withOriginal(world, diskElement('vda', IMAGE, 'raw', '<shareable/>'))],
+  [
+    '<encryption> is not supported',
+    'old',
+    (world) => withOriginal(world, diskElement('vda', IMAGE, 'qcow2', '<encryption/>')),
+  ],
+  [
+    'picket guest add old',
+    'old',
+    (world) => withOriginal(world, diskElement('vda', IMAGE, 'raw', '<shareable/>')),
+  ],
   ['Specify an absolute path', 'old', (world) => withOriginal(world, diskElement('vda', 'old.raw'))],
   ['rename the guest with virsh domrename', 'Windows 2019'],
   ['web is already in cluster.xml', 'web'],

@@ -5,11 +5,31 @@ import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestUuid } from '#test/lab/guest/guest.ts';
 import { diskInit, diskRemove, guestRemove, pendingRebuild } from './commands.ts';
-import { type Contents, diskElement, domainXml, firmwareOn, GENID, guestRestore, MAC, withFirmware, withOriginal } from './copies.ts';
+import {
+  type Contents,
+  diskElement,
+  domainXml,
+  firmwareOn,
+  GENID,
+  guestRestore,
+  MAC,
+  withFirmware,
+  withOriginal,
+} from './copies.ts';
 import { configOf } from './model/daemon.ts';
 import { run } from './model/run.ts';
 import { GIB, putFile, type World } from './model/state.ts';
-import { bareWorld, contentsOf, copiesOf, DESIGNS, peerAway, peerReturns, populatedWorld, stateOf, succeed } from './worlds.ts';
+import {
+  bareWorld,
+  contentsOf,
+  copiesOf,
+  DESIGNS,
+  peerAway,
+  peerReturns,
+  populatedWorld,
+  stateOf,
+  succeed,
+} from './worlds.ts';
 
 const MEDIA = '/var/lib/libvirt/images/picket/web';
 const RESTORED = ['restored nvram', 'restored tpm'];
@@ -17,7 +37,8 @@ const COPIES = ['copy of vda.qcow2', 'copy of vda.qcow2'];
 const TWO = { targets: ['vda', 'vdb'] };
 
 const definitionOf = ({ hosts }: World, name = 'web'): string => hosts[0].definitions.get(name) ?? '';
-const sourcesOf = (world: World, name = 'web') => parseDomain(definitionOf(world, name))?.disks.map(({ source }) => source);
+const sourcesOf = (world: World, name = 'web') =>
+  parseDomain(definitionOf(world, name))?.disks.map(({ source }) => source);
 const cdrom = (path: string): string =>
   `<disk type='file' device='cdrom'><source file='${path}'/><target dev='sdb' bus='sata'/><readonly/></disk>`;
 
@@ -33,22 +54,33 @@ async function changesBefore(world: World, pattern: RegExp, command = guestResto
 }
 
 describe('a rollback', () => {
-  test.each(DESIGNS)('keeps and names the present disks, and replaces the firmware state on all nodes (%s)', async (design) => {
-    const world = await populatedWorld(design);
-    withFirmware(world);
-    const previous = definitionOf(world);
-    const { message, changes } = await succeed(world, guestRestore({}, TWO));
-    expect(message).toContain('Its previous disks are kept: web.');
-    expect(changes.indexOf('node1: picket disable')).toBeGreaterThan(changes.findLastIndex((one) => one.includes('convert')));
-    for (const host of world.hosts) {
-      expect(firmwareOn(host, 'web')).toEqual(RESTORED);
-      const saved = ['definition.xml', 'web_VARS.fd', 'tpm2-00.permall'].map((name) => host.files.get(`${MEDIA}/before-web-r2/${name}`));
-      expect(saved).toMatchObject([previous, 'present', 'present'].map((content) => ({ content, mode: 0o600 })));
-    }
-    expect(definitionOf(world)).toMatch(new RegExp(`${guestUuid('web')}.*<genid>(?!${GENID}).*${MAC}`, 's'));
-    expect(contentsOf(world, 'web')[0]).toBe('data of web');
-    await succeed(world, diskRemove('web'));
-  });
+  test.each(DESIGNS)(
+    'keeps and names the present disks, and replaces the firmware state on all nodes (%s)',
+    async (design) => {
+      const world = await populatedWorld(design);
+      withFirmware(world);
+      const previous = definitionOf(world);
+      const { message, changes } = await succeed(world, guestRestore({}, TWO));
+      expect(message).toContain('Its previous disks are kept: web.');
+      expect(changes.indexOf('node1: picket disable')).toBeGreaterThan(
+        changes.findLastIndex((one) => one.includes('convert')),
+      );
+      for (const host of world.hosts) {
+        expect(firmwareOn(host, 'web')).toEqual(RESTORED);
+        const saved = ['definition.xml', 'web_VARS.fd', 'tpm2-00.permall'].map((name) =>
+          host.files.get(`${MEDIA}/before-web-r2/${name}`),
+        );
+        expect(saved).toMatchObject(
+          [previous, 'present', 'present'].map((content) => ({ content, mode: 0o600 })),
+        );
+      }
+      expect(definitionOf(world)).toMatch(
+        new RegExp(`${guestUuid('web')}.*<genid>(?!${GENID}).*${MAC}`, 's'),
+      );
+      expect(contentsOf(world, 'web')[0]).toBe('data of web');
+      await succeed(world, diskRemove('web'));
+    },
+  );
 
   test('keeps the present settings, the dependent services and the console password', async () => {
     const world = await populatedWorld();
@@ -57,10 +89,14 @@ describe('a rollback', () => {
       .replace('<service name="web"', '<service name="web" priority="7"')
       .replace('<vm name="web"', '<vm name="web" migrate_options="--verbose"');
     const before = world.clusterXml;
-    world.hosts[1].definitions.set('web', definitionOf(world).replace('</devices>', "<graphics type='vnc' passwd='secret'/></devices>"));
+    world.hosts[1].definitions.set(
+      'web',
+      definitionOf(world).replace('</devices>', "<graphics type='vnc' passwd='secret'/></devices>"),
+    );
     const contents = { devices: "<graphics type='vnc'/>", service: { attributes: { priority: '1' } } };
     const { warnings } = await succeed(world, guestRestore({}, contents));
-    const normalized = (text: string): string => text.replace(/config_version="\d+"/, '').replaceAll('web-r2', 'web');
+    const normalized = (text: string): string =>
+      text.replace(/config_version="\d+"/, '').replaceAll('web-r2', 'web');
     expect(normalized(world.clusterXml)).toBe(normalized(before));
     expect(warnings).toContainEqual(expect.stringMatching(/depend on service:web.*service:db/));
     for (const { definitions } of world.hosts) expect(definitions.get('web')).toContain("passwd='secret'");
@@ -129,16 +165,24 @@ test('a clone has its own identity and no network, and leaves the original alone
   withFirmware(world);
   const contents: Contents = {
     devices: `${cdrom(`${MEDIA}/cloud-init.iso`)}<graphics type='vnc' port='5901' autoport='no'/>`,
-    edit: (text) => text.replace('<os>', `<sysinfo type='smbios'><system><entry name='uuid'>${guestUuid('web')}</entry></system></sysinfo><os>`),
+    edit: (text) =>
+      text.replace(
+        '<os>',
+        `<sysinfo type='smbios'><system><entry name='uuid'>${guestUuid('web')}</entry></system></sysinfo><os>`,
+      ),
     service: { attributes: { alive: 'ping:192.0.2.9', priority: '3' } },
   };
   const { message } = await succeed(world, guestRestore({ as: 'copy' }, contents));
   const xml = definitionOf(world, 'copy');
-  for (const old of [guestUuid('web'), GENID, MAC, 'web_VARS', 'cloud-init', '5901']) expect(xml).not.toContain(old);
+  for (const old of [guestUuid('web'), GENID, MAC, 'web_VARS', 'cloud-init', '5901'])
+    expect(xml).not.toContain(old);
   expect(xml).toMatch(/<mac address='52:54:00(:\w\w){3}'.*<link state='down'/);
   expect(message).toContain('Its network is disconnected');
   for (const host of world.hosts)
-    expect([firmwareOn(host, 'copy', parseDomain(xml)?.uuid), firmwareOn(host, 'web')]).toEqual([RESTORED, ['present', 'present']]);
+    expect([firmwareOn(host, 'copy', parseDomain(xml)?.uuid), firmwareOn(host, 'web')]).toEqual([
+      RESTORED,
+      ['present', 'present'],
+    ]);
   expect(world.clusterXml).toContain('<service name="copy" priority="3">');
   expect(world.clusterXml).not.toContain('alive');
   await succeed(world, guestRestore({ as: 'other', connect: true }));
@@ -171,11 +215,17 @@ describe('a recovery', () => {
     putFile(world.hosts[0].files, '/srv/tools.iso', 'CD');
     const contents: Contents = {
       devices: cdrom('/srv/tools.iso') + diskElement('vdc', '/dev/sda'),
-      edit: (text) => text.replace("<target dev='vda'", "<mirror file='/old'/><backingStore><source file='/old'/></backingStore>$&"),
+      edit: (text) =>
+        text.replace(
+          "<target dev='vda'",
+          "<mirror file='/old'/><backingStore><source file='/old'/></backingStore>$&",
+        ),
       service: { attributes: { xmlfile: '/etc/web.xml' } },
     };
     const { warnings } = await succeed(world, guestRestore({}, contents));
-    expect(warnings?.join('\n')).toMatch(/xmlfile.*does not exist on node2.*picket guest cdrom web.*vdc is omitted/s);
+    expect(warnings?.join('\n')).toMatch(
+      /xmlfile.*does not exist on node2.*picket guest cdrom web.*vdc is omitted/s,
+    );
     expect(sourcesOf(world)).toEqual(['/dev/drbd0', '']);
     expect(definitionOf(world) + world.clusterXml).not.toMatch(/\/old|xmlfile/);
   });
@@ -198,13 +248,22 @@ describe('a recovery', () => {
     ['/etc/drbd.d/global_common.conf', { devices: cdrom('/etc/drbd.d/global_common.conf') }],
     ['/tmp/qemu', { edit: (text) => text.replace('/usr/bin/qemu-system-x86_64', '/tmp/qemu') }],
     ['OVMF_CODE', { edit: (text) => text.replace("readonly='yes'", "readonly='no'") }],
-    ['-drive', { edit: (text) => text.replace('<os>', "<q:commandline><q:arg value='-drive'/></q:commandline><os>") }],
+    [
+      '-drive',
+      { edit: (text) => text.replace('<os>', "<q:commandline><q:arg value='-drive'/></q:commandline><os>") },
+    ],
     ['/root/check', { service: { attributes: { status_program: '/root/check' } } }],
   ])('requires consent for the access to %s', async (text, contents) => {
     const world = await newCluster();
     const { message, changes } = await run(world, guestRestore({}, contents));
-    expect([message.includes(text), message.includes('--allow-host-access'), changes], message).toEqual([true, true, []]);
-    expect((await succeed(world, guestRestore({ allowHostAccess: true }, contents))).warnings?.join()).toContain(text);
+    expect([message.includes(text), message.includes('--allow-host-access'), changes], message).toEqual([
+      true,
+      true,
+      [],
+    ]);
+    expect(
+      (await succeed(world, guestRestore({ allowHostAccess: true }, contents))).warnings?.join(),
+    ).toContain(text);
     // The present guest already has that access.
     await succeed(world, guestRestore({}, contents));
   });
@@ -213,14 +272,19 @@ describe('a recovery', () => {
     const world = await newCluster();
     const huge = { edit: (text: string) => text.replace('>1024<', '>99999999<') };
     expect((await run(world, guestRestore({}, huge))).message).toMatch(/not enough memory\n.*--definition/);
-    putFile(world.hosts[0].files, '/root/web.xml', domainXml('web', diskElement('vda', '/dev/sda')).replace('br0', 'br1'));
+    putFile(
+      world.hosts[0].files,
+      '/root/web.xml',
+      domainXml('web', diskElement('vda', '/dev/sda')).replace('br0', 'br1'),
+    );
     await succeed(world, guestRestore({ definition: '/root/web.xml' }, huge));
     expect([definitionOf(world).includes('br1'), sourcesOf(world)]).toEqual([true, ['/dev/drbd0']]);
   });
 });
 
 const setUuid = (name: string, uuid: string) => (world: World) => {
-  for (const { definitions } of world.hosts) definitions.set(name, definitionOf(world, name).replace(guestUuid(name), uuid));
+  for (const { definitions } of world.hosts)
+    definitions.set(name, definitionOf(world, name).replace(guestUuid(name), uuid));
 };
 const editConfig = (from: string, to: string) => (world: World) => {
   world.clusterXml = world.clusterXml.replace(from, to);

@@ -90,13 +90,21 @@ test.for([
 
 test.for([
   ['a tar archive', 'tar --format=ustar -cf image noise', 'Unpack it with tar -xf'],
-  ['an OVA', 'touch web.ovf; tar --format=ustar -cf image web.ovf noise', /virt-v2v -i ova \S+\/image -o local -os /],
+  [
+    'an OVA',
+    'touch web.ovf; tar --format=ustar -cf image web.ovf noise',
+    /virt-v2v -i ova \S+\/image -o local -os /,
+  ],
   [
     'an OVF',
     `echo '<Envelope xmlns="http://schemas.dmtf.org/ovf/envelope/1"/>' | iconv -t UTF-16 >image`,
     /virt-v2v -i ova (?!\S+image )\S+ -o local/,
   ],
-  ['a VMX', `printf '.encoding = "UTF-8"\\r\\nconfig.version = "8"' >image`, /virt-v2v -i vmx \S+\/image -o local/],
+  [
+    'a VMX',
+    `printf '.encoding = "UTF-8"\\r\\nconfig.version = "8"' >image`,
+    /virt-v2v -i vmx \S+\/image -o local/,
+  ],
   ['an unknown archive', 'tar --format=v7 -cf image noise', 'is not a recognized image'],
   ['a compressed file', 'gzip <noise >image', 'Unpack it first with gunzip'],
   ['a web page', "echo '<html>302 Found</html>' >image", 'is a text file'],

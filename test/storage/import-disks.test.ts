@@ -30,13 +30,16 @@ beforeEach(async () => {
     qemu-img create -q -f qcow2 -b base -F raw top; qemu-io -c 'write -P 0x41 4k 4k' top`);
 });
 
-test.for([false, true])('a backing chain is merged, and the originals do not change (declared: %s)', async (isDeclared) => {
-  const before = await shell('cksum base top');
-  await runAll(await stepsOf('top', 'qcow2', isDeclared ? backing('base', '<backingStore/>') : ''));
-  const expected = Buffer.concat([await readFile(`${directory}/base`)], 5 << 20).fill('A', 4096, 8192);
-  expect((await readFile(`${directory}/target`)).equals(expected)).toBe(true);
-  expect(await shell('cksum base top')).toBe(before);
-});
+test.for([false, true])(
+  'a backing chain is merged, and the originals do not change (declared: %s)',
+  async (isDeclared) => {
+    const before = await shell('cksum base top');
+    await runAll(await stepsOf('top', 'qcow2', isDeclared ? backing('base', '<backingStore/>') : ''));
+    const expected = Buffer.concat([await readFile(`${directory}/base`)], 5 << 20).fill('A', 4096, 8192);
+    expect((await readFile(`${directory}/target`)).equals(expected)).toBe(true);
+    expect(await shell('cksum base top')).toBe(before);
+  },
+);
 
 test('a raw disk is copied as it is, even if the guest has written a qcow2 header to it', async () => {
   await runAll(await stepsOf('top', 'raw'));

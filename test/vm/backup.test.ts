@@ -2,7 +2,15 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { assembleGuest, domainXml, guestUuid } from '#test/lab/guest/guest.ts';
-import { asOperator, createBareHosts, DEVICE, initCluster, nextTick, shell, wipeHosts } from './bare-hosts.ts';
+import {
+  asOperator,
+  createBareHosts,
+  DEVICE,
+  initCluster,
+  nextTick,
+  shell,
+  wipeHosts,
+} from './bare-hosts.ts';
 import { lastConsoles } from './cluster.ts';
 
 const IMAGES = '/var/lib/libvirt/images';
@@ -13,16 +21,21 @@ const countAt = (cluster: number): number => cluster * CLUSTER + 512;
 
 /** Returns the newest count, and verifies that the disk has the counts before it and all of its other data. */
 function newestCount(disk: Buffer, initial: Buffer): number {
-  const newest = Math.max(...Array.from({ length: CLUSTERS }, (_, cluster) => disk.readUInt32LE(countAt(cluster))));
+  const newest = Math.max(
+    ...Array.from({ length: CLUSTERS }, (_, cluster) => disk.readUInt32LE(countAt(cluster))),
+  );
   for (let count = newest; count > Math.max(0, newest - CLUSTERS); count--)
     expect(disk.readUInt32LE(countAt(count % CLUSTERS))).toBe(count);
   const others = Buffer.from(disk.subarray(0, initial.length));
-  for (let cluster = 0; cluster < CLUSTERS; cluster++) initial.copy(others, countAt(cluster), countAt(cluster), countAt(cluster) + 512);
+  for (let cluster = 0; cluster < CLUSTERS; cluster++)
+    initial.copy(others, countAt(cluster), countAt(cluster), countAt(cluster) + 512);
   expect(others.equals(initial)).toBe(true);
   return newest;
 }
 
-test('a guest with two disks is imported, backed up while it writes, and restored onto two wiped hosts', { timeout: 120 * 60_000 }, async () => {
+test('a guest with two disks is imported, backed up while it writes, and restored onto two wiped hosts', {
+  timeout: 120 * 60_000,
+}, async () => {
   const lab = await createBareHosts();
   onTestFinished(() => lab.destroy());
   onTestFailed(async () => console.error(await lastConsoles(lab)));
@@ -39,12 +52,21 @@ test('a guest with two disks is imported, backed up while it writes, and restore
   const devices = `<disk type='file'><source file='${IMAGES}/data'/><target dev='vdb' bus='virtio'/><boot order='2'/></disk>
     <interface type='bridge'><mac address='${MAC}'/><source bridge='br0'/><model type='virtio'/></interface>`;
   // The BIOS provides only the disks that have a boot order.
-  const definition = domainXml('db', { disk: `${IMAGES}/system`, console: '/shared/db.console', isFile: true }, { memory: 32 })
+  const definition = domainXml(
+    'db',
+    { disk: `${IMAGES}/system`, console: '/shared/db.console', isFile: true },
+    { memory: 32 },
+  )
     .replace("<boot dev='hd'/>", '')
     .replace("type='raw'", "type='qcow2'")
     .replace('</disk>', `<boot order='1'/></disk>${devices}`);
-  for (const [name, content] of Object.entries({ system, data, 'db.xml': definition })) await writeFile(`${lab.shared}/${name}`, content);
-  await shell(lab, 'n1', `qemu-img convert -f raw -O qcow2 /shared/system ${IMAGES}/system; cp /shared/data ${IMAGES}; virsh define /shared/db.xml`);
+  for (const [name, content] of Object.entries({ system, data, 'db.xml': definition }))
+    await writeFile(`${lab.shared}/${name}`, content);
+  await shell(
+    lab,
+    'n1',
+    `qemu-img convert -f raw -O qcow2 /shared/system ${IMAGES}/system; cp /shared/data ${IMAGES}; virsh define /shared/db.xml`,
+  );
 
   await setUpCluster();
   await shell(lab, 'n1', 'picket guest import db --yes --set shutdown_timeout=1s priority=7');
@@ -55,15 +77,24 @@ test('a guest with two disks is imported, backed up while it writes, and restore
   await wipeHosts(lab);
   await setUpCluster();
   // The guest would overwrite its counts, so it first boots from a CD drive that it does not have.
-  await shell(lab, 'n1', `sed "/<boot order/d; s|</os>|<boot dev='cdrom'/>&|" /shared/backups/db/*/domain.xml >/run/db.xml`);
-  const restore = 'picket guest restore /shared/backups/db --definition /run/db.xml --allow-host-access --yes --json';
+  await shell(
+    lab,
+    'n1',
+    `sed "/<boot order/d; s|</os>|<boot dev='cdrom'/>&|" /shared/backups/db/*/domain.xml >/run/db.xml`,
+  );
+  const restore =
+    'picket guest restore /shared/backups/db --definition /run/db.xml --allow-host-access --yes --json';
   const { node, disks } = JSON.parse(await shell(lab, 'n1', restore));
   expect(await shell(lab, node, 'virsh dumpxml db')).toMatch(new RegExp(`${guestUuid('db')}.*${MAC}`, 's'));
   expect(await shell(lab, node, 'cat /etc/picket/cluster.xml')).toContain('priority="7"');
   for (const size of (await shell(lab, node, `blockdev --getsize64 ${disks.join(' ')}`)).trim().split('\n'))
     expect(Number(size)).toBeGreaterThanOrEqual(data.length);
   for (const host of lab.nodes) {
-    await shell(lab, host, 'for disk in db db-disk2; do dd if=/dev/vg0/$disk of=/shared/$disk.copy bs=1M iflag=direct; done');
+    await shell(
+      lab,
+      host,
+      'for disk in db db-disk2; do dd if=/dev/vg0/$disk of=/shared/$disk.copy bs=1M iflag=direct; done',
+    );
     const first = newestCount(await readFile(`${lab.shared}/db.copy`), system);
     const second = newestCount(await readFile(`${lab.shared}/db-disk2.copy`), data);
     expect([0, 1]).toContain(first - second);

@@ -25,7 +25,10 @@ const lines = async () => readConsole(await readFile(shared('console'), 'utf8').
 
 async function nextTick(): Promise<number> {
   const { length } = await lines();
-  return until('a write', async () => (await lines()).slice(length).find(({ word }) => word === 'TICK')?.count);
+  return until(
+    'a write',
+    async () => (await lines()).slice(length).find(({ word }) => word === 'TICK')?.count,
+  );
 }
 
 beforeAll(async () => {
@@ -33,7 +36,10 @@ beforeAll(async () => {
   hosts = await createSystemdHosts(async (lab) => {
     await installLibvirt(lab);
     for (const node of lab.nodes)
-      await appendFile(`${lab.directory}/nodes/${node}/libvirt/etc/qemu.conf`, 'swtpm_user = "root"\nswtpm_group = "root"\n');
+      await appendFile(
+        `${lab.directory}/nodes/${node}/libvirt/etc/qemu.conf`,
+        'swtpm_user = "root"\nswtpm_group = "root"\n',
+      );
     for (const name of ['db', 'db-disk2', 'db-r2', 'db-r2-disk2', 'win', 'win-r2', 'copy'])
       await addDisk(lab, name, Buffer.alloc(0), 4 << 20);
   });
@@ -87,7 +93,8 @@ test('an imported guest with two disks is rolled back, although another service 
   expect(boot).toBeLessThanOrEqual(backedUp);
   await shell(`cmp -n 1M ${IMAGES}/data /dev/luns/db-r2-disk2; picket relocate service:db`);
   await nextTick();
-  for (const node of hosts.lab.nodes) expect(await shell('virsh domblklist db', node)).toMatch(/db-r2\s.*db-r2-disk2/s);
+  for (const node of hosts.lab.nodes)
+    expect(await shell('virsh domblklist db', node)).toMatch(/db-r2\s.*db-r2-disk2/s);
   await shell('picket disable service:db');
 });
 
@@ -96,7 +103,10 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
   const definition = domainXml('win', { disk: `${IMAGES}/win`, console: '', isFile: true }, { memory: 64 })
     .replace('<memory', '<genid/><memory')
     .replace('</os>', `${firmware}</os>`)
-    .replace(/<serial.*<\/serial>/, "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm><graphics type='vnc' passwd='secret'/>");
+    .replace(
+      /<serial.*<\/serial>/,
+      "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm><graphics type='vnc' passwd='secret'/>",
+    );
   await writeFile(shared('win.xml'), definition);
   // The firmware leaves the middle of its variable store unused.
   const mark = (text: string): string =>
@@ -105,7 +115,9 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
     shell(`dd if=${nvram} bs=1 skip=50000 count=3 status=none; cat ${tpm}/marker`, node);
   const ownerOf = async (name: string): Promise<string> =>
     (await hosts.status('n1')).services.find(({ id }) => id === `vm:${name}`)?.owner ?? '';
-  await shell(`truncate -s 1M ${IMAGES}/win; virsh define ${shared('win.xml')}; virsh start win; virsh destroy win; ${mark('old')}`);
+  await shell(
+    `truncate -s 1M ${IMAGES}/win; virsh define ${shared('win.xml')}; virsh start win; virsh destroy win; ${mark('old')}`,
+  );
   await picket(`guest import win --yes ${SETTINGS}`);
   await picket(`guest backup win --to ${shared('backups')}`);
   await shell(mark('new'), await ownerOf('win'));

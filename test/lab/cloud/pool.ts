@@ -16,7 +16,8 @@ function handleOf(name: string): DiskHandle {
     // libvirt migrates the guest only if it is defined with a block device, which the command infers from the prefix.
     path: `/dev/luns/${name}`,
     service: {},
-    setTag: (tag, isSet) => writeTags(name, [...tagsOf(name).filter((one) => one !== tag), ...(isSet ? [tag] : [])]),
+    setTag: (tag, isSet) =>
+      writeTags(name, [...tagsOf(name).filter((one) => one !== tag), ...(isSet ? [tag] : [])]),
   };
 }
 
@@ -27,7 +28,10 @@ const pool: Pool = {
   isOwned: true,
   async create({ name, tags, fill }) {
     const handle = handleOf(name);
-    return { ...handle, steps: [{ text: `Tag ${name}`, run: () => writeTags(name, tags) }, ...(fill?.(handle.path) ?? [])] };
+    return {
+      ...handle,
+      steps: [{ text: `Tag ${name}`, run: () => writeTags(name, tags) }, ...(fill?.(handle.path) ?? [])],
+    };
   },
 };
 

@@ -25,7 +25,8 @@ export const LIBVIRT_QUERIES: Programs = {
     if (has('--with-managed-save')) return host.suspended?.join('\n');
     return [...(has('--all') ? host.definitions : host.running).keys()].join('\n');
   },
-  'virsh snapshot-list': ({ host, value }) => (host.snapshots?.includes(value('--domain')) ? 'first\n' : '\n'),
+  'virsh snapshot-list': ({ host, value }) =>
+    host.snapshots?.includes(value('--domain')) ? 'first\n' : '\n',
   'virsh dumpxml': ({ host, value, has }) =>
     (has('--inactive') ? undefined : liveXmlOf(host, value('--domain'))) ??
     host.definitions.get(value('--domain')) ??
@@ -63,7 +64,8 @@ export const LIBVIRT_CHANGES: Programs = {
   'virsh define'(call) {
     const { content } = fileAt(call, call.last);
     const name = /<name>(.*?)</.exec(content)?.[1] ?? '';
-    if (uuidOf(call.host.definitions.get(name) ?? content) !== uuidOf(content)) refuse(`domain '${name}' already exists`);
+    if (uuidOf(call.host.definitions.get(name) ?? content) !== uuidOf(content))
+      refuse(`domain '${name}' already exists`);
     call.host.definitions.set(name, content);
   },
   'virsh undefine': ({ host, value }) =>

@@ -31,15 +31,26 @@ export interface RestoreRequest extends GuestSettings, Placement {
   readonly allowHostAccess?: boolean;
 }
 
-const REMEDY = "To change the definition, edit a copy of the backup's domain.xml, and specify it with --definition";
+const REMEDY =
+  "To change the definition, edit a copy of the backup's domain.xml, and specify it with --definition";
 
-export async function planGuestRestore(cluster: Cluster, backup: Backup, request: RestoreRequest): Promise<Plan> {
+export async function planGuestRestore(
+  cluster: Cluster,
+  backup: Backup,
+  request: RestoreRequest,
+): Promise<Plan> {
   const { manifest } = backup;
   const isClone = request.as !== undefined;
   const name = request.as ?? manifest.guest;
   const original = await definitionOf(cluster, backup, request.definition);
   const inventory = await takeInventory(cluster);
-  const identity = ['restore', isClone, manifest.uuid, manifest.time, manifest.disks.map(({ sha256 }) => sha256)];
+  const identity = [
+    'restore',
+    isClone,
+    manifest.uuid,
+    manifest.time,
+    manifest.disks.map(({ sha256 }) => sha256),
+  ];
   const layout = layoutOf(inventory, name, identity, sourcesOf(cluster, backup));
   const seed = [cluster.config.name, name, layout.base, identity];
   const renamed = isClone ? cloned(original, name, seed, request.connect === true) : original;
@@ -52,12 +63,22 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
   const isFinishing = isDefined && present?.isHeld === false;
   const saved = present === undefined ? undefined : await inventory.local.text(savedDefinition(archive));
   const previous = (isFinishing || present?.isHeld ? saved : (present?.stored ?? defined[0])) ?? '';
-  if (present !== undefined && !isFinishing && (request.domain ?? Object.keys(request.attributes ?? {})[0]) !== undefined)
-    fail(`${name} exists, and keeps its settings in cluster.xml. Omit --domain and --set, and use: picket config edit`);
+  if (
+    present !== undefined &&
+    !isFinishing &&
+    (request.domain ?? Object.keys(request.attributes ?? {})[0]) !== undefined
+  )
+    fail(
+      `${name} exists, and keeps its settings in cluster.xml. Omit --domain and --set, and use: picket config edit`,
+    );
   const settings: RestoredSettings =
     present === undefined
       ? restoredSettings(cluster.config, manifest.service, request, isClone)
-      : { ...(present.service.domain !== undefined && { domain: present.service.domain }), warnings: [], hostAccess: [] };
+      : {
+          ...(present.service.domain !== undefined && { domain: present.service.domain }),
+          warnings: [],
+          hostAccess: [],
+        };
 
   const targets = manifest.disks.map(({ target }) => target);
   const { domain, warnings } = await withoutForeignDrives(
@@ -66,7 +87,9 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
     targets,
     isClone,
   );
-  const accepted = [previous, ...(isDefined ? defined : [])].map(readTree).flatMap((one) => (one ? hostAccessOf(one) : []));
+  const accepted = [previous, ...(isDefined ? defined : [])]
+    .map(readTree)
+    .flatMap((one) => (one ? hostAccessOf(one) : []));
   const access = [...hostAccessOf(withoutDisks(domain, targets)), ...settings.hostAccess]
     .filter((one) => !accepted.includes(one))
     .map((one) => shortened(oneLine(one), 200));
@@ -78,14 +101,21 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
   const kept = keptDisks(inventory, previous);
   const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
-    present === undefined || isFinishing ? undefined : planRollback(inventory, present, archive, { force, remedy: REMEDY });
+    present === undefined || isFinishing
+      ? undefined
+      : planRollback(inventory, present, archive, { force, remedy: REMEDY });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
   const plan = await planGuestCopy(inventory, {
     verb: 'restore',
     domain,
     layout,
     firmware: await firmwareOf(backup),
-    settings: { ...settings, force, ...(pool !== undefined && { pool }), ...(link !== undefined && { link }) },
+    settings: {
+      ...settings,
+      force,
+      ...(pool !== undefined && { pool }),
+      ...(link !== undefined && { link }),
+    },
     archive,
     remedy: REMEDY,
     afterCopy: rollback?.steps ?? [],
@@ -93,18 +123,27 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
     warnings: [
       ...(present === undefined
         ? []
-        : [`${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`]),
+        : [
+            `${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`,
+          ]),
       ...(present === undefined && !isClone && manifest.cluster !== cluster.config.name
-        ? [`The backup is from the cluster ${manifest.cluster}. Verify that ${name} no longer runs there, because its addresses are the same.`]
+        ? [
+            `The backup is from the cluster ${manifest.cluster}. Verify that ${name} no longer runs there, because its addresses are the same.`,
+          ]
         : []),
       ...(isClone && request.connect === true
-        ? [`${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`]
+        ? [
+            `${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`,
+          ]
         : []),
       ...(rollback?.warnings ?? []),
       ...settings.warnings,
       ...find(domain, 'devices', 'disk')
         .filter((disk) => diskOf(disk).device === 'lun' || find(disk, 'shareable').length > 0)
-        .map((disk) => `Disk ${diskOf(disk).target} was a LUN or a shared disk, and becomes an ordinary disk of ${name}.`),
+        .map(
+          (disk) =>
+            `Disk ${diskOf(disk).target} was a LUN or a shared disk, and becomes an ordinary disk of ${name}.`,
+        ),
       ...warnings,
       ...access.map((one) => `${name} has access to the hosts: ${one}`),
     ],
@@ -112,9 +151,14 @@ export async function planGuestRestore(cluster: Cluster, backup: Backup, request
       `Its disks have the state of ${manifest.time} (${manifest.consistency}).`,
       ...(kept.length === 0
         ? []
-        : [`Its previous disks are kept: ${listed(kept)}. To delete one, run: picket disk remove DISK`, `Its previous definition is in ${archive}.`]),
+        : [
+            `Its previous disks are kept: ${listed(kept)}. To delete one, run: picket disk remove DISK`,
+            `Its previous definition is in ${archive}.`,
+          ]),
       ...(isOffline
-        ? [`Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`]
+        ? [
+            `Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`,
+          ]
         : []),
     ],
   });
@@ -125,14 +169,22 @@ async function definitionOf({ local }: Cluster, backup: Backup, path: string | u
   const { guest, uuid, files, disks } = backup.manifest;
   const file = files.find(({ role }) => role === 'definition') ?? fail(`${backup.source} has no definition`);
   const origin = path ?? `${file.name} in ${backup.source}`;
-  const domain = path === undefined ? parseDefinition(await backup.readFile(file), origin) : await readDefinition(local, path);
+  const domain =
+    path === undefined
+      ? parseDefinition(await backup.readFile(file), origin)
+      : await readDefinition(local, path);
   if (textAt(domain, 'name') !== guest || textAt(domain, 'uuid') !== uuid.toLowerCase())
-    fail(`${origin} must have the name ${guest} and the UUID ${uuid}, as in the manifest. For another name, specify --as`);
+    fail(
+      `${origin} must have the name ${guest} and the UUID ${uuid}, as in the manifest. For another name, specify --as`,
+    );
   const drives = find(domain, 'devices', 'disk').map(diskOf);
   for (const { target } of disks)
     if (!drives.some((drive) => drive.target === target && ['disk', 'lun'].includes(drive.device)))
       fail(`${origin} lacks the disk ${target}, which is in the backup. ${REMEDY}`);
-  if (disks.length === 0) fail(`${backup.source} has no disk. Define its domain.xml with virsh define, and run: picket guest add ${guest}`);
+  if (disks.length === 0)
+    fail(
+      `${backup.source} has no disk. Define its domain.xml with virsh define, and run: picket guest add ${guest}`,
+    );
   return domain;
 }
 
@@ -143,7 +195,8 @@ function sourcesOf({ clock }: Cluster, backup: Backup): readonly SourceDisk[] {
     fill: (path) => [
       {
         text: `Copy disk ${disk.target} of ${backup.source} to ${path}, and verify its checksum`,
-        run: (report) => backup.copyDisk(disk, path, { onProgress: progressMeter(clock, report, disk.virtualSize) }),
+        run: (report) =>
+          backup.copyDisk(disk, path, { onProgress: progressMeter(clock, report, disk.virtualSize) }),
       },
     ],
   }));
@@ -157,7 +210,8 @@ async function firmwareOf(backup: Backup): Promise<FirmwareFiles> {
     if (file.role === 'nvram') nvram = await backup.readFile(file);
     if (file.role !== 'tpm') continue;
     const path = file.name.replace(/^tpm-/, '').replace(/^(tpm2|tpm1\.2)_/, '$1/');
-    if (!/^(tpm[\d.]+\/)?\w[\w.-]*$/.test(path)) fail(`${backup.source} has an invalid TPM file, ${file.name}`);
+    if (!/^(tpm[\d.]+\/)?\w[\w.-]*$/.test(path))
+      fail(`${backup.source} has an invalid TPM file, ${file.name}`);
     tpm.set(path, await backup.readFile(file));
   }
   return { nvram, tpm };

@@ -32,25 +32,34 @@ export function heldService(text: string, guest: string): GuestService | undefin
   if (service === undefined) return undefined;
   const { name, ref, domain, depend = '' } = service.attributes;
   const kind = service.name === 'vm' ? 'vm' : 'service';
-  return { id: `${kind}:${ref ?? name}`, kind, domain: domain || undefined, depend: depend.match(/\S+/g) ?? [] };
+  return {
+    id: `${kind}:${ref ?? name}`,
+    kind,
+    domain: domain || undefined,
+    depend: depend.match(/\S+/g) ?? [],
+  };
 }
 
 /** Also removes the disks of the guest's service. */
 export function holdGuest(text: string, guest: string): Result {
   return editCluster(text, (body, places) => {
     const vm = places.find(
-      ({ name, path, start, after }) => name === 'vm' && path[2] !== 'resources' && isGuest(readTree(body.slice(start, after)), guest),
+      ({ name, path, start, after }) =>
+        name === 'vm' && path[2] !== 'resources' && isGuest(readTree(body.slice(start, after)), guest),
     );
     const service = places.findLast(({ path, start }) => path.length === 3 && start <= (vm?.start ?? -1));
     if (vm === undefined || service === undefined) return { problem: `it has no <vm> element for ${guest}` };
     const children = places.filter(
-      ({ path, start }) => service !== vm && path.length === 4 && start > service.start && start < service.after,
+      ({ path, start }) =>
+        service !== vm && path.length === 4 && start > service.start && start < service.after,
     );
     const outer = children.find(({ start, after }) => start <= vm.start && vm.after <= after) ?? vm;
     const comment = `<!-- ${LABEL} ${body.slice(vm.start, vm.after).replaceAll('--', HYPHENS)} -->`;
     return [
       { at: outer.start, remove: outer.after - outer.start, insert: comment },
-      ...children.filter((one) => one !== outer && DISK_RESOURCES.includes(one.name)).map((one) => removal(body, one)),
+      ...children
+        .filter((one) => one !== outer && DISK_RESOURCES.includes(one.name))
+        .map((one) => removal(body, one)),
     ];
   });
 }

@@ -34,12 +34,17 @@ function accessOf(node: XmlNode, place: string): readonly string[] {
       .filter(([key, value]) => value.startsWith('/') || PATH_ATTRIBUTES.includes(key))
       .map(([key, value]) => [`${place}@${key}`, value] as const),
   ];
-  const isWritableLoader = name === 'loader' && attributes['type'] === 'pflash' && attributes['readonly'] !== 'yes';
+  const isWritableLoader =
+    name === 'loader' && attributes['type'] === 'pflash' && attributes['readonly'] !== 'yes';
   const isHarmless = ([where, value]: readonly [string, string]): boolean =>
-    !(isWritableLoader || value.includes('/../')) && HARMLESS.some(([at, is]) => at.test(where) && is.test(value));
+    !(isWritableLoader || value.includes('/../')) &&
+    HARMLESS.some(([at, is]) => at.test(where) && is.test(value));
   // Other namespaces pass options directly to QEMU.
   const isOpaque =
-    name.includes(':') || 'xmlns' in attributes || ['hostdev', 'shmem'].includes(name) || ['hostdev', 'external'].includes(attributes['type'] ?? '');
+    name.includes(':') ||
+    'xmlns' in attributes ||
+    ['hostdev', 'shmem'].includes(name) ||
+    ['hostdev', 'external'].includes(attributes['type'] ?? '');
   return [
     ...(isOpaque ? [`<${place}> ${leavesOf(node).join(' ')}`.trim()] : []),
     ...values.filter((one) => !isHarmless(one)).map(([where, value]) => `<${where.split('@')[0]}> ${value}`),
@@ -54,7 +59,9 @@ function leavesOf({ attributes, text, children }: XmlNode): readonly string[] {
 /** libvirt names these sockets after the guest, and generates the path again. */
 export function withoutGeneratedPaths(domain: XmlNode): XmlNode {
   return rewritten(domain, ['devices', 'channel'], (channel) =>
-    /^\/(var\/lib|(var\/)?run)\/libvirt\/qemu\/channel\//.test(find(channel, 'source')[0]?.attributes['path'] ?? '')
+    /^\/(var\/lib|(var\/)?run)\/libvirt\/qemu\/channel\//.test(
+      find(channel, 'source')[0]?.attributes['path'] ?? '',
+    )
       ? withoutChildren(channel, ['source'])
       : channel,
   );
@@ -82,14 +89,20 @@ export async function withoutForeignDrives(
     replacements.set(drive, isRemovable ? emptyDrive(drive) : undefined);
     const cause = lacking.length > 0 ? `does not exist on ${namesOf(lacking)}` : 'is not in the backup';
     const name = textAt(domain, 'name');
-    if (isSeed) warnings.push(`The cloud-init data in ${source} is not attached. The guest keeps the configuration on its disks.`);
+    if (isSeed)
+      warnings.push(
+        `The cloud-init data in ${source} is not attached. The guest keeps the configuration on its disks.`,
+      );
     else if (isRemovable)
       warnings.push(
         `Drive ${target} is left empty, because ${source} ${cause}. To insert a CD afterward, run: picket guest cdrom ${name} FILE --drive ${target}`,
       );
     else
-      warnings.push(`Disk ${target} is omitted, because ${source} ${cause}. To attach it afterward, run: picket guest edit ${name}`);
+      warnings.push(
+        `Disk ${target} is omitted, because ${source} ${cause}. To attach it afterward, run: picket guest edit ${name}`,
+      );
   }
-  const change = (drive: XmlNode): XmlNode | undefined => (replacements.has(drive) ? replacements.get(drive) : drive);
+  const change = (drive: XmlNode): XmlNode | undefined =>
+    replacements.has(drive) ? replacements.get(drive) : drive;
   return { domain: rewritten(domain, ['devices', 'disk'], change), warnings };
 }

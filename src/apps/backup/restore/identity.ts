@@ -14,16 +14,27 @@ export function withNewGeneration(domain: XmlNode, seed: readonly unknown[]): Xm
   return rewritten(domain, ['genid'], () => element('genid', {}, derivedUuid([seed, 'genid'])));
 }
 
-export function cloned(domain: XmlNode, name: string, seed: readonly unknown[], isConnected: boolean): XmlNode {
+export function cloned(
+  domain: XmlNode,
+  name: string,
+  seed: readonly unknown[],
+  isConnected: boolean,
+): XmlNode {
   const uuid = derivedUuid([seed, 'uuid']);
   const interfaces = find(domain, 'devices', 'interface');
   const changes: readonly (readonly [string, (found: XmlNode) => XmlNode | undefined])[] = [
     ['hwuuid', () => undefined],
     // libvirt requires the UUID in the SMBIOS data to be that of the domain.
-    ['sysinfo/system/entry', (entry) => (entry.attributes['name'] === 'uuid' ? { ...entry, text: uuid } : entry)],
+    [
+      'sysinfo/system/entry',
+      (entry) => (entry.attributes['name'] === 'uuid' ? { ...entry, text: uuid } : entry),
+    ],
     // Without a path, the guest gets the file that is named after it.
     ['os/nvram', (nvram) => element('nvram', withoutAttributes(nvram, (key) => key === 'type').attributes)],
-    ['devices/interface', (card) => clonedCard(card, derivedUuid([seed, interfaces.indexOf(card)]), isConnected)],
+    [
+      'devices/interface',
+      (card) => clonedCard(card, derivedUuid([seed, interfaces.indexOf(card)]), isConnected),
+    ],
     ['devices/graphics', withAutomaticPorts],
     ['devices/vsock/cid', () => element('cid', { auto: 'yes' })],
   ];
@@ -42,7 +53,8 @@ function clonedCard(card: XmlNode, digits: string, isConnected: boolean): XmlNod
 }
 
 function withAutomaticPorts(graphics: XmlNode): XmlNode {
-  if (graphics.attributes['port'] === undefined && graphics.attributes['tlsPort'] === undefined) return graphics;
+  if (graphics.attributes['port'] === undefined && graphics.attributes['tlsPort'] === undefined)
+    return graphics;
   const { attributes } = withoutAttributes(graphics, (key) => ['port', 'tlsPort', 'websocket'].includes(key));
   return { ...graphics, attributes: { ...attributes, autoport: 'yes' } };
 }

@@ -26,7 +26,10 @@ export interface PresentGuest {
   readonly stored: string | undefined;
 }
 
-export async function findPresent({ client, config }: Inventory, name: string): Promise<PresentGuest | undefined> {
+export async function findPresent(
+  { client, config }: Inventory,
+  name: string,
+): Promise<PresentGuest | undefined> {
   const service = config.services.find(({ id }) => id === guestsOf(config).get(name)?.service);
   if (service === undefined) {
     const held = heldService((await client.config.show()).text, name);
@@ -34,7 +37,9 @@ export async function findPresent({ client, config }: Inventory, name: string): 
   }
   const { ok, definition, obstacle } = await client.guests.definition(name);
   if (obstacle !== undefined)
-    fail(`${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or specify --as`);
+    fail(
+      `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or specify --as`,
+    );
   return { name, service, isHeld: false, stored: ok ? definition : undefined };
 }
 
@@ -43,22 +48,34 @@ export function planRollback(
   { name, service, isHeld, stored }: PresentGuest,
   archive: string,
   { force, remedy }: { readonly force: boolean; readonly remedy: string },
-): { readonly steps: readonly Step[]; readonly service: ExistingService; readonly warnings: readonly string[] } {
+): {
+  readonly steps: readonly Step[];
+  readonly service: ExistingService;
+  readonly warnings: readonly string[];
+} {
   const { client, config, nodes, who } = inventory;
   const { id } = service;
   const resources = config.services.filter((one) => one.id === id).flatMap(startOrder);
   if (resources.filter(({ type }) => !DISK_RESOURCES.includes(type)).length > 1)
-    fail(`${id} contains more than one guest and its disks. Take the guest out of it with picket config edit, or specify --as`);
+    fail(
+      `${id} contains more than one guest and its disks. Take the guest out of it with picket config edit, or specify --as`,
+    );
   const dependents = config.services.filter(({ depend }) => depend.includes(id)).map((one) => one.id);
   if (service.kind === 'vm' && dependents.length > 0)
-    fail(`${dependents.join(', ')} depends on ${id}. Remove the dependency with picket config edit until the restore has finished`);
+    fail(
+      `${dependents.join(', ')} depends on ${id}. Remove the dependency with picket config edit until the restore has finished`,
+    );
   const hold: Edit = (text) => holdGuest(text, name);
 
   function release({ service: { drbd, volumes, depend: storage } }: GuestDisks): Edit {
     const elements = diskElements(drbd, volumes);
     if (elements.length > 0 && service.kind === 'vm')
-      fail(`${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or specify --as`);
-    const depend = storage.find((one) => !service.depend.some((own) => own === one || own.startsWith(`${one}@`)));
+      fail(
+        `${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or specify --as`,
+      );
+    const depend = storage.find(
+      (one) => !service.depend.some((own) => own === one || own.startsWith(`${one}@`)),
+    );
     return (text) => {
       const released = releaseGuest(text, name);
       return 'problem' in released ? released : addDisk(released.text, name, { elements, depend });
@@ -109,6 +126,9 @@ export function planRollback(
   return {
     steps: isHeld ? [] : steps,
     service: { id, check, add: (disks) => applyEdit(inventory, `${name} was restored`, release(disks)) },
-    warnings: dependents.length === 0 ? [] : [`These services depend on ${id}, and may stop with it: ${dependents.join(', ')}`],
+    warnings:
+      dependents.length === 0
+        ? []
+        : [`These services depend on ${id}, and may stop with it: ${dependents.join(', ')}`],
   };
 }

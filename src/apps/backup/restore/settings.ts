@@ -9,7 +9,13 @@ const NEVER = ['name', 'domain', 'ref', 'xmlfile', 'path'];
 /** These would probe the original, or constrain its placement. */
 const NOT_IN_CLONES = ['alive', 'status_program', 'keep_apart', 'keep_together'];
 /** These make picketd run a program or connect to a host. */
-const HOST_ACCESS = ['status_program', 'hypervisor_uri', 'migration_uri', 'migration_mapping', 'migrate_options'];
+const HOST_ACCESS = [
+  'status_program',
+  'hypervisor_uri',
+  'migration_uri',
+  'migration_mapping',
+  'migrate_options',
+];
 
 export interface RestoredSettings extends GuestSettings {
   readonly warnings: readonly string[];
@@ -26,9 +32,12 @@ export function restoredSettings(
   const { domain: assigned, ...overrides } = given.attributes ?? {};
   const inherited = Object.entries(stored.attributes).filter(([key]) => !Object.hasOwn(overrides, key));
   const isDropped = ([key, value]: readonly [string, string]): boolean =>
-    NEVER.includes(key) || (isClone && NOT_IN_CLONES.includes(key) && !(key === 'alive' && value === 'agent'));
+    NEVER.includes(key) ||
+    (isClone && NOT_IN_CLONES.includes(key) && !(key === 'alive' && value === 'agent'));
   const kept = inherited.filter((entry) => !isDropped(entry));
-  const attributes = Object.fromEntries([...kept, ...Object.entries(overrides)].filter(([, value]) => value !== ''));
+  const attributes = Object.fromEntries(
+    [...kept, ...Object.entries(overrides)].filter(([, value]) => value !== ''),
+  );
   const domain = given.domain ?? assigned ?? stored.domain ?? '';
   if (domain !== '' && !config.domains.some(({ name }) => name.toLowerCase() === domain.toLowerCase()))
     fail(
@@ -40,7 +49,9 @@ export function restoredSettings(
     fail(
       `the guest depends on ${missing}, which is not in cluster.xml. Restore or add that first, or specify --set depend=${quoted(present)}`,
     );
-  const [checks, unknown] = split(attributes['needs'], (name) => config.health.some((check) => check.name === name));
+  const [checks, unknown] = split(attributes['needs'], (name) =>
+    config.health.some((check) => check.name === name),
+  );
   if (unknown !== '')
     fail(
       `the guest needs the health check ${unknown}, which is not in cluster.xml. Add it with picket config edit, or specify --set needs=${quoted(checks)}`,
@@ -48,7 +59,9 @@ export function restoredSettings(
   return {
     ...(domain !== '' && { domain }),
     attributes,
-    warnings: inherited.filter(isDropped).map(([key, value]) => `The setting ${key}="${value}" is not restored.`),
+    warnings: inherited
+      .filter(isDropped)
+      .map(([key, value]) => `The setting ${key}="${value}" is not restored.`),
     hostAccess: kept.filter(([key]) => HOST_ACCESS.includes(key)).map(([key, value]) => `${key}="${value}"`),
   };
 }

@@ -23,7 +23,10 @@ function checked<T>(parse: (text: string) => T): (text: string) => T {
 export const newName: (text: string) => string = checked(parseName);
 export const size: (text: string) => number = checked(parseSize);
 export const file = (path: string): string => resolve(path);
-export const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [...earlier, value];
+export const repeated = (value: string, earlier: readonly string[] = []): readonly string[] => [
+  ...earlier,
+  value,
+];
 export const each =
   <T>(parse: (text: string) => T) =>
   (text: string, earlier: readonly T[] = []): readonly T[] => [...earlier, parse(text)];

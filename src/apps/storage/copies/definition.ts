@@ -22,7 +22,8 @@ export async function readDefinition(node: Node, path: string): Promise<XmlNode>
 
 /** The result has a name, a type for each disk, and a UUID in libvirt's format if it has any. */
 export function parseDefinition(data: Uint8Array, origin: string): XmlNode {
-  const invalid = (cause: string): never => fail(`${origin} is not a libvirt definition: ${cause}. ${EXPORT}`);
+  const invalid = (cause: string): never =>
+    fail(`${origin} is not a libvirt definition: ${cause}. ${EXPORT}`);
   if (data.length > LARGEST) invalid('it is too large');
   let root: XmlNode | undefined;
   try {
@@ -41,7 +42,10 @@ export function parseDefinition(data: Uint8Array, origin: string): XmlNode {
   const targets = find(root, 'devices', 'disk').map((disk) => diskOf(disk).target);
   if (targets.includes('') || new Set(targets).size < targets.length)
     invalid('each <disk> requires its own <target dev="...">');
-  const domain = rewritten(root, ['devices', 'disk'], (disk) => ({ ...disk, attributes: { type: 'file', ...disk.attributes } }));
+  const domain = rewritten(root, ['devices', 'disk'], (disk) => ({
+    ...disk,
+    attributes: { type: 'file', ...disk.attributes },
+  }));
   if (find(root, 'uuid').length === 0) return domain;
   const digits = textAt(root, 'uuid').toLowerCase().replaceAll(/[\s-]/g, '');
   if (!/^[\da-f]{32}$/.test(digits)) invalid('its <uuid> is invalid');
@@ -92,7 +96,9 @@ export function withoutAttributes(node: XmlNode, isRemoved: (name: string) => bo
 }
 
 export function withoutDisks(domain: XmlNode, targets: readonly string[]): XmlNode {
-  return rewritten(domain, ['devices', 'disk'], (disk) => (targets.includes(diskOf(disk).target) ? undefined : disk));
+  return rewritten(domain, ['devices', 'disk'], (disk) =>
+    targets.includes(diskOf(disk).target) ? undefined : disk,
+  );
 }
 
 export function emptyDrive(disk: XmlNode): XmlNode {
@@ -110,7 +116,11 @@ export function withDisks(domain: XmlNode, paths: ReadonlyMap<string, string>): 
     return {
       ...disk,
       // A LUN or a shared disk becomes an ordinary disk.
-      attributes: { ...withoutAttributes(disk, (name) => name === 'sgio' || name === 'rawio').attributes, type, device: 'disk' },
+      attributes: {
+        ...withoutAttributes(disk, (name) => name === 'sgio' || name === 'rawio').attributes,
+        type,
+        device: 'disk',
+      },
       children: [
         // Only qcow2 has a metadata cache.
         withoutChildren({ ...driver, attributes }, ['metadata_cache']),

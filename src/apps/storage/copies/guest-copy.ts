@@ -17,7 +17,13 @@ import { type Inventory, nodesOfDomain } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Plan, type Step, settled } from '../plan.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDisks } from './definition.ts';
-import { type FirmwareFiles, firmwarePathsOf, installFirmware, placedFiles, withOwnFirmware } from './firmware-files.ts';
+import {
+  type FirmwareFiles,
+  firmwarePathsOf,
+  installFirmware,
+  placedFiles,
+  withOwnFirmware,
+} from './firmware-files.ts';
 import type { Layout } from './layout.ts';
 
 export interface GuestCopy {
@@ -55,7 +61,8 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const { verb, layout, settings, service } = copy;
   const name = textAt(copy.domain, 'name');
   const nodes = nodesOfDomain(inventory, settings.domain);
-  if (!nodes.includes(inventory.local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  if (!nodes.includes(inventory.local))
+    fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
   const domain = withoutConflicts(inventory, copy);
   const isDefined = layout.finished.length > 0;
   const managed = guestsOf(inventory.config).get(name)?.service;
@@ -91,7 +98,9 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
       async run() {
         await requireStillAbsent(inventory);
         await requireStopped(inventory.nodes, name);
-        const outdated = inventory.nodes.filter(({ id }) => !layout.finished.some(({ node }) => node.id === id));
+        const outdated = inventory.nodes.filter(
+          ({ id }) => !layout.finished.some(({ node }) => node.id === id),
+        );
         // Saved memory would not match the new disks.
         await withdrawGuest(outdated, name, '--managed-save');
       },
@@ -152,7 +161,9 @@ function missingState(domain: XmlNode, files: FirmwareFiles): readonly string[] 
       ? ['No UEFI variables were found, so the guest starts with the default boot entries.']
       : []),
     ...(tpm !== undefined && files.tpm.size === 0
-      ? ['No TPM state was found, so the guest gets a new TPM. An encrypted disk may require its recovery key.']
+      ? [
+          'No TPM state was found, so the guest gets a new TPM. An encrypted disk may require its recovery key.',
+        ]
       : []),
   ];
 }
@@ -161,7 +172,9 @@ function missingState(domain: XmlNode, files: FirmwareFiles): readonly string[] 
 export async function requireStillAbsent({ absent = [], client }: Cluster): Promise<void> {
   if (absent.length === 0) return;
   const { nodes } = await client.status();
-  const returned = absent.filter(({ name }) => nodes.some((one) => one.name === name && one.standing === 'member'));
+  const returned = absent.filter(({ name }) =>
+    nodes.some((one) => one.name === name && one.standing === 'member'),
+  );
   if (returned.length > 0)
     fail(`${namesOf(returned)} has rejoined, and must be included. The disks that have been copied are kept`);
 }
@@ -173,7 +186,11 @@ export async function requireStopped(nodes: readonly Node[], name: string): Prom
 }
 
 /** Undefines a stopped guest everywhere. libvirt would let a guest that has just been started keep running. */
-export async function withdrawGuest(nodes: readonly Node[], name: string, ...options: readonly string[]): Promise<void> {
+export async function withdrawGuest(
+  nodes: readonly Node[],
+  name: string,
+  ...options: readonly string[]
+): Promise<void> {
   await requireStopped(nodes, name);
   await settled(nodes.map((node) => undefineGuest(node, name, ...options)));
   await requireStopped(nodes, name);

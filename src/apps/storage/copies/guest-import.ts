@@ -13,7 +13,13 @@ import type { Plan, Step } from '../plan.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import { derivedUuid, element, parseDefinition, readDefinition, withChild } from './definition.ts';
 import { type FirmwareFiles, readFirmwareFiles } from './firmware-files.ts';
-import { definitionWithPasswords, planGuestCopy, requireStopped, savedDefinition, withdrawGuest } from './guest-copy.ts';
+import {
+  definitionWithPasswords,
+  planGuestCopy,
+  requireStopped,
+  savedDefinition,
+  withdrawGuest,
+} from './guest-copy.ts';
 import { inspectOriginal, isCopied, modificationTimes, type OriginalDisk } from './import-disks.ts';
 import { type Layout, layoutOf } from './layout.ts';
 
@@ -22,7 +28,11 @@ export type ImportRequest = GuestSettings & Placement;
 const archiveOf = (name: string): string => `${mediaDirectory(name)}/before-import`;
 
 /** `source` is the name of a guest in the local libvirt, or the absolute path of a definition. */
-export async function planGuestImport(cluster: Cluster, source: string, request: ImportRequest): Promise<Plan> {
+export async function planGuestImport(
+  cluster: Cluster,
+  source: string,
+  request: ImportRequest,
+): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const { local, nodes } = inventory;
   const file = source.startsWith('/') ? await readDefinition(local, source) : undefined;
@@ -32,22 +42,32 @@ export async function planGuestImport(cluster: Cluster, source: string, request:
   const originals = defined.filter((guest) => !hasUnfinishedDisk(inventory, guest));
   const service = guestsOf(inventory.config).get(name)?.service;
   if (service !== undefined && originals.length === defined.length)
-    fail(`${name} is already in cluster.xml. To move it to new disks, first run: picket service remove ${service}`);
+    fail(
+      `${name} is already in cluster.xml. To move it to new disks, first run: picket service remove ${service}`,
+    );
   if (!/^[\w.+@-]{1,64}$/.test(name))
-    fail(`cluster.xml does not allow the name "${name}". Use at most 64 letters, digits and . _ - + @, and ${file === undefined ? 'rename the guest with virsh domrename' : `change <name> in ${source}`}`);
+    fail(
+      `cluster.xml does not allow the name "${name}". Use at most 64 letters, digits and . _ - + @, and ${file === undefined ? 'rename the guest with virsh domrename' : `change <name> in ${source}`}`,
+    );
   if (service === undefined) await requireStopped(nodes, name);
   for (const original of originals) await requireNoMetadata(original);
 
   const given = file ?? (await definitionOf(inventory, name, originals));
   const drives = find(given, 'devices', 'disk');
   // The output of virt-v2v has no UUID.
-  const uuid = textAt(given, 'uuid') || derivedUuid([cluster.config.name, name, drives.filter(isCopied).map((disk) => diskOf(disk).source)]);
+  const uuid =
+    textAt(given, 'uuid') ||
+    derivedUuid([cluster.config.name, name, drives.filter(isCopied).map((disk) => diskOf(disk).source)]);
   const domain = withChild(given, element('uuid', {}, uuid));
   const stranger = defined.find(({ xml }) => parseDomain(xml)?.uuid !== uuid);
   if (stranger !== undefined)
-    fail(`another guest on ${stranger.node.name} is also named ${name}. Rename it there with: virsh domrename`);
+    fail(
+      `another guest on ${stranger.node.name} is also named ${name}. Rename it there with: virsh domrename`,
+    );
   if (!drives.some(isCopied))
-    fail(`${name} has no disk on a file or a block device. To keep its present storage, run: picket guest add ${name}`);
+    fail(
+      `${name} has no disk on a file or a block device. To keep its present storage, run: picket guest add ${name}`,
+    );
   const disks: OriginalDisk[] = [];
   for (const disk of drives.filter(isCopied)) disks.push(await inspectOriginal(inventory, disk));
   const layout = layoutOf(inventory, name, ['import', uuid], disks);
@@ -98,7 +118,9 @@ export async function planGuestImport(cluster: Cluster, source: string, request:
     beforeCopy: isDefined ? [] : [...stale.steps, hold],
     afterCopy: isDefined ? [] : [verify],
     warnings: [
-      ...(file === undefined && originals.length === 0 ? [`${name} is imported from its saved definition, ${saved}.`] : []),
+      ...(file === undefined && originals.length === 0
+        ? [`${name} is imported from its saved definition, ${saved}.`]
+        : []),
       ...left.map(({ target, source: path }) => `Disk ${target} is not copied, and remains on ${path}.`),
       `If the import does not finish, repeat it, or return to the original guest with: virsh define ${saved}`,
     ],
@@ -111,25 +133,37 @@ export async function planGuestImport(cluster: Cluster, source: string, request:
 
 function hasUnfinishedDisk({ disks }: Inventory, guest: Guest): boolean {
   return disks.some(
-    (disk) => disk.tags.flat().some((tag) => tag.startsWith(RESERVED) || tag.startsWith(STARTING)) && attachmentsOf(guest, disk).length > 0,
+    (disk) =>
+      disk.tags.flat().some((tag) => tag.startsWith(RESERVED) || tag.startsWith(STARTING)) &&
+      attachmentsOf(guest, disk).length > 0,
   );
 }
 
-async function definitionOf({ local }: Inventory, name: string, originals: readonly Guest[]): Promise<XmlNode> {
+async function definitionOf(
+  { local }: Inventory,
+  name: string,
+  originals: readonly Guest[],
+): Promise<XmlNode> {
   if (originals.some(({ node }) => node.id === local.id))
     return parseDefinition(Buffer.from(await definitionWithPasswords(local, name)), name);
   const [elsewhere] = originals;
   if (elsewhere !== undefined) fail(`${name} is defined on ${elsewhere.node.name}. Run this command there`);
   const saved = savedDefinition(archiveOf(name));
   if ((await local.text(saved)) === undefined)
-    fail(`guest ${name} is not defined in libvirt; see picket guest list. To import a definition, specify its path`);
+    fail(
+      `guest ${name} is not defined in libvirt; see picket guest list. To import a definition, specify its path`,
+    );
   return readDefinition(local, saved);
 }
 
 /** Both refer to the original disks, and would be lost when the guest is undefined. */
 async function requireNoMetadata({ node, name }: Guest): Promise<void> {
-  if ((await node.run(['virsh', 'list', '--name', '--all', '--with-managed-save'])).split('\n').includes(name))
-    fail(`${name} is suspended to disk on ${node.name}, so its disks are inconsistent. Start it, and shut it down`);
+  if (
+    (await node.run(['virsh', 'list', '--name', '--all', '--with-managed-save'])).split('\n').includes(name)
+  )
+    fail(
+      `${name} is suspended to disk on ${node.name}, so its disks are inconsistent. Start it, and shut it down`,
+    );
   const snapshots = (await node.run(['virsh', 'snapshot-list', '--name', '--domain', name])).match(/.+/g);
   if (snapshots !== null)
     fail(

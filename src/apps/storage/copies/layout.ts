@@ -37,7 +37,8 @@ export function layoutOf(
   const tags = sources.map(({ target }) => reservationOf([guest, identity, target]));
   const startingTag = `${STARTING}${digestOf([guest, identity])}`;
   const namesOf = (base: string): readonly string[] => sources.map((_, index) => diskName(base, index));
-  const disksOf = (base: string): readonly Disk[] => inventory.disks.filter(({ name }) => namesOf(base).includes(name));
+  const disksOf = (base: string): readonly Disk[] =>
+    inventory.disks.filter(({ name }) => namesOf(base).includes(name));
   const isReserved = (disk: Disk): boolean => disk.tags.flat().some((tag) => tags.includes(tag));
   const isStarting = (disk: Disk): boolean => disk.tags.flat().includes(startingTag);
   const finishedWith = (base: string): readonly Guest[] =>
@@ -46,7 +47,9 @@ export function layoutOf(
         defined.name === guest &&
         sources.every(({ target }, index) =>
           disksOf(base).some(
-            (disk) => disk.name === diskName(base, index) && attachmentsOf(defined, disk).some((one) => one.target === target),
+            (disk) =>
+              disk.name === diskName(base, index) &&
+              attachmentsOf(defined, disk).some((one) => one.target === target),
           ),
         ),
     );
@@ -55,7 +58,9 @@ export function layoutOf(
     (isIncomplete(disk) || (isReserved(disk) && !isStarting(disk))) &&
     ((inventory.absent ?? []).length === 0 || disk.design !== 'drbd' || disk.tags.flat().includes(SINGLE));
   // The volumes that a guest is imported from often have its name.
-  const foreign = inventory.nodes.flatMap(({ volumes }) => volumes.filter((one) => !one.tags.includes(OWNED)));
+  const foreign = inventory.nodes.flatMap(({ volumes }) =>
+    volumes.filter((one) => !one.tags.includes(OWNED)),
+  );
   const isFree = (base: string): boolean =>
     disksOf(base).every(isUsable) && !foreign.some(({ name }) => namesOf(base).includes(name));
 

@@ -20,7 +20,10 @@ export async function convertImage(
   { source, target, options, size }: Conversion,
   report: Report,
 ): Promise<void> {
-  await node.run(['qemu-img', 'convert', '-p', ...options, source, target], withProgress(clock, report, size));
+  await node.run(
+    ['qemu-img', 'convert', '-p', ...options, source, target],
+    withProgress(clock, report, size),
+  );
 }
 
 /** A larger target is identical if the rest of it contains only zeros. */

@@ -97,7 +97,10 @@ function sourcesOf(element: XmlNode): readonly XmlNode[] {
   return [...find(element, 'source'), ...element.children.flatMap(sourcesOf)];
 }
 
-export async function pathOf(node: Node, { attributes: { file, dev, pool, volume } }: XmlNode): Promise<string> {
+export async function pathOf(
+  node: Node,
+  { attributes: { file, dev, pool, volume } }: XmlNode,
+): Promise<string> {
   if (pool === undefined || volume === undefined) return file ?? dev ?? '';
   return (await node.attempt(['virsh', 'vol-path', '--pool', pool, '--vol', volume])).stdout.trim();
 }
