@@ -15,15 +15,22 @@ export interface Period {
 const HOUR: Millis = 3_600_000;
 /** systemd computes only later occurrences, so the search starts further and further in the past. */
 const LOOK_BACK: readonly Millis[] = [1, 25, 8 * 24, 367 * 24].map((hours) => hours * HOUR);
-const OCCURRENCES = 500;
+/** With a time zone, systemd starts a process for each occurrence. */
+const BATCH = 25;
+const MOST_OCCURRENCES = 500;
 
 export async function currentPeriod(calendar: string, now: Millis): Promise<Period> {
   for (const distance of LOOK_BACK) {
-    const times = await occurrencesAfter(calendar, now - distance);
+    const times: Millis[] = [];
+    for (let last = now - distance; last <= now && times.length < MOST_OCCURRENCES; ) {
+      const batch = await occurrencesAfter(calendar, last);
+      times.push(...batch);
+      last = batch.at(-1) ?? Infinity;
+    }
     const start = times.findLast((time) => time <= now);
     const next = times.find((time) => time > now);
     if (start !== undefined && next !== undefined) return { start, next };
-    if (next === undefined && times.length === OCCURRENCES)
+    if (next === undefined && times.length >= MOST_OCCURRENCES)
       fail(`the schedule "${calendar}" is due too often. Specify the hour and the minute, such as 02:00`);
   }
   return fail(`the schedule "${calendar}" does not repeat at least once a year. Specify one such as 02:00`);
@@ -31,7 +38,7 @@ export async function currentPeriod(calendar: string, now: Millis): Promise<Peri
 
 async function occurrencesAfter(calendar: string, time: Millis): Promise<readonly Millis[]> {
   const times: Millis[] = [];
-  const options = [`--base-time=@${Math.floor(time / 1_000)}`, `--iterations=${OCCURRENCES}`];
+  const options = [`--base-time=@${Math.floor(time / 1_000)}`, `--iterations=${BATCH}`];
   const { code, reason } = await runProgram(['systemd-analyze', 'calendar', ...options, '--', calendar], {
     onLine(line) {
       // systemd adds a line in UTC to each local time.
