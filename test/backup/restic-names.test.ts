@@ -10,9 +10,13 @@ import { scratchDirectory } from './fixtures.ts';
 const PASSWORD = { RESTIC_PASSWORD: 'repository-password' };
 const REPOSITORY = repositoryOf('/srv/restic', PASSWORD);
 
-test.each(['/srv/restic', 'sftp:backup@nas:/srv/a@b', 'sftp://backup@[::1]:22//srv', 'rest:https://me@nas:8000/a'])(
-  '%s has no secret',
-  (name) => expect(repositoryOf(name, {})).toMatchObject({ location: `restic:${name}`, prefix: `restic:${name}` }),
+test.each([
+  '/srv/restic',
+  'sftp:backup@nas:/srv/a@b',
+  'sftp://backup@[::1]:22//srv',
+  'rest:https://me@nas:8000/a',
+])('%s has no secret', (name) =>
+  expect(repositoryOf(name, {})).toMatchObject({ location: `restic:${name}`, prefix: `restic:${name}` }),
 );
 
 test.each([
@@ -26,7 +30,8 @@ test.each([
   await expect(openResticBackup(name, PASSWORD)).rejects.toThrow(refusal);
   const { location, prefix, redact } = repositoryOf('', { RESTIC_REPOSITORY: name });
   expect(prefix).toBe('restic:');
-  for (const text of [location, redact(`cannot open ${name}`)]) expect(text).toMatch(/^(?!.*(?:hun|22)).*\*\*\*/);
+  for (const text of [location, redact(`cannot open ${name}`)])
+    expect(text).toMatch(/^(?!.*(?:hun|22)).*\*\*\*/);
 });
 
 test('the name can come from a file', () => {
@@ -51,7 +56,8 @@ test.each([
 );
 
 test('an error has the final message of restic without its stack trace, and a remedy', () => {
-  const output = 'Save(<data/1>) returned error\nFatal: write: no space left on device\nmain.run\n\t/src/main.go:1\n';
+  const output =
+    'Save(<data/1>) returned error\nFatal: write: no space left on device\nmain.run\n\t/src/main.go:1\n';
   expect(() => failRestic(REPOSITORY, 'write to', output)).toThrow(
     /^cannot write to restic:\/srv\/restic: write: no space left on device\. Free space/,
   );
@@ -65,7 +71,13 @@ const BACKUPS: readonly SavedBackup[] = [
   ['pair', 'web0', '2026-01-31T14:00:00Z', 'afternoon'],
   ['pair', 'web0', '2026-02-01T02:00:04Z', 'without index'],
 ].map(([cluster = '', guest = '', time = '', archive = '']) => {
-  return { cluster, guest, time: new Date(time), archive, index: archive === 'without index' ? undefined : 'index' };
+  return {
+    cluster,
+    guest,
+    time: new Date(time),
+    archive,
+    index: archive === 'without index' ? undefined : 'index',
+  };
 });
 const select = (selector: string, unreadable?: string): string =>
   selectBackup(REPOSITORY, { backups: BACKUPS, unreadable }, selector).archive;

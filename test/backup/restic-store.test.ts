@@ -1,7 +1,16 @@
 /** The restic store, with the real restic, nbdcopy and qemu-nbd. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { Readable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -24,7 +33,11 @@ function setUp(directory = scratchDirectory()) {
   onTestFinished(() => void vi.unstubAllEnvs().useRealTimers());
   const work = scratchDirectory();
   const shell = (lines: string): string =>
-    execFileSync('bash', ['-e', '-o', 'pipefail', '-c', lines], { cwd: work, encoding: 'utf8', stdio: 'pipe' });
+    execFileSync('bash', ['-e', '-o', 'pipefail', '-c', lines], {
+      cwd: work,
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
   return {
     repository,
     work,
@@ -79,7 +92,9 @@ test('the documented retention keeps whole backups, and failed backups displace 
   at('11T04');
   await backUp(store, [vda], { cluster: 'other' });
   at('11T05');
-  await expect(backUp(store, [vda, { ...vdb, exportName: 'gone' }])).rejects.toThrow('cannot read the disk vdb');
+  await expect(backUp(store, [vda, { ...vdb, exportName: 'gone' }])).rejects.toThrow(
+    'cannot read the disk vdb',
+  );
   vi.useRealTimers();
 
   const command = documentedCommand('restic forget');
@@ -101,7 +116,9 @@ test('a killed command leaves no snapshot and no process, and the next backup re
   });
   onTestFinished(() => void command.kill('SIGKILL'));
   await once(command.stdout, 'data');
-  const children = readFileSync(`/proc/${command.pid}/task/${command.pid}/children`, 'utf8').trim().split(' ');
+  const children = readFileSync(`/proc/${command.pid}/task/${command.pid}/children`, 'utf8')
+    .trim()
+    .split(' ');
   const commandLines = children.map((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8')).join();
   expect(commandLines).toContain('restic\0backup');
   expect(commandLines).not.toContain(repository);
@@ -147,9 +164,13 @@ test('a backup without its index is usable, and a truncated or damaged one is re
   shell('head -c 2000000 whole | restic backup --stdin --stdin-filename short.tar --tag picket');
   shell('restic backup --stdin --stdin-filename changed.tar --tag picket < changed');
   await expect(openBackup('restic:#short')).rejects.toThrow('is incomplete: it has no manifest.json');
-  await expect(restore(await openBackup('restic:#changed'), 0)).rejects.toThrow('checksum of vda.raw does not match');
+  await expect(restore(await openBackup('restic:#changed'), 0)).rejects.toThrow(
+    'checksum of vda.raw does not match',
+  );
 
-  const [pack = ''] = globSync(`${repository}/data/*/*`).toSorted((a, b) => statSync(b).size - statSync(a).size);
+  const [pack = ''] = globSync(`${repository}/data/*/*`).toSorted(
+    (a, b) => statSync(b).size - statSync(a).size,
+  );
   chmodSync(pack, 0o600);
   writeFileSync(pack, readFileSync(pack).fill(0, 100, 200));
   await expect(restore(backup, 0)).rejects.toThrow(/^cannot read from restic:.*Run restic check/);
@@ -185,21 +206,32 @@ ifThorough(test)('the error for an unreachable server has no password', async ()
   );
 });
 
-test.skipIf(process.getuid?.() !== 0)('a full repository fails the backup, and earlier ones are restored', async () => {
-  const directory = scratchDirectory();
-  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', directory]);
-  onTestFinished(() => void execFileSync('umount', [directory]));
-  const { store, disk, snapshots, restore, shell } = setUp(directory);
-  await backUp(store, [await disk('vda', MIB)]);
-  await expect(backUp(store, [await disk('vdb', 8 * MIB)])).rejects.toThrow(/no space left on device.*Free space/);
-  shell(`cat /dev/zero > ${directory}/rest || true`);
-  expect(snapshots()).toHaveLength(2);
-  await restore(await openBackup('restic:#web0'), 0);
-});
+test.skipIf(process.getuid?.() !== 0)(
+  'a full repository fails the backup, and earlier ones are restored',
+  async () => {
+    const directory = scratchDirectory();
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=4m', 'tmpfs', directory]);
+    onTestFinished(() => void execFileSync('umount', [directory]));
+    const { store, disk, snapshots, restore, shell } = setUp(directory);
+    await backUp(store, [await disk('vda', MIB)]);
+    await expect(backUp(store, [await disk('vdb', 8 * MIB)])).rejects.toThrow(
+      /no space left on device.*Free space/,
+    );
+    shell(`cat /dev/zero > ${directory}/rest || true`);
+    expect(snapshots()).toHaveLength(2);
+    await restore(await openBackup('restic:#web0'), 0);
+  },
+);
 
-test.each([2 ** 33 - 512, 2 ** 33, 8 * 2 ** 40])('GNU tar and Picket read the size %d of a disk', async (size) => {
-  const header = tarHeader({ name: 'vda.raw', size }, new Date(0));
-  const listing = execFileSync('sh', ['-c', 'tar -tv 2>&1 || true'], { input: header, encoding: 'utf8' });
-  expect(listing).toMatch(new RegExp(`^-rw------- 0/0 +${size} .* vda\\.raw$`, 'm'));
-  expect(await readTar(Readable.from([header])[Symbol.asyncIterator]()).next()).toEqual({ name: 'vda.raw', size });
-});
+test.each([2 ** 33 - 512, 2 ** 33, 8 * 2 ** 40])(
+  'GNU tar and Picket read the size %d of a disk',
+  async (size) => {
+    const header = tarHeader({ name: 'vda.raw', size }, new Date(0));
+    const listing = execFileSync('sh', ['-c', 'tar -tv 2>&1 || true'], { input: header, encoding: 'utf8' });
+    expect(listing).toMatch(new RegExp(`^-rw------- 0/0 +${size} .* vda\\.raw$`, 'm'));
+    expect(await readTar(Readable.from([header])[Symbol.asyncIterator]()).next()).toEqual({
+      name: 'vda.raw',
+      size,
+    });
+  },
+);

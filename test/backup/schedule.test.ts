@@ -30,9 +30,9 @@ test.each([
 test('a failure of the --after command is reported without passwords', async () => {
   const { signal } = new AbortController();
   await runAfterCommand('true', signal);
-  await expect(runAfterCommand('echo cannot reach https://me:hunter22@nas/ >&2; exit 1', signal)).rejects.toThrow(
-    'the command of --after failed: cannot reach https://me:***@nas/',
-  );
+  await expect(
+    runAfterCommand('echo cannot reach https://me:hunter22@nas/ >&2; exit 1', signal),
+  ).rejects.toThrow('the command of --after failed: cannot reach https://me:***@nas/');
   await expect(runAfterCommand('exit 3', signal)).rejects.toThrow('exit code 3');
 });
 

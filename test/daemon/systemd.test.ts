@@ -102,14 +102,17 @@ test("LVM's lock services keep running at shutdown until Picket has stopped", as
 
 test
   .skipIf(!works('systemd-analyze', '--version'))
-  .each(['picket.service', 'picket-backup.service', 'picket-shutdown.service', 'picket-web.service', 'picket-witness.service'])(
-  'systemd-analyze verifies %s without warnings',
-  async (name) => {
-    const cluster = await createCluster();
-    const unit = await readFile(`packaging/${name}`, 'utf8');
-    const copy = `${cluster.directory}/${name}`;
-    await writeFile(copy, unit.replaceAll(/=\/usr\/bin\/picket.*/g, '=/bin/true'));
-    const output = execFileSync('systemd-analyze', ['verify', '--man=no', copy], { stdio: 'pipe' });
-    expect(output.toString()).toBe('');
-  },
-);
+  .each([
+    'picket.service',
+    'picket-backup.service',
+    'picket-shutdown.service',
+    'picket-web.service',
+    'picket-witness.service',
+  ])('systemd-analyze verifies %s without warnings', async (name) => {
+  const cluster = await createCluster();
+  const unit = await readFile(`packaging/${name}`, 'utf8');
+  const copy = `${cluster.directory}/${name}`;
+  await writeFile(copy, unit.replaceAll(/=\/usr\/bin\/picket.*/g, '=/bin/true'));
+  const output = execFileSync('systemd-analyze', ['verify', '--man=no', copy], { stdio: 'pipe' });
+  expect(output.toString()).toBe('');
+});

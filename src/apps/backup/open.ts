@@ -14,6 +14,7 @@ export function openStore(to: string): BackupStore {
 
 /** Refuses an incomplete backup, and any damage that is evident without reading the disks. */
 export function openBackup(source: string): Promise<Backup> {
-  if (source.startsWith(RESTIC_PREFIX)) return openResticBackup(source.slice(RESTIC_PREFIX.length), process.env);
+  if (source.startsWith(RESTIC_PREFIX))
+    return openResticBackup(source.slice(RESTIC_PREFIX.length), process.env);
   return openDirectoryBackup(source);
 }

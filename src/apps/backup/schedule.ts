@@ -47,6 +47,8 @@ async function occurrencesAfter(calendar: string, time: Millis): Promise<readonl
     },
   });
   if (code !== 0)
-    fail(`cannot evaluate the schedule: ${reason}. Specify a calendar event of systemd.time(7), such as 02:00`);
+    fail(
+      `cannot evaluate the schedule: ${reason}. Specify a calendar event of systemd.time(7), such as 02:00`,
+    );
   return times;
 }

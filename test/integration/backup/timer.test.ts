@@ -18,7 +18,8 @@ const FAST_TIMER = `mkdir -p /run/systemd/system/picket-backup.timer.d
   systemctl daemon-reload`;
 
 /** A daily schedule that was last due this long ago. */
-const dueSince = (ms: number): string => `SCHEDULE=${new Date(Date.now() - ms).toISOString().slice(11, 19)} UTC`;
+const dueSince = (ms: number): string =>
+  `SCHEDULE=${new Date(Date.now() - ms).toISOString().slice(11, 19)} UTC`;
 
 test.skipIf(packages === undefined)(
   'the cluster backs up once for each period, whichever node is up',
@@ -40,8 +41,16 @@ test.skipIf(packages === undefined)(
     if (packages !== undefined) await installLibvirtUnits(hosts, packages);
     await guest?.define('n1');
     const timing = { keepalive: '200ms', warntime: '1s', deadtime: LONG_DEADTIME, initdead: '20s' };
-    await startPicket(hosts, { name: 'pair', timing, rm: '<rm><vm name="web0" migrate_transport="tcp"/></rm>' });
-    const { services } = await hosts.statusWhen('n1', 'web0', (status) => status.services[0]?.state === 'started');
+    await startPicket(hosts, {
+      name: 'pair',
+      timing,
+      rm: '<rm><vm name="web0" migrate_transport="tcp"/></rm>',
+    });
+    const { services } = await hosts.statusWhen(
+      'n1',
+      'web0',
+      (status) => status.services[0]?.state === 'started',
+    );
     const owner = services[0]?.owner ?? '';
     const standby = owner === 'n1' ? 'n2' : 'n1';
     await openSsh(hosts);
@@ -59,14 +68,18 @@ test.skipIf(packages === undefined)(
       editor() { printf '%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >> "$1"; }
       ${documentedCommand('install -m 600')}`);
     await until('the first run', async () => (await runs())[0], 90_000, hosts.lastOutput);
-    await onBoth('systemctl stop picket-backup.timer; systemctl start picket-backup; systemctl start picket-backup');
+    await onBoth(
+      'systemctl stop picket-backup.timer; systemctl start picket-backup; systemctl start picket-backup',
+    );
     expect(await runs()).toHaveLength(1);
     expect(await readdir(`${repository}/snapshots`)).toHaveLength(2);
 
     await shell(standby, 'systemctl stop picket', SLOW);
     await onBoth(`echo '${dueSince(0)}' >> /etc/picket/backup.env; systemctl start picket-backup`);
     expect((await runs()).slice(1)).toEqual([owner]);
-    expect(await shell(owner, 'journalctl -o cat -u picket-backup')).toContain(`to restic:${repository}#pair:web0/`);
+    expect(await shell(owner, 'journalctl -o cat -u picket-backup')).toContain(
+      `to restic:${repository}#pair:web0/`,
+    );
     await guest?.ticks();
 
     await shell(standby, 'systemctl start picket; systemctl start picket-backup.timer', SLOW);

@@ -41,25 +41,27 @@ export function repositoryOf(given: string, environment: Environment): Repositor
     location: `${RESTIC_PREFIX}${shown}`,
     prefix: `${RESTIC_PREFIX}${shown === name ? name : ''}`,
     environment() {
-  // restic quotes parts of a URL that it cannot parse.
-  if (/[^\w.~!$&'()*+,;=:@%-]|%(?![\da-f]{2})/i.test(password))
-    fail(
-      'the URL of the restic repository is not valid. Percent-encode the special characters in its password, ' +
-        'such as / as %2F, and each @ in its path as %40',
-    );
-  // Without these variables, restic would read the first line of the disk as its password.
-  if (!PASSWORD_VARIABLES.some((variable) => environment[variable]))
-    fail('the password of the restic repository is not set. Set RESTIC_PASSWORD_FILE to a file that contains it');
-return     {
-      ...environment,
-      RESTIC_REPOSITORY: name,
-      RESTIC_REPOSITORY_FILE: undefined,
-      // This variable would hide the snapshots of other hosts.
-      RESTIC_HOST: undefined,
-      // restic interprets --time in the local time zone, and that zone determines the days of its retention policy.
-      TZ: 'UTC',
-    };
-},
+      // restic quotes parts of a URL that it cannot parse.
+      if (/[^\w.~!$&'()*+,;=:@%-]|%(?![\da-f]{2})/i.test(password))
+        fail(
+          'the URL of the restic repository is not valid. Percent-encode the special characters in its password, ' +
+            'such as / as %2F, and each @ in its path as %40',
+        );
+      // Without these variables, restic would read the first line of the disk as its password.
+      if (!PASSWORD_VARIABLES.some((variable) => environment[variable]))
+        fail(
+          'the password of the restic repository is not set. Set RESTIC_PASSWORD_FILE to a file that contains it',
+        );
+      return {
+        ...environment,
+        RESTIC_REPOSITORY: name,
+        RESTIC_REPOSITORY_FILE: undefined,
+        // This variable would hide the snapshots of other hosts.
+        RESTIC_HOST: undefined,
+        // restic interprets --time in the local time zone, and that zone determines the days of its retention policy.
+        TZ: 'UTC',
+      };
+    },
     redact: (text) => redact(text.replaceAll(name, () => shown)),
   };
 }
@@ -67,12 +69,16 @@ return     {
 function nameIn({ RESTIC_REPOSITORY: name, RESTIC_REPOSITORY_FILE: file }: Environment): string {
   if (name && file) fail('both RESTIC_REPOSITORY and RESTIC_REPOSITORY_FILE are set. Unset one of them');
   if (!file)
-    return name || fail('no restic repository is specified. Write restic:REPOSITORY, or set RESTIC_REPOSITORY');
+    return (
+      name || fail('no restic repository is specified. Write restic:REPOSITORY, or set RESTIC_REPOSITORY')
+    );
   let text: string;
   try {
     text = readFileSync(file, 'utf8');
   } catch (error) {
     return fail(`cannot read RESTIC_REPOSITORY_FILE: ${errorMessage(error)}`);
   }
-  return text.trim() || fail(`${file} (RESTIC_REPOSITORY_FILE) is empty. Write the name of the repository into it`);
+  return (
+    text.trim() || fail(`${file} (RESTIC_REPOSITORY_FILE) is empty. Write the name of the repository into it`)
+  );
 }

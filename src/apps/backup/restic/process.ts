@@ -1,5 +1,5 @@
 /** Runs restic, and explains its failures. The exit codes of version 0.14 do not distinguish between causes. */
-import { type ChildProcess, spawn, type StdioOptions } from 'node:child_process';
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { fail } from '#src/apps/storage/node.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -22,8 +22,14 @@ const ANSWER_MS: Millis = 120_000;
 const LINGER_MS: Millis = 1_000;
 
 const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
-  [/wrong password/, 'Correct the password in RESTIC_PASSWORD_FILE, RESTIC_PASSWORD_COMMAND or RESTIC_PASSWORD'],
-  [/already locked/, 'Retry when that command has finished. The lock of a crashed host expires after 30 minutes'],
+  [
+    /wrong password/,
+    'Correct the password in RESTIC_PASSWORD_FILE, RESTIC_PASSWORD_COMMAND or RESTIC_PASSWORD',
+  ],
+  [
+    /already locked/,
+    'Retry when that command has finished. The lock of a crashed host expires after 30 minutes',
+  ],
   [
     /no space left|quota exceeded|insufficient storage/i,
     'Free space in the repository with restic forget --prune, and verify that the temporary directory is not full',
@@ -34,7 +40,10 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
     /Is there a repository|repository does not exist/,
     'Verify the name and that its file system is mounted, or create the repository with restic init',
   ],
-  [/verification failed|not found in (?:repository|index)|invalid data returned/, 'Run restic check --read-data'],
+  [
+    /verification failed|not found in (?:repository|index)|invalid data returned/,
+    'Run restic check --read-data',
+  ],
 ];
 
 /** The kernel kills the program if the command is killed. `stdio` must pipe the standard error. */
@@ -49,7 +58,12 @@ export function startProgram(argv: readonly string[], stdio: StdioOptions, env?:
   const exited: Program['exited'] = new Promise((resolve) => {
     child.on('error', (error) => resolve({ code: null, stderr: errorMessage(error) }));
     child.on('close', (code) => resolve({ code, stderr }));
-    child.on('exit', () => child.on('close', createClock().after(LINGER_MS, () => child.stderr?.destroy())));
+    child.on('exit', () =>
+      child.on(
+        'close',
+        createClock().after(LINGER_MS, () => child.stderr?.destroy()),
+      ),
+    );
   });
   return {
     child,
@@ -67,24 +81,36 @@ export function startRestic(repository: Repository, args: readonly string[], std
 }
 
 /** Throws unless the program succeeds. `action` precedes the repository in the message, such as `write to`. */
-export async function checkRestic(repository: Repository, action: string, { exited }: Program): Promise<void> {
+export async function checkRestic(
+  repository: Repository,
+  action: string,
+  { exited }: Program,
+): Promise<void> {
   const { code, stderr } = await exited;
   if (code === 0) return;
   if (code === NOT_FOUND) fail('restic is not installed on this node. Install the package restic');
-  failRestic(repository, action, stderr.trim() || `restic ${code === null ? 'was killed' : `exited with code ${code}`}`);
+  failRestic(
+    repository,
+    action,
+    stderr.trim() || `restic ${code === null ? 'was killed' : `exited with code ${code}`}`,
+  );
 }
 
 export function failRestic(repository: Repository, action: string, output: string): never {
   const text = repository.redact(output);
   // The rest is a stack trace, and advice that Picket replaces.
-  const lines = text.split('\n').filter((line) => !/^(?:\s|$|github\.com\/|main\.|runtime\.|the `unlock`)/.test(line));
+  const lines = text
+    .split('\n')
+    .filter((line) => !/^(?:\s|$|github\.com\/|main\.|runtime\.|the `unlock`)/.test(line));
   const fatal = lines.findLastIndex((line) => line.startsWith('Fatal: '));
   const reason = (fatal < 0 ? lines.slice(-3) : lines.slice(fatal))
     .join(' ')
     .replaceAll('Fatal: ', '')
     .replace(/ Is there a repository at.*/, '');
   const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
-  fail(`cannot ${action} ${repository.location}: ${shortened(oneLine(reason), 600)}${remedy ? `. ${remedy}` : ''}`);
+  fail(
+    `cannot ${action} ${repository.location}: ${shortened(oneLine(reason), 600)}${remedy ? `. ${remedy}` : ''}`,
+  );
 }
 
 /** Runs a command that transfers no disk. */
@@ -101,7 +127,8 @@ export async function queryRestic(
   const cancel = createClock().after(timeout, program.kill);
   const { stderr } = await program.exited;
   cancel();
-  if (program.child.killed) failRestic(repository, 'open', `${stderr}\nrestic timed out after ${timeout / 1_000} s`);
+  if (program.child.killed)
+    failRestic(repository, 'open', `${stderr}\nrestic timed out after ${timeout / 1_000} s`);
   await checkRestic(repository, 'open', program);
   return { stdout, stderr };
 }

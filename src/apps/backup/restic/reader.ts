@@ -6,7 +6,13 @@ import { buffer } from 'node:stream/consumers';
 import { fail } from '#src/apps/storage/node.ts';
 import { errorMessage, HostError } from '#src/host/ports.ts';
 import { sha256Of } from '../directory/images.ts';
-import { LARGEST_STATE_FILE, MANIFEST_FILE, parseManifest, type StoredDisk, USE_ANOTHER } from '../manifest.ts';
+import {
+  LARGEST_STATE_FILE,
+  MANIFEST_FILE,
+  parseManifest,
+  type StoredDisk,
+  USE_ANOTHER,
+} from '../manifest.ts';
 import type { Backup, Transfer } from '../store.ts';
 import { type Environment, type Repository, refuseSecret, repositoryOf } from './location.ts';
 import { checkRestic, startRestic } from './process.ts';
@@ -28,26 +34,35 @@ export async function openResticBackup(source: string, environment: Environment)
   refuseSecret(source);
   const at = source.includes('#') ? source.lastIndexOf('#') : source.length;
   const repository = repositoryOf(source.slice(0, at), environment);
-  return readBackup(repository, selectBackup(repository, await listBackups(repository), source.slice(at + 1)));
+  return readBackup(
+    repository,
+    selectBackup(repository, await listBackups(repository), source.slice(at + 1)),
+  );
 }
 
 export async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {
   const source = sourceOf(repository, saved);
   const damaged = (cause: string): never => fail(`${source} is damaged: ${cause}. ${USE_ANOTHER}`);
-  const contents = await readSmallFiles(download(repository, saved, saved.index === undefined ? 'archive' : 'index'));
+  const contents = await readSmallFiles(
+    download(repository, saved, saved.index === undefined ? 'archive' : 'index'),
+  );
   const text =
-    contents.get(MANIFEST_FILE) ?? fail(`${source} is incomplete: it has no ${MANIFEST_FILE}. ${USE_ANOTHER}`);
+    contents.get(MANIFEST_FILE) ??
+    fail(`${source} is incomplete: it has no ${MANIFEST_FILE}. ${USE_ANOTHER}`);
   const manifest = parseManifest(text.toString(), `${MANIFEST_FILE} of ${source}`);
   const contentOf = (name: string): Buffer => contents.get(name) ?? damaged(`${name} is missing`);
   for (const { name, sha256 } of manifest.files)
-    if (sha256Of(contentOf(name)) !== sha256)
-      damaged(`the checksum of ${name} does not match`);
+    if (sha256Of(contentOf(name)) !== sha256) damaged(`the checksum of ${name} does not match`);
   for (const { name, format, size, virtualSize } of manifest.disks)
     if (format !== 'raw' || size !== virtualSize) damaged(`${name} is not a raw image of the disk`);
   /** restic cannot seek, so the download of one disk continues for the next. */
   let paused: { readonly archive: Download; readonly next: StoredDisk } | undefined;
 
-  async function* verified(archive: Download, disk: StoredDisk, { onProgress }: Transfer): AsyncGenerator<Buffer> {
+  async function* verified(
+    archive: Download,
+    disk: StoredDisk,
+    { onProgress }: Transfer,
+  ): AsyncGenerator<Buffer> {
     let member = await archive.next();
     while (member !== undefined && member.name !== disk.name) member = await archive.next();
     if (member === undefined) await archive.check();
@@ -75,7 +90,8 @@ export async function readBackup(repository: Repository, saved: SavedBackup): Pr
       const earlier = paused;
       paused = undefined;
       earlier?.archive.setIdle(false);
-      const archive = earlier?.next.name === disk.name ? earlier.archive : download(repository, saved, 'archive');
+      const archive =
+        earlier?.next.name === disk.name ? earlier.archive : download(repository, saved, 'archive');
       signal?.addEventListener('abort', archive.close);
       try {
         if (earlier?.archive !== archive) await earlier?.archive.close();
@@ -85,7 +101,9 @@ export async function readBackup(repository: Repository, saved: SavedBackup): Pr
       } catch (error) {
         await archive.close();
         signal?.throwIfAborted();
-        throw error instanceof HostError ? error : fail(`cannot write ${disk.name} to ${path}: ${errorMessage(error)}`);
+        throw error instanceof HostError
+          ? error
+          : fail(`cannot write ${disk.name} to ${path}: ${errorMessage(error)}`);
       } finally {
         signal?.removeEventListener('abort', archive.close);
       }

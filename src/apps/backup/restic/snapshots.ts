@@ -71,12 +71,20 @@ export function sourceOf({ prefix }: Repository, { cluster, guest, time }: Backu
 }
 
 export async function listBackups(repository: Repository): Promise<Listing> {
-  const { stdout, stderr } = await queryRestic(repository, ['snapshots', '--no-lock', '--json', `--tag=${TAG}`]);
+  const { stdout, stderr } = await queryRestic(repository, [
+    'snapshots',
+    '--no-lock',
+    '--json',
+    `--tag=${TAG}`,
+  ]);
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Snapshots), stdout);
-  if (!parsed.success) fail(`cannot list ${repository.location}: the output of restic snapshots is not valid`);
+  if (!parsed.success)
+    fail(`cannot list ${repository.location}: the output of restic snapshots is not valid`);
   const snapshots = parsed.output ?? [];
   const keyOf = (host: string, path: string, time: string): string => `${host} ${path} ${Date.parse(time)}`;
-  const ids = new Map(snapshots.map(({ id, hostname, paths, time }) => [keyOf(hostname, paths.join(), time), id]));
+  const ids = new Map(
+    snapshots.map(({ id, hostname, paths, time }) => [keyOf(hostname, paths.join(), time), id]),
+  );
   const backups = snapshots.flatMap(({ id, hostname, paths, time }): readonly SavedBackup[] => {
     const guest = /^\/([^/]+)\.tar$/.exec(paths.join())?.[1];
     if (guest === undefined) return [];
@@ -90,7 +98,11 @@ export async function listBackups(repository: Repository): Promise<Listing> {
 }
 
 /** `selector` is `[CLUSTER:]GUEST[/TIME]`. TIME is the beginning of a UTC timestamp, and the latest match is selected. */
-export function selectBackup(repository: Repository, { backups, unreadable }: Listing, selector: string): SavedBackup {
+export function selectBackup(
+  repository: Repository,
+  { backups, unreadable }: Listing,
+  selector: string,
+): SavedBackup {
   const { location, prefix } = repository;
   const [name = '', ...rest] = selector.split('/');
   const digits = (text: string): string => text.replaceAll(/[-: TZ]/g, '');
@@ -113,9 +125,13 @@ export function selectBackup(repository: Repository, { backups, unreadable }: Li
   }
   const clusters = new Set(named.map(({ cluster, guest }) => `${prefix}#${cluster}:${guest}`));
   if (clusters.size > 1)
-    fail(`${location} contains backups of ${name} from several clusters. Specify one: ${[...clusters].join(', ')}`);
+    fail(
+      `${location} contains backups of ${name} from several clusters. Specify one: ${[...clusters].join(', ')}`,
+    );
   return (
     selected ??
-    fail(`${location} contains no backup of ${name} from ${rest.join('/')} (UTC). The latest are: ${latest.join(', ')}`)
+    fail(
+      `${location} contains no backup of ${name} from ${rest.join('/')} (UTC). The latest are: ${latest.join(', ')}`,
+    )
   );
 }

@@ -26,7 +26,8 @@ export async function writeSparse(file: FileHandle, input: AsyncIterable<Buffer>
       while (end < filled && !isZero(end)) end += BLOCK;
       end = Math.min(end, filled);
       unsynced += end - start;
-      while (start < end) start += (await file.write(buffer, start, end - start, position + start)).bytesWritten;
+      while (start < end)
+        start += (await file.write(buffer, start, end - start, position + start)).bytesWritten;
     }
     position += filled;
     filled = 0;

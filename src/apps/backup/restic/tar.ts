@@ -22,7 +22,8 @@ export interface TarReader {
 }
 
 export function tarHeader({ name, size }: Member, time: Date): Buffer {
-  if (Buffer.byteLength(name) > LONGEST_NAME) fail(`the file name ${name} is longer than ${LONGEST_NAME} bytes`);
+  if (Buffer.byteLength(name) > LONGEST_NAME)
+    fail(`the file name ${name} is longer than ${LONGEST_NAME} bytes`);
   const header = Buffer.alloc(BLOCK);
   const octal = (value: number, at: number, digits: number): number =>
     header.write(value.toString(8).padStart(digits, '0'), at);
@@ -53,10 +54,14 @@ function checksumOf(header: Buffer): number {
 }
 
 function parseHeader(header: Buffer): Member | undefined {
-  const text = (at: number, length: number): string => header.toString('utf8', at, at + length).replace(/\0.*/s, '');
-  if (header.length < BLOCK || Number.parseInt(text(CHECKSUM_AT, 8), 8) !== checksumOf(header)) return undefined;
+  const text = (at: number, length: number): string =>
+    header.toString('utf8', at, at + length).replace(/\0.*/s, '');
+  if (header.length < BLOCK || Number.parseInt(text(CHECKSUM_AT, 8), 8) !== checksumOf(header))
+    return undefined;
   const size =
-    header[SIZE_AT] === 0x80 ? Number(header.readBigUInt64BE(SIZE_AT + 4)) : Number.parseInt(text(SIZE_AT, 12), 8);
+    header[SIZE_AT] === 0x80
+      ? Number(header.readBigUInt64BE(SIZE_AT + 4))
+      : Number.parseInt(text(SIZE_AT, 12), 8);
   return Number.isSafeInteger(size) && size >= 0 ? { name: text(0, LONGEST_NAME), size } : undefined;
 }
 

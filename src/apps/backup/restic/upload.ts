@@ -22,7 +22,11 @@ export interface Upload {
 
 export async function startUpload(repository: Repository, options: readonly string[]): Promise<Upload> {
   const [reader, writer] = await socketPair();
-  const restic = startRestic(repository, ['backup', '--quiet', '--stdin', ...options], [reader, 'ignore', 'pipe', writer]);
+  const restic = startRestic(
+    repository,
+    ['backup', '--quiet', '--stdin', ...options],
+    [reader, 'ignore', 'pipe', writer],
+  );
   reader.destroy();
   // The exit status of restic explains a failed write.
   writer.on('error', () => {});

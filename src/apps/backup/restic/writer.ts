@@ -33,7 +33,8 @@ export function openResticStore(name: string, environment: Environment): BackupS
     location: repository.location,
     async begin(guest, cluster) {
       const { code } = await startProgram(['nbdcopy', '--version'], ['ignore', 'ignore', 'pipe']).exited;
-      if (code !== 0) fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
+      if (code !== 0)
+        fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
       // This removes only the locks of dead processes, which would block `restic forget` forever.
       await queryRestic(repository, ['unlock']);
       // This takes a lock, so it fails if the repository is read-only or is being pruned.
@@ -116,7 +117,11 @@ function createWriter(repository: Repository, guest: string, cluster: string): B
 }
 
 /** After a failure, the archive is malformed, so restic must not save it. */
-async function uploading(output: Upload, { signal }: Transfer, work: (output: Upload) => Promise<void>): Promise<void> {
+async function uploading(
+  output: Upload,
+  { signal }: Transfer,
+  work: (output: Upload) => Promise<void>,
+): Promise<void> {
   signal?.addEventListener('abort', output.abort);
   try {
     signal?.throwIfAborted();
@@ -142,14 +147,17 @@ async function uploadDisk(disk: NbdDisk, output: Upload, { onProgress, signal }:
   try {
     for await (const chunk of nbdcopy.child.stdout ?? []) {
       remaining -= chunk.length;
-      if (remaining < 0) fail(`cannot read the disk ${disk.target}: it is larger than ${disk.virtualSize} bytes`);
+      if (remaining < 0)
+        fail(`cannot read the disk ${disk.target}: it is larger than ${disk.virtualSize} bytes`);
       hash.update(chunk);
       await output.write(chunk);
       onProgress?.(remaining);
     }
     const { code, stderr } = await nbdcopy.exited;
     if (code !== 0 || remaining > 0)
-      fail(`cannot read the disk ${disk.target}: ${oneLine(stderr).trim() || `it ended ${remaining} bytes early`}`);
+      fail(
+        `cannot read the disk ${disk.target}: ${oneLine(stderr).trim() || `it ended ${remaining} bytes early`}`,
+      );
     return hash.digest('hex');
   } finally {
     signal?.removeEventListener('abort', nbdcopy.kill);
