@@ -9,7 +9,8 @@ import { guestsOf } from '#src/config/guests.ts';
 
 const node = (id: number): string =>
   `<clusternode name="n${id}" nodeid="${id}"><address ip="10.0.0.${id}"/></clusternode>`;
-const TEXT = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes><rm>
+const TEXT = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes>
+<fence_daemon allow_none="yes"/><rm>
   <service name="db" priority="5"><drbd name="db" resource="db"/><vm name="db" alive="agent"/></service>
 </rm></cluster>`;
 const config = good(TEXT);

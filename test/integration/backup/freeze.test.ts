@@ -38,14 +38,14 @@ useHosts({
   },
 });
 
-const whileFrozen = (meanwhile: () => Promise<unknown>) =>
+const whileFrozen = (action: () => Promise<unknown>) =>
   holdingStep(
     'n1',
     'backup-begin',
     () => backUp('n2'),
     async () => {
       await expect(shell('n1', 'virsh domtime db')).rejects.toThrow('disabled');
-      await meanwhile();
+      await action();
     },
   );
 

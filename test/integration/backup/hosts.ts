@@ -126,19 +126,19 @@ export async function backUp(node: string, ...options: readonly string[]): Promi
   return text === '' ? undefined : JSON.parse(text).guests[0];
 }
 
-/** Runs `meanwhile` while a step of the backup is held on that node. The step continues afterward. */
+/** Runs `action` while a step of the backup is held on that node. The step continues afterward. */
 export async function holdingStep(
   node: string,
   step: Step,
   backup: () => Promise<Result | undefined>,
-  meanwhile: () => Promise<unknown>,
+  action: () => Promise<unknown>,
 ): Promise<Result | undefined> {
   await shell(node, `rm -f /run/held-${step}; touch /run/hold-${step}`);
   const result = backup();
   const isHeld = async () =>
     (await hosts.lab.exec(node, ['test', '-e', `/run/held-${step}`])).code === 0 || undefined;
   await until(`the step ${step}`, isHeld, 40_000, undefined, 50);
-  await meanwhile();
+  await action();
   await shell(node, `rm /run/hold-${step}`);
   return result;
 }

@@ -86,8 +86,8 @@ async function interrupt(backup: () => Promise<Result | undefined>): Promise<str
   return result?.error;
 }
 
-const duringCopy = (meanwhile: () => Promise<unknown>, ...options: readonly string[]) =>
-  holdingStep('n2', 'convert', () => backUp('n2', ...options), meanwhile);
+const duringCopy = (action: () => Promise<unknown>, ...options: readonly string[]) =>
+  holdingStep('n2', 'convert', () => backUp('n2', ...options), action);
 
 async function smallFileSystem(node: string, size: string): Promise<string> {
   const path = await shell(node, 'mktemp -d /run/small-XXXX');

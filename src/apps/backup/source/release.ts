@@ -73,12 +73,12 @@ export async function thaw(context: Context): Promise<boolean> {
   return /Thawed [1-9]/.test(exit.stdout);
 }
 
-/** Retries for `patience`, because libvirt may be restarting. */
-export async function release(context: Context, patience: Millis): Promise<void> {
+/** Retries for `timeout`, because libvirt may be restarting. */
+export async function release(context: Context, timeout: Millis): Promise<void> {
   const { clock, paths, guest } = context;
   const record = await readBackupRecord(createFiles(), paths);
   if (record === undefined || record.phase === 'over') return;
-  const end = clock.now() + patience;
+  const end = clock.now() + timeout;
   for (let delay = FIRST_PAUSE_MS; ; delay = Math.min(2 * delay, LONGEST_PAUSE_MS)) {
     try {
       await releaseOnce(context, record);

@@ -18,7 +18,7 @@ export function declareBackup(program: Command, end: End): void {
     .requiredOption('--to <target>', 'directory on this node, or restic:REPOSITORY')
     .option(
       '--scratch <directory>',
-      "directory on the guest's node for the blocks that it overwrites meanwhile",
+      "directory on the guest's node for the blocks that it overwrites during the backup",
       (path) => resolve(path),
       '/var/lib/libvirt/images',
     )
