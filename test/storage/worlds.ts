@@ -116,7 +116,8 @@ export function peerReturns(world: World): void {
   const host = world.hosts.find(({ name }) => name === world.away);
   world.away = undefined;
   for (const { type, name } of configOf(world.clusterXml).services.flatMap(startOrder))
-    if (type === 'drbd' && host?.groups.get('vg0')?.volumes.has(name)) adjust(world, host, name);
+    if (type === 'drbd' && host?.files.has(`/etc/drbd.d/${name}.res`) && host.groups.has('vg0'))
+      adjust(world, host, name);
   replicate(world);
   reconcile(world);
 }

@@ -43,9 +43,10 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   if (report?.on.length === 0 && (xmlfile ?? path) === undefined)
     return refuse(errorsIn(report, [])[0] ?? '', { report });
   const allowed = eligible(deps, command);
-  // A node that has a guest of this name is checked in any case, because that may be another guest.
+  // A node that has a guest of this name is checked in any case. A planned guest is listed on every node.
+  const holders = command.definition === undefined ? (report?.on.map(({ node }) => node) ?? []) : [];
   const checked = allowed.filter(
-    (node) => command.without?.includes(node) !== true || report?.on.some((one) => one.node === node),
+    (node) => holders.includes(node) || command.without?.includes(node) !== true,
   );
   const problems = [
     ...missingAgents(deps, command),
