@@ -3,6 +3,7 @@
  * Both start several programs, so they are repeated only after a change of the guest or the host, after a failure, and at
  * long intervals. A guest without a current result is pending or unknown, and never treated as fit.
  */
+
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
@@ -11,6 +12,7 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
@@ -194,7 +196,8 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       isSilent ||= answer.kind === 'silent';
       return answer;
     };
-    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest), deps.self.name);
+    const node = nameOfNode(config().nodes, self);
+    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest), node);
     if (isSilent) return LIBVIRT_SILENT;
     if (fit === undefined) return 'the stored definition is invalid';
     const states = before ?? (await observe(fit));
