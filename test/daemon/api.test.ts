@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { OPERATIONS } from '#src/api/operations.ts';
 import { Problem } from '#src/api/problem.ts';
 import { match } from '#src/api/request.ts';
+import { readProcess } from '#src/host/process-table.ts';
 import { schemaErrors } from '#test/api/schema-errors.ts';
 import { createCluster } from './harness.ts';
 
@@ -68,6 +69,13 @@ test('every response matches its schema', async () => {
   const client = { kind: 'storage', command: 'picket disk grow', who, pid: process.pid, startTicks: 0 };
   await check(200, '/v1/operation', { ...client, dryRun: true });
   await check(200, '/v1/operation/end', { pid: process.pid });
+  const backup = { target: '/backup', pid: process.pid, startTicks: readProcess(process.pid)?.startTicks };
+  await check(400, '/v1/backups/claim', { ...backup, start: 2, next: 1, guests: [] });
+  await check(200, '/v1/backups/claim', { ...backup, start: 1, next: 2, guests: ['g1'] });
+  await check(400, '/v1/backups/report', { ...backup, state: 'done' });
+  await check(200, '/v1/backups/report', { ...backup, scheduled: true, state: 'failed', error: 'no space' });
+  await check(200, '/v1/status');
+  await check(200, '/v1/backups/end-schedule', { target: backup.target });
   await check(200, '/v1/nodes/n1/fence-test', { who });
   await check(409, '/v1/nodes/n1/confirm-down', { who });
   await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });

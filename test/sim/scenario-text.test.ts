@@ -229,7 +229,7 @@ describe('a scenario file', () => {
   test.each([
     [
       simulation('  0s  bot node1', '1s end'),
-      'a.scenario:4: unknown keyword "bot"; expected one of: behave, break-sessions, clock,',
+      'a.scenario:4: unknown keyword "bot"; expected one of: backup, behave, break-sessions, clock,',
     ],
     [
       simulation('  0s  power-off node3', '1s end'),
