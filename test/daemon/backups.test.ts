@@ -12,7 +12,14 @@ test('a killed run is a warning until its schedule is ended', async () => {
   onTestFinished(() => void child.kill());
   const { pid = 0 } = child;
   const target = 'restic:rest:https://me:secret@nas.example/vms';
-  const claim = { target, pid, startTicks: readProcess(pid)?.startTicks ?? 0, start: 1, next: 2, guests: ['g1'] };
+  const claim = {
+    target,
+    pid,
+    startTicks: readProcess(pid)?.startTicks ?? 0,
+    start: 1,
+    next: 2,
+    guests: ['g1'],
+  };
   expect(await n2.client.backups.claim(claim)).toMatchObject({ turn: 'granted' });
   expect(await n1.client.backups.claim(claim)).toMatchObject({ turn: 'taken' });
 

@@ -146,7 +146,10 @@ test.each([1, 2])(
     expect(backupOf(world, peer, 'db')?.running).toBeNull();
     // The run may still be writing until its node is confirmed off.
     expect(await poll(world, peer)).toBeUndefined();
-    await world.until('the node is fenced', () => statusOf(world, peer).nodes[node - 1]?.standing === 'fenced');
+    await world.until(
+      'the node is fenced',
+      () => statusOf(world, peer).nodes[node - 1]?.standing === 'fenced',
+    );
     expect(await poll(world, peer)).toEqual(['db']);
     await powerOn(world, node);
     expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);

@@ -21,7 +21,7 @@ test('of simultaneous claims, exactly one is granted', async () => {
       next: DAY + id,
       guests: GUESTS,
     };
-    return daemon?.backups.claim(claim);
+    return Promise.resolve(daemon?.backups.claim(claim));
   });
   const turns = await asked(world, Promise.all(claims));
   expect(turns.map((one) => one?.turn).sort()).toEqual(['granted', 'taken', 'taken']);
