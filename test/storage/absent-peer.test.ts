@@ -89,10 +89,7 @@ describe.each(DESIGNS)('%s', (design) => {
       });
     expect(peer).toEqual(before);
     expect([...(local.transientUnits ?? [])]).toEqual([
-      [
-        'picket-rebuild-node2.service',
-        [expect.stringMatching(/\/bin\/picket$/), 'node', 'rebuild', 'node2', '--pending', '--yes'],
-      ],
+      ['picket-rebuild-node2.service', ['picket', 'node', 'rebuild', 'node2', '--pending', '--yes']],
     ]);
 
     peerReturns(world);

@@ -1,7 +1,6 @@
 /** What a command that creates a disk or a guest adds to its plan while a node is fenced or has left. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { commandFile } from '#src/host/installation.ts';
 import { type Cluster, type Node, namesOf } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 
@@ -79,7 +78,7 @@ async function schedule(local: Node, node: string): Promise<string | undefined> 
     '--property=RestartSec=300',
     // The command exits with 2 if the node has been removed from the cluster.
     '--property=RestartPreventExitStatus=2',
-    ...[commandFile('picket'), 'node', 'rebuild', node, '--pending', '--yes'],
+    ...['picket', 'node', 'rebuild', node, '--pending', '--yes'],
   ]);
   // The unit of an earlier command covers this disk too.
   if (code === 0 || /already (exists|loaded)/.test(stderr)) return undefined;

@@ -1,7 +1,7 @@
 /** The disk image and the CD images of a guest. CD images are copied to every node, so that the guest can move. */
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage } from '#src/host/ports.ts';
-import { MEDIA_DIRECTORY } from '#src/preflight/guests/disk-check.ts';
+import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import type { Survey } from './designs/design.ts';
 import { requireComplete } from './images/container-check.ts';
 import { convertImage } from './images/convert.ts';

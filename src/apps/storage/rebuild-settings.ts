@@ -1,6 +1,7 @@
 /** Restores the settings and files that a reinstalled host needs for its DRBD resources and guests. */
+
+import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
-import { MEDIA_DIRECTORY } from '#src/preflight/guests/disk-check.ts';
 import { type SurveyedNode, servicesWith } from './designs/design.ts';
 import { requireRoomFor } from './guest-media.ts';
 import { type Cluster, copyFile, type FileEntry, fail, filesAt, type Node } from './node.ts';

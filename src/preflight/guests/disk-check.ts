@@ -4,6 +4,7 @@
  */
 import type { Commands, Files, HostError, Millis } from '#src/host/ports.ts';
 import type { DomainDefinition, DomainDisk } from '#src/libvirt/domain-xml.ts';
+import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { lockKindOn, SHARED } from '#src/libvirt/image-locks.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { error, type GuestFinding, type HostDisk, unverified } from './guest-types.ts';
@@ -19,9 +20,6 @@ export interface DisksHere {
   /** The device numbers of the block devices that are writable and must remain so. */
   readonly writable: readonly string[];
 }
-
-/** The storage commands keep a guest's CD images in this directory on each node. */
-export const MEDIA_DIRECTORY = '/var/lib/libvirt/images/picket';
 
 const DRBD_MAJOR = '147';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

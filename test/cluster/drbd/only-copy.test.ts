@@ -17,7 +17,7 @@ const MAIL = 'service:mail';
 
 type Absence = 'is fenced' | 'has left';
 
-async function play(world: World, ...actions: readonly Action[]): Promise<void> {
+async function simulate(world: World, ...actions: readonly Action[]): Promise<void> {
   for (const action of actions) {
     world.apply(action);
     await world.run(60_000);
@@ -50,7 +50,7 @@ async function withoutNode1(absence: Absence, existed = false): Promise<World> {
     world.drbd.down(device, node);
     Object.assign(world.drbd.side(device, node), { isDefined: false, disk: 'Inconsistent', diverged: false });
   }
-  await play(
+  await simulate(
     world,
     absence === 'has left'
       ? { kind: 'leave', node: 1 }
@@ -92,7 +92,7 @@ async function created(absence: Absence, existed = false): Promise<World> {
 }
 
 async function rejoin(world: World, absence: Absence): Promise<void> {
-  await play(world, { kind: absence === 'has left' ? 'start-daemon' : 'power-on', node: 1 });
+  await simulate(world, { kind: absence === 'has left' ? 'start-daemon' : 'power-on', node: 1 });
   expect(statusOf(world, 2).view?.members).toEqual(['node1', 'node2']);
 }
 
@@ -117,7 +117,7 @@ describe.each<[Absence, boolean]>([
     const world = await created(absence, existed);
     await rejoin(world, absence);
     const losses = world.hosts.map((host) => host.losses);
-    await play(
+    await simulate(
       world,
       { kind: 'operator', node: 1, verb: 'relocate', service: MAIL, target: 1 },
       { kind: 'operator', node: 1, verb: 'relocate', service: WEB, target: 1 },
@@ -162,7 +162,7 @@ test('if the node with the only copy fails, the service waits for it, and starts
   await world.until('the other service has failed over', () => world.where(MAIL).includes(1));
   expect(world.where(WEB)).toEqual([]);
   expect(serviceOn(world, 1, WEB).state).not.toBe('starting');
-  await play(world, { kind: 'power-on', node: 2 });
+  await simulate(world, { kind: 'power-on', node: 2 });
   await world.until('it runs again', () => world.where(WEB).includes(2));
   expect(world.host(1).losses).toBe(0);
 });
@@ -175,6 +175,6 @@ test('another disk of the same name on the returning node is never used', async 
   deviceOf(world).decided = true;
   await rejoin(world, 'has left');
   expect(world.where(WEB)).toEqual([2]);
-  await play(world, { kind: 'power-off', node: 2 });
+  await simulate(world, { kind: 'power-off', node: 2 });
   expect(world.events.filter(({ text }) => text === `${WEB} is active on node1`)).toEqual([]);
 });
