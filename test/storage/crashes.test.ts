@@ -20,6 +20,7 @@ import {
   pendingRebuild,
 } from './commands.ts';
 import {
+  diskElement,
   expectUnmixed,
   guestImport,
   guestRestore,
@@ -190,9 +191,9 @@ const CASES: readonly Case[] = [
   {
     name: 'guest import',
     design: 'drbd',
-    prepare: withOriginal,
+    prepare: (world) => withOriginal(world, diskElement('vda', '/dev/vg0/backup')),
     command: guestImport(),
-    contents: { old: [`copy of ${IMAGE}`, `copy of ${IMAGE}`], backup: ['data of backup', 'data of backup'] },
+    contents: { old: ['copy of /dev/vg0/backup', 'copy of /dev/vg0/backup'] },
     running: ['db', 'web', 'old'],
     refusal: /old is already in cluster.xml/,
   },
