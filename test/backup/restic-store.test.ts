@@ -73,6 +73,10 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
   expect(await Promise.all(backup.manifest.files.map(backup.readFile))).toEqual([DEFINITION]);
   expect(statSync(await restore(backup, 0)).blocks * 512).toBeLessThan(2 * MIB);
   for (const index of [1, 1, 0, 0, 1]) await restore(backup, index);
+  const cancel = new AbortController();
+  const transfer = { signal: cancel.signal, onProgress: () => cancel.abort(new Error('canceled')) };
+  const [first = expect.unreachable()] = backup.manifest.disks;
+  await expect(backup.copyDisk(first, `${work}/restored`, transfer)).rejects.toThrow(/^canceled$/);
 
   expect(shell(documentedCommand('restic dump'))).toBe(
     'domain.xml: OK\nvda.raw: OK\nvdb.raw: OK\nmanifest.json: OK\n',

@@ -2,7 +2,7 @@
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { fail } from '../storage/node.ts';
-import { startProgram } from './restic/process.ts';
+import { onAbort, startProgram } from './restic/process.ts';
 
 const STANDARD_ERROR = 2;
 
@@ -10,9 +10,8 @@ export async function runAfterCommand(command: string, signal: AbortSignal): Pro
   signal.throwIfAborted();
   // The standard output is reserved for the result of the backup command.
   const { exited, kill } = startProgram(['sh', '-c', command], ['ignore', STANDARD_ERROR, 'pipe']);
-  signal.addEventListener('abort', kill);
+  using _ = onAbort(signal, kill);
   const { code, stderr } = await exited;
-  signal.removeEventListener('abort', kill);
   signal.throwIfAborted();
   if (code === 0) return;
   const output = oneLine(createRedactor().redact(stderr).trim().split('\n').slice(-5).join(' '));

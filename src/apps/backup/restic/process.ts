@@ -1,5 +1,6 @@
 /** Runs restic, and explains its failures. The exit codes of version 0.14 do not distinguish between causes. */
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import { addAbortListener } from 'node:events';
 import { fail } from '#src/apps/storage/node.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -76,6 +77,11 @@ export function startProgram(argv: readonly string[], stdio: StdioOptions, env?:
   };
 }
 
+/** Calls `stop` if the signal is aborted before the result is disposed of. */
+export function onAbort(signal: AbortSignal | undefined, stop: () => Promise<void>): Disposable | undefined {
+  return signal && addAbortListener(signal, () => void stop());
+}
+
 export function startRestic(repository: Repository, args: readonly string[], stdio: StdioOptions): Program {
   return startProgram(['restic', ...args], stdio, repository.environment());
 }
@@ -124,7 +130,7 @@ export async function queryRestic(
   program.child.stdout?.setEncoding('utf8').on('data', (text: string) => {
     stdout += text;
   });
-  const cancel = createClock().after(timeout, program.kill);
+  const cancel = createClock().after(timeout, () => void program.kill());
   const { stderr } = await program.exited;
   cancel();
   if (program.child.killed)

@@ -15,7 +15,7 @@ import {
 } from '../manifest.ts';
 import type { Backup, Transfer } from '../store.ts';
 import { type Environment, type Repository, refuseSecret, repositoryOf } from './location.ts';
-import { checkRestic, startRestic } from './process.ts';
+import { checkRestic, onAbort, startRestic } from './process.ts';
 import { listBackups, type Part, pathOf, type SavedBackup, selectBackup, sourceOf } from './snapshots.ts';
 import { writeSparse } from './sparse.ts';
 import { readTar, type TarReader } from './tar.ts';
@@ -92,11 +92,11 @@ export async function readBackup(repository: Repository, saved: SavedBackup): Pr
       earlier?.archive.setIdle(false);
       const archive =
         earlier?.next.name === disk.name ? earlier.archive : download(repository, saved, 'archive');
-      signal?.addEventListener('abort', archive.close);
+      using _ = onAbort(signal, archive.close);
       try {
         if (earlier?.archive !== archive) await earlier?.archive.close();
-        const file = await open(path, 'r+');
-        await writeSparse(file, verified(archive, disk, transfer)).finally(() => file.close());
+        await using file = await open(path, 'r+');
+        await writeSparse(file, verified(archive, disk, transfer));
         signal?.throwIfAborted();
       } catch (error) {
         await archive.close();
@@ -104,8 +104,6 @@ export async function readBackup(repository: Repository, saved: SavedBackup): Pr
         throw error instanceof HostError
           ? error
           : fail(`cannot write ${disk.name} to ${path}: ${errorMessage(error)}`);
-      } finally {
-        signal?.removeEventListener('abort', archive.close);
       }
       const next = manifest.disks[manifest.disks.findIndex(({ name }) => name === disk.name) + 1];
       if (next === undefined || paused !== undefined) return archive.close();

@@ -18,7 +18,7 @@ import {
 } from '../manifest.ts';
 import type { BackupStore, BackupSummary, BackupWriter, NbdDisk, Transfer } from '../store.ts';
 import { type Environment, type Repository, repositoryOf } from './location.ts';
-import { queryRestic, startProgram } from './process.ts';
+import { onAbort, queryRestic, startProgram } from './process.ts';
 import { readBackup } from './reader.ts';
 import { listBackups, snapshotOptions, sourceOf } from './snapshots.ts';
 import { END_OF_ARCHIVE, tarHeader, tarPadding } from './tar.ts';
@@ -122,7 +122,7 @@ async function uploading(
   { signal }: Transfer,
   work: (output: Upload) => Promise<void>,
 ): Promise<void> {
-  signal?.addEventListener('abort', output.abort);
+  using _ = onAbort(signal, output.abort);
   try {
     signal?.throwIfAborted();
     await work(output);
@@ -130,8 +130,6 @@ async function uploading(
     await output.abort();
     signal?.throwIfAborted();
     throw error;
-  } finally {
-    signal?.removeEventListener('abort', output.abort);
   }
 }
 
@@ -141,7 +139,7 @@ async function uploadDisk(disk: NbdDisk, output: Upload, { onProgress, signal }:
   const escaped = (path: string): string => path.split('/').map(encodeURIComponent).join('/');
   const uri = `nbd+unix:///${escaped(disk.exportName)}?socket=${escaped(disk.socket)}`;
   const nbdcopy = startProgram(['nbdcopy', '--request-size=4194304', uri, '-'], ['ignore', 'pipe', 'pipe']);
-  signal?.addEventListener('abort', nbdcopy.kill);
+  using _ = onAbort(signal, nbdcopy.kill);
   const hash = createHash('sha256');
   let remaining = disk.virtualSize;
   try {
@@ -160,7 +158,6 @@ async function uploadDisk(disk: NbdDisk, output: Upload, { onProgress, signal }:
       );
     return hash.digest('hex');
   } finally {
-    signal?.removeEventListener('abort', nbdcopy.kill);
     await nbdcopy.kill();
   }
 }
