@@ -31,8 +31,8 @@ async function measure(hosts: BackupHosts) {
   return rounds;
 }
 
-const hosts = await createBackupHosts(numbers.size, numbers.runs);
-const rounds = await measure(hosts).finally(hosts.destroy);
+await using hosts = await createBackupHosts(numbers.size, numbers.runs);
+const rounds = await measure(hosts);
 
 function summary(command: keyof Round): Readonly<Record<string, unknown>> {
   const [small = [], large = []] = GUESTS.map((guest) => rounds[guest].map((round) => round[command]));

@@ -30,9 +30,8 @@ export interface Round {
   readonly restore: Comparison;
 }
 
-export interface BackupHosts {
+export interface BackupHosts extends AsyncDisposable {
   round(guest: string, run: number): Promise<Round>;
-  readonly destroy: () => Promise<void>;
 }
 
 const SLOW = { timeout: 3_600_000 };
@@ -64,7 +63,10 @@ export async function createBackupHosts(smallMiB: number, runs: number): Promise
     await hosts.lab.destroy();
     throw error;
   }
-  return { round: (guest, run) => round(hosts, guest, run), destroy: () => hosts.lab.destroy() };
+  return {
+    round: (guest, run) => round(hosts, guest, run),
+    [Symbol.asyncDispose]: () => hosts.lab.destroy(),
+  };
 }
 
 async function startGuests(hosts: SystemdHosts): Promise<void> {
