@@ -80,9 +80,12 @@ test('an imported guest with two disks is rolled back, although another service 
   expect(await shell(`cksum ${IMAGES}/{top,data}`)).toBe(sums);
 
   const services = '<service name="db">&</service><service name="app" depend="service:db"/>';
-  await shell(`picket disable db; picket config show >/run/new.xml
+  await shell(`picket disable db; cp /etc/picket/cluster.xml /run/new.xml
     sed -i 's|<vm name="db".*/>|${services}|; s/config_version="[0-9]*"/config_version="50"/' /run/new.xml
-    picket config push /run/new.xml --yes; picket enable service:db`);
+    picket config push /run/new.xml`);
+  await hosts.statusWhen('n1', 'the services', ({ services: all }) =>
+    ['service:db', 'service:app'].every((id) => all.some((one) => one.id === id && one.state === 'started')),
+  );
   await picket(`guest backup db --to ${shared('backups')}`);
   const backedUp = await nextTick();
   await nextTick();
