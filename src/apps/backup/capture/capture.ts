@@ -127,8 +127,12 @@ async function withExport(
       ...stopped,
       dryRun,
     });
-    // If the copy has failed because the export ended, the helper has the better explanation.
-    await work(exported, connection.socket, signal).finally(connection.finish);
+    try {
+      await work(exported, connection.socket, signal);
+    } finally {
+      // If the copy has failed because the export ended, the helper has the better explanation.
+      await connection.finish();
+    }
     if (!placement.isRunning) await requireStillStopped(deps, name, placement);
     return { ...exported, node: node.name };
   } catch (error) {
