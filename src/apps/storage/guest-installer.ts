@@ -37,6 +37,8 @@ const GRUB: Readonly<Record<Firmware, Readonly<Record<'platform' | 'debian' | 'r
 
 /** curl's exit code for a status of 400 or more. */
 const HTTP_ERROR = 22;
+/** Some servers refuse HEAD, and others ignore a range and send the whole file. */
+const PROBES = [['--head'], ['--range', '0-0', '--output', '/dev/null']];
 /** The largest installers have about 200 MiB, and the local node holds three copies for a moment. */
 const ROOM = 640 * MIB;
 
@@ -124,13 +126,16 @@ function curl(url: string): readonly string[] {
 async function findTree(local: Node, url: string, trees: readonly Tree[]): Promise<Tree> {
   let reason = '';
   async function exists(file: string): Promise<boolean> {
-    const { code, stderr } = await local.attempt([...curl(url), '--head', url + file]);
-    reason = oneLine(stderr).trim();
-    if (code !== 0 && code !== HTTP_ERROR)
-      fail(
-        `cannot read ${url} from ${local.name} (${reason}). Check the URL, or set a proxy in /root/.curlrc`,
-      );
-    return code === 0;
+    for (const probe of PROBES) {
+      const { code, stderr } = await local.attempt([...curl(url), ...probe, url + file]);
+      if (code === 0) return true;
+      reason = oneLine(stderr).trim();
+      if (code !== HTTP_ERROR)
+        fail(
+          `cannot read ${url} from ${local.name} (${reason}). Check the URL, or set a proxy in /root/.curlrc`,
+        );
+    }
+    return false;
   }
   for (const tree of trees) if ((await exists(tree.kernel)) && (await exists(tree.initrd))) return tree;
   return fail(

@@ -44,6 +44,7 @@ export async function layoutOf(node: Node, group: string, name: string): Promise
 
 function dataStripes(type: string, parts: number): number {
   if (type === 'raid1' || type === 'mirror') return 1;
+  // LVM's RAID 10 always has two copies.
   if (type.startsWith('raid10')) return parts / 2;
   if (type.startsWith('raid6')) return parts - 2;
   return /^raid[45]/.test(type) ? parts - 1 : parts;
