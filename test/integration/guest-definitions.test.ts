@@ -151,7 +151,7 @@ test.skipIf(missing)('the TPM and the UEFI variables move with the guest', async
   await picketOk(hosts, 'n1', 'disable', 'vm:win');
 });
 
-thoroughTest(
+test.skipIf(missing)(
   'the UEFI variables of a guest with automatic firmware selection survive a failover',
   async () => {
     const variables = '/var/lib/libvirt/qemu/nvram/auto_VARS.fd';
