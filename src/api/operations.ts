@@ -17,7 +17,7 @@ import {
   reloadReply,
   requireSuccess,
 } from './replies.ts';
-import { BackupTurn, backupClaimFields, backupReportFields, backupTarget } from './types/backups.ts';
+import { backupClaimFields, backupError, backupReportFields, backupTarget } from './types/backups.ts';
 import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
@@ -556,12 +556,11 @@ const TABLE = {
       route: 'POST /v1/backups/report',
       access: 'operators',
       summary: 'Report the start, the progress or the result of a backup that a local process performs',
-      description: 'The daemon responds immediately, and records the report as soon as the cluster can.',
       request: backupReportFields,
-      reply: emptyReply,
-      timeout: () => 5_000,
-      check({ guest, scheduled, state }) {
-        if (guest === undefined && (!scheduled || state === 'running'))
+      reply: json(commands.CommandResult, requireSuccess),
+      timeout: () => 10_000,
+      check({ guest, state }) {
+        if (guest === undefined && state === 'running')
           refuse(400, 'guest is missing; only the result of a scheduled run has none');
       },
     }),
@@ -569,13 +568,20 @@ const TABLE = {
       route: 'POST /v1/backups/claim',
       access: 'operators',
       summary: 'Claim a run of a backup schedule for this node, and record the schedule',
-      description: 'A refusal also returns status 200; see `turn`.',
       request: backupClaimFields,
-      reply: json(BackupTurn),
-      timeout: () => 60_000,
+      reply: json(commands.BackupTurn, requireSuccess),
+      timeout: () => 10_000,
       check({ start, next }) {
         if (next <= start) refuse(400, 'next must be later than start');
       },
+    }),
+    misconfigured: operation({
+      route: 'POST /v1/backups/misconfigured',
+      access: 'operators',
+      summary: 'Report that a scheduled backup cannot start with the settings of this node',
+      request: { error: backupError },
+      args: ['error'],
+      reply: emptyReply,
     }),
     endSchedule: operation({
       route: 'POST /v1/backups/end-schedule',

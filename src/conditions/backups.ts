@@ -4,10 +4,10 @@ import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise } from './advise.ts';
 import { firstOf } from './format.ts';
 import { picket } from './picket.ts';
-import { run, whenRepaired } from './step.ts';
+import { run, type Step, whenRepaired } from './step.ts';
 import type { Named, Wording } from './types.ts';
 
-/** `resource` is the target. The warnings have no `node`, because any node can perform the next run. */
+/** `resource` is the target. These warnings have no `node`, because any node can perform the next run. */
 type Schedule = Named<'resource' | 'lastNode'> & { readonly guests: readonly string[] };
 
 const UNIT = 'picket-backup';
@@ -15,16 +15,19 @@ const MAX_NAMES = 4;
 
 export function failedBackup(facts: Schedule & Named<'error'>): Wording {
   const { lastNode, guests, error } = facts;
-  const retry = whenRepaired(
-    'the cause is corrected',
-    run(lastNode, 'systemctl', 'start', '--no-block', UNIT),
-  );
   return {
     cause: guests.length === 0 ? error : `${firstOf(guests, MAX_NAMES)}: ${error}`,
     remedies: [
-      advise`${checkLog(lastNode)}. Correct the cause, then retry with: ${retry}`,
+      advise`${checkLog(lastNode)}. Correct the cause, then retry with: ${retry(lastNode)}`,
       endSchedule(facts),
     ],
+  };
+}
+
+export function misconfiguredBackup({ node, error }: Named<'node' | 'error'>): Wording {
+  return {
+    cause: error,
+    remedies: [advise`correct /etc/picket/backup.env on ${node}, then run there: ${retry(node)}`],
   };
 }
 
@@ -33,9 +36,11 @@ export function overdueBackup(
   facts: Schedule & { readonly age: Millis; readonly running: boolean; readonly isSilent: boolean },
 ): Wording {
   const { lastNode, guests, age, running, isSilent } = facts;
-  const state = running
-    ? `the run on ${lastNode} has been in progress for ${duration(age)}`
-    : `${isSilent ? 'no run has started for' : 'the last run started'} ${duration(age)}${isSilent ? '' : ' ago'}`;
+  const started = isSilent
+    ? `no run has started for ${duration(age)}`
+    : `the last run started ${duration(age)} ago`;
+  const active = running ? `the run on ${lastNode} has been in progress for ${duration(age)}` : started;
+  const state = age < 0 ? 'the last run is dated in the future, so check the clocks' : active;
   const timer = run(lastNode, 'systemctl', 'status', `${UNIT}.timer`, `${UNIT}.service`);
   return {
     cause: `no recent backup of ${firstOf(guests, MAX_NAMES)}; ${state}`,
@@ -44,6 +49,10 @@ export function overdueBackup(
       endSchedule(facts),
     ],
   };
+}
+
+function retry(node: string): Step {
+  return whenRepaired('the cause is corrected', run(node, 'systemctl', 'start', '--no-block', UNIT));
 }
 
 function checkLog(node: string): Advice {

@@ -2,7 +2,7 @@
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
-import { failedBackup, overdueBackup } from './backups.ts';
+import { failedBackup, misconfiguredBackup, overdueBackup } from './backups.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
@@ -663,6 +663,13 @@ export const WARNINGS = {
     meaning: 'A scheduled backup failed or was interrupted, and no retry has succeeded yet.',
     title: ({ resource }) => `a scheduled backup to ${resource} failed`,
     render: failedBackup,
+  },
+  'backup.misconfigured': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'The target or the schedule of scheduled backups is missing or invalid on a node.',
+    title: ({ node }) => `scheduled backups cannot start on ${node}`,
+    render: misconfiguredBackup,
   },
   'backup.overdue': {
     severity: 'warning',

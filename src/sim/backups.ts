@@ -21,9 +21,9 @@ export function startBackup(
   const id =
     daemon && processes.spawn({ file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity }, () => {});
   if (daemon === undefined || id === undefined) return false;
-  const command = { ...id, target: '/backup' };
+  const command = { ...id, target: '/backup', since: daemon.status().at };
   function report(fields: Pick<BackupReport, 'guest' | 'state' | 'error'>): void {
-    void host.daemon?.backups.report({ ...command, scheduled, ...fields });
+    void host.daemon?.backups.report({ ...command, ...fields });
   }
   const finish = (): void => {
     const result =
@@ -34,12 +34,12 @@ export function startBackup(
     }
     processes.kill(id);
   };
-  const start = Math.floor(daemon.status().at / DAY) * DAY;
+  const start = Math.floor(command.since / DAY) * DAY;
   const claim = scheduled
     ? daemon.backups.claim({ ...command, start, next: start + DAY, guests: [guest] })
     : undefined;
   void Promise.resolve(claim).then((reply) => {
-    if (reply?.turn === 'taken') return void processes.kill(id);
+    if (scheduled && reply?.due === undefined) return void processes.kill(id);
     report({ guest, state: 'running' });
     after(ms, finish);
   });

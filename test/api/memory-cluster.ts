@@ -191,8 +191,9 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       end: async () => ({ code: 'SUCCESS', message: 'the operation has ended', owner: null }),
     },
     backups: {
-      report: () => {},
-      claim: async ({ guests }) => ({ turn: 'granted', guests, message: 'this node performs the run' }),
+      report: async () => ({ code: 'SUCCESS', message: 'recorded', owner: null }),
+      claim: async ({ guests }) => ({ code: 'SUCCESS', message: 'granted', owner: null, due: guests }),
+      misconfigured: () => {},
       endSchedule: async (target) => ({ code: 'SUCCESS', message: `ended ${target}`, owner: null }),
     },
     rolling: {

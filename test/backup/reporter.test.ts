@@ -1,15 +1,16 @@
 /** The reporter passes on what a command does, and never fails the command. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { ControlError } from '#src/api/client-error.ts';
-import type { BackupReport, BackupTurn } from '#src/api/types/backups.ts';
+import type { BackupReport } from '#src/api/types/backups.ts';
 import { createBackupReporter } from '#src/apps/backup/reporter.ts';
 
 afterEach(() => void vi.useRealTimers());
 
-const CLAIM = { start: 0, next: 1, guests: ['web', 'db'] };
+const CLAIM = { start: Date.now(), next: Date.now() + 86_400_000, guests: ['web', 'db'] };
+const RECORDED = { code: 'SUCCESS', message: '', owner: null } as const;
 const FROZEN = { consistency: 'frozen' };
 
-function bench(turn: BackupTurn['turn'] = 'granted', fault: () => Error | undefined = () => undefined) {
+function bench(turn: 'granted' | 'taken' = 'granted', fault: () => Error | undefined = () => undefined) {
   const reports: BackupReport[] = [];
   const warnings: string[] = [];
   async function answer<T>(reply: () => T): Promise<T> {
@@ -18,8 +19,9 @@ function bench(turn: BackupTurn['turn'] = 'granted', fault: () => Error | undefi
     return reply();
   }
   const backups = {
-    report: (report: BackupReport) => answer(() => void reports.push(report)),
-    claim: () => answer(() => ({ turn, guests: ['db'], message: '' })),
+    report: (report: BackupReport) => answer(() => void reports.push(report)).then(() => RECORDED),
+    claim: () => answer(() => ({ ...RECORDED, ...(turn === 'granted' && { due: ['db'] }) })),
+    misconfigured: vi.fn(),
     endSchedule: vi.fn(),
   };
   const reporter = createBackupReporter(
@@ -42,7 +44,7 @@ test('frequent progress causes one report, and none follows the result', async (
   report(1);
   await reporter.guest('db', async () => FROZEN);
   expect(reports.filter(({ guest }) => guest === 'web')).toMatchObject([
-    { state: 'running', scheduled: false, pid: process.pid },
+    { state: 'running', pid: process.pid },
     { state: 'running', percent: 50 },
     { state: 'done', ...FROZEN },
   ]);
@@ -56,10 +58,10 @@ test('a failure is reported for the guest and the run, and reaches the caller', 
     async ([due = '']) => void (await reporter.guest(due, () => Promise.reject(error))),
   );
   await expect(run).rejects.toBe(error);
-  expect(reports.map(({ guest, state, scheduled, error: text }) => [guest, state, scheduled, text])).toEqual([
-    ['db', 'running', true, undefined],
-    ['db', 'failed', true, 'no space left'],
-    [undefined, 'failed', true, 'no space left'],
+  expect(reports.map(({ guest, state, error: text }) => [guest, state, text])).toEqual([
+    ['db', 'running', undefined],
+    ['db', 'failed', 'no space left'],
+    [undefined, 'failed', 'no space left'],
   ]);
 });
 
@@ -82,12 +84,22 @@ test('all guests are backed up although the daemon refuses every request', async
   ]);
 });
 
-test('a result is repeated while the daemon restarts', async () => {
+test('a run that cannot be recorded is not repeated every hour', async () => {
+  const { reporter } = bench('granted', () => new ControlError('refused', 'too old'));
+  const work = vi.fn();
+  await expect(reporter.scheduled({ ...CLAIM, start: CLAIM.start - 3_600_000 }, work)).rejects.toThrow(
+    'cannot determine which guests are due: too old',
+  );
+  expect(work).not.toHaveBeenCalled();
+});
+
+test.each([
+  ['the daemon restarts', new ControlError('no-daemon', 'not running')],
+  ['the coordinator changes', new ControlError('refused', 'try again', { code: 'AGAIN' })],
+])('a result is repeated while %s', async (_, error) => {
   vi.useFakeTimers();
   let refusals = 5;
-  const { reporter, reports, warnings } = bench('granted', () =>
-    refusals-- > 0 ? new ControlError('no-daemon', 'not running') : undefined,
-  );
+  const { reporter, reports, warnings } = bench('granted', () => (refusals-- > 0 ? error : undefined));
   await Promise.all([reporter.guest('web', async () => FROZEN), vi.runAllTimersAsync()]);
   expect([reports.map(({ state }) => state), warnings]).toEqual([['done'], []]);
 });

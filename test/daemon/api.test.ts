@@ -69,12 +69,18 @@ test('every response matches its schema', async () => {
   const client = { kind: 'storage', command: 'picket disk grow', who, pid: process.pid, startTicks: 0 };
   await check(200, '/v1/operation', { ...client, dryRun: true });
   await check(200, '/v1/operation/end', { pid: process.pid });
-  const backup = { target: '/backup', pid: process.pid, startTicks: readProcess(process.pid)?.startTicks };
+  const backup = {
+    target: '/backup',
+    since: 1,
+    pid: process.pid,
+    startTicks: readProcess(process.pid)?.startTicks,
+  };
   await check(400, '/v1/backups/claim', { ...backup, start: 2, next: 1, guests: [] });
   await check(200, '/v1/backups/claim', { ...backup, start: 1, next: 2, guests: ['g1'] });
-  await check(400, '/v1/backups/report', { ...backup, state: 'done' });
-  await check(200, '/v1/backups/report', { ...backup, scheduled: true, state: 'failed', error: 'no space' });
+  await check(400, '/v1/backups/report', { ...backup, state: 'running' });
+  await check(200, '/v1/backups/report', { ...backup, state: 'failed', error: 'no space' });
   await check(200, '/v1/status');
+  await check(200, '/v1/backups/misconfigured', { error: 'no target' });
   await check(200, '/v1/backups/end-schedule', { target: backup.target });
   await check(200, '/v1/nodes/n1/fence-test', { who });
   await check(409, '/v1/nodes/n1/confirm-down', { who });

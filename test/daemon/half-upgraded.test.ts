@@ -131,6 +131,25 @@ test.each([
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 
+  // Only a new coordinator records backups. The release ignores the record, and passes it on.
+  const backup = {
+    target: '/backup',
+    pid: process.pid,
+    startTicks: 0,
+    since: 1,
+    start: 1,
+    next: 2,
+    guests: ['g1'],
+  };
+  const claim = (newer === 'n1' ? n1 : n2).client.backups.claim(backup);
+  if (newer === 'n2') await expect(claim).rejects.toThrow('does not record backups');
+  else {
+    await claim;
+    await n1.event('backup.failed');
+    expect(await picket('n1', 'status')).toContain('/backup');
+    expect(await picket('n2', 'status')).not.toContain('/backup');
+  }
+
   for (const daemon of [n1, n2]) expect(daemon.stdout()).not.toMatch(/an invalid (request|reply|report)/);
 
   // Each version fences the other and takes over its service.

@@ -22,10 +22,13 @@ export const backupTarget = text(
   'Where the backups are stored; credentials are removed before it is recorded',
 );
 
+export const backupError = text('The cause of a failure; credentials in URLs are removed');
+
 const command = {
   target: backupTarget,
   pid: count('The process on this node that performs the backup'),
   startTicks: count('Its start time (field 22 of /proc/PID/stat)'),
+  since: count('When the backup or the scheduled run started, in ms since 1970'),
 };
 
 export type BackupClaim = Fields<typeof backupClaimFields>;
@@ -36,25 +39,14 @@ export const backupClaimFields = {
   guests: list(shortText(), 'All guests that the schedule includes'),
 };
 
-export type BackupTurn = Infer<typeof BackupTurn>;
-export const BackupTurn = object({
-  turn: oneOf(
-    ['granted', 'taken', 'unrecorded'],
-    '`taken`: skip this run. `unrecorded`: the cluster cannot record the claim now, so run the backup anyway.',
-  ),
-  guests: list(text(), 'The guests that have no good backup for this period yet'),
-  message: text(),
-});
-
 export type BackupReport = Fields<typeof backupReportFields>;
 export const backupReportFields = {
   guest: optional(shortText('Name of the guest; absent for the result of a whole scheduled run')),
-  scheduled: optional(flag('The backup is part of a claimed run')),
   state: oneOf(['running', 'done', 'failed']),
   ...command,
   percent: optional(count('With `running`: the progress', 100)),
   consistency: optional(shortText('With `done`: frozen, crash-consistent or stopped')),
-  error: optional(text('With `failed`: the cause; credentials in URLs are removed')),
+  error: optional(backupError),
 };
 
 export type GuestBackupStatus = Infer<typeof GuestBackupStatus>;
@@ -67,7 +59,6 @@ export const GuestBackupStatus = object({
       pid: integer(),
       since: time(),
       target: text(),
-      scheduled: flag(),
       percent: nullable(number('0 to 100; null while unknown')),
     }),
   ),
@@ -75,13 +66,14 @@ export const GuestBackupStatus = object({
     object({
       at: time('When the backup started, which is the age of its data'),
       took: duration(),
+      node: text(),
       target: text(),
       consistency: optional(text('frozen, crash-consistent or stopped')),
     }),
   ),
   lastFailure: nullable(
     object(
-      { at: time(), target: text(), scheduled: flag(), error: text() },
+      { at: time(), node: text(), target: text(), error: text() },
       'The result of the last backup, if it failed',
     ),
   ),

@@ -97,6 +97,12 @@ export const result = {
 export type CommandResult = Infer<typeof CommandResult>;
 export const CommandResult = object({ ...result, pauseMs });
 
+export type BackupTurn = Infer<typeof BackupTurn>;
+export const BackupTurn = object({
+  ...result,
+  due: optional(list(text(), 'The guests to back up in this run; absent if the run must be skipped')),
+});
+
 export interface ExplainResult extends CommandResult {
   /** One explanation per instance; empty unless the code is SUCCESS. */
   readonly explanations: readonly Explanation[];

@@ -1,10 +1,13 @@
 /** Reports backups to the local daemon, for the status. A failure to report never fails a backup. */
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import type { BackupClaim, BackupReport, BackupTurn } from '#src/api/types/backups.ts';
+import type { BackupClaim, BackupReport } from '#src/api/types/backups.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
+import { fail } from '../storage/node.ts';
+
+type Client = Pick<ControlClient, 'backups'>;
 
 export interface ReporterOptions {
   /** The location of the store. The daemon removes credentials from it and from errors. */
@@ -20,42 +23,49 @@ export interface BackupReporter {
   ): Promise<T>;
   /**
    * Claims the turn of the schedule, and runs `work` with the guests that are still due, unless the turn is taken. The
-   * list is empty if only the end of the last run failed, such as its pruning. Rejects only if `work` does.
+   * list is empty if only the end of the last run failed, such as its pruning.
    */
   scheduled(
     claim: Pick<BackupClaim, 'start' | 'next' | 'guests'>,
     work: (due: readonly string[]) => Promise<void>,
-  ): Promise<BackupTurn>;
+  ): Promise<{ readonly turn: 'granted' | 'taken'; readonly message: string }>;
 }
 
 type Report = Omit<BackupReport, 'target' | 'pid' | 'startTicks'>;
 
 const RETRY_MS: Millis = 500;
-/** A result is repeated for the duration of a daemon restart, or the backup would be recorded as interrupted. */
-const RESULT_ATTEMPTS = 30;
+/** A claim or a result is repeated for the duration of a daemon restart or a failover. */
+const PATIENCE_MS: Millis = 30_000;
+/** The interval of picket-backup.timer. */
+const HOUR: Millis = 3_600_000;
 const LONGEST_ERROR = 4_000;
 
-export function createBackupReporter(
-  client: Pick<ControlClient, 'backups'>,
-  { target, warn }: ReporterOptions,
-): BackupReporter {
+export function createBackupReporter(client: Client, { target, warn }: ReporterOptions): BackupReporter {
   const { pid } = process;
   const command = { target, pid, startTicks: readProcess(pid)?.startTicks ?? 0 };
+  const clock = createClock();
   /** Keeps the reports in order, so that no progress arrives after the result. */
   let last = Promise.resolve();
   let hasWarned = false;
-  let scheduled = false;
+
+  async function repeated<T>(request: () => Promise<T>, patience: Millis): Promise<T> {
+    for (const deadline = clock.now() + patience; ; await pause(clock, RETRY_MS)) {
+      try {
+        return await request();
+      } catch (error) {
+        if (clock.now() >= deadline || !isTemporary(error)) throw error;
+      }
+    }
+  }
 
   async function deliver(report: Report): Promise<void> {
-    for (let attempt = 1; ; attempt++) {
-      try {
-        return await client.backups.report({ ...report, ...command, scheduled });
-      } catch (error) {
-        if (report.state === 'running' || hasWarned) return;
-        hasWarned = attempt === RESULT_ATTEMPTS || !isRestarting(error);
-        if (hasWarned) return warn(`picket status will not show this backup: ${errorMessage(error)}`);
-        await pause(createClock(), RETRY_MS);
-      }
+    const isQuiet = report.state === 'running' || hasWarned;
+    try {
+      await repeated(() => client.backups.report({ ...report, ...command }), isQuiet ? 0 : PATIENCE_MS);
+    } catch (error) {
+      if (isQuiet) return;
+      hasWarned = true;
+      warn(`picket status will not show this backup: ${errorMessage(error)}`);
     }
   }
 
@@ -65,62 +75,73 @@ export function createBackupReporter(
   }
 
   async function reported<T>(
-    subject: Pick<Report, 'guest'>,
+    subject: Pick<Report, 'guest' | 'since'>,
     work: () => Promise<T>,
-    details: (result: T) => Pick<Report, 'consistency'>,
+    details: (result: T) => Pick<Report, 'consistency'> = () => ({}),
   ): Promise<T> {
     try {
       const result = await work();
       await send({ ...subject, state: 'done', ...details(result) });
       return result;
     } catch (error) {
-      // Only whole words are sent, because the daemon could not recognize the password in a truncated URL.
-      const message = errorMessage(error);
-      const text =
-        message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
-      await send({ ...subject, state: 'failed', error: text });
+      await send({ ...subject, state: 'failed', error: causeOf(error) });
       throw error;
     }
   }
 
   return {
     guest(guest, work) {
+      const subject = { guest, since: Math.floor(clock.wall()) };
       let shown = 0;
       let isOver = false;
       function progress(fraction: number): void {
         const percent = Math.min(100, Math.floor(fraction * 100));
         if (isOver || !(percent > shown)) return;
         shown = percent;
-        void last.then(() =>
-          percent === shown && !isOver ? send({ guest, state: 'running', percent }) : undefined,
+        last = last.then(() =>
+          percent === shown && !isOver ? deliver({ ...subject, state: 'running', percent }) : undefined,
         );
       }
-      void send({ guest, state: 'running' });
+      void send({ ...subject, state: 'running' });
       const run = () =>
         work(progress).finally(() => {
           isOver = true;
         });
-      return reported({ guest }, run, ({ consistency }) => ({ consistency }));
+      return reported(subject, run, ({ consistency }) => ({ consistency }));
     },
     async scheduled({ start, next, guests }, work) {
-      const turn = await client.backups
-        .claim({ start, next, guests, ...command })
-        .catch(
-          (error: unknown): BackupTurn => ({ turn: 'unrecorded', guests, message: errorMessage(error) }),
-        );
-      if (turn.turn === 'taken') return turn;
-      if (turn.turn === 'unrecorded') warn(`another node may perform this run too: ${turn.message}`);
-      scheduled = true;
-      await reported(
-        {},
-        () => work(turn.guests),
-        () => ({}),
-      );
-      return turn;
+      const since = Math.floor(clock.wall());
+      const claim = () => client.backups.claim({ start, next, guests, since, ...command });
+      const { due, message } = await repeated(claim, PATIENCE_MS).catch((error: unknown) => {
+        const cause = errorMessage(error);
+        // Without a record, every hourly run would make new backups, which would displace the older ones.
+        if (since - start >= HOUR)
+          fail(
+            `cannot determine which guests are due: ${cause}. Until that is corrected, a scheduled backup starts only in the hour after its time`,
+          );
+        warn(`another node may perform this run too: ${cause}`);
+        return { due: guests, message: cause };
+      });
+      if (due === undefined) return { turn: 'taken', message };
+      await reported({ since }, () => work(due));
+      return { turn: 'granted', message };
     },
   };
 }
 
-function isRestarting(error: unknown): boolean {
-  return error instanceof ControlError && (error.kind === 'no-daemon' || error.kind === 'gone');
+/** Reports a scheduled run that fails before it can claim its turn. */
+export async function reportMisconfigured(client: Client, error: unknown): Promise<void> {
+  await client.backups.misconfigured(causeOf(error)).catch(() => {});
+}
+
+/** Only whole words are sent, because the daemon could not recognize the password in a truncated URL. */
+function causeOf(error: unknown): string {
+  const message = errorMessage(error);
+  return message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
+}
+
+function isTemporary(error: unknown): boolean {
+  if (!(error instanceof ControlError)) return false;
+  const code = error.problem?.['code'];
+  return ['no-daemon', 'gone', 'timeout'].includes(error.kind) || code === 'AGAIN' || code === 'QUORUM';
 }

@@ -3,24 +3,18 @@ import type { BackupRun, BackupUpdate, Period } from '#src/cluster/base/backup-u
 import type { Backups, GuestBackups, Schedule, ScheduledGuest } from '#src/cluster/ledger/backup-records.ts';
 import type { Millis } from '#src/host/ports.ts';
 
-export type Update<Kind extends BackupUpdate['kind']> = Extract<BackupUpdate, { readonly kind: Kind }>;
+type Update<Kind extends BackupUpdate['kind']> = Extract<BackupUpdate, { readonly kind: Kind }>;
 
-export interface Situation {
-  /** The service of each guest in cluster.xml. */
-  readonly services: ReadonlyMap<string, string>;
-  readonly now: Millis;
-}
+/** The service of each guest in cluster.xml. */
+export type Services = ReadonlyMap<string, string>;
 
 /** The backup of a guest, or without `guest`, a whole scheduled run. */
-export interface Activity {
-  readonly run: BackupRun;
-  readonly guest?: string;
-}
+export type Activity = Pick<Update<'result'>, 'run' | 'guest'>;
 
 /** The timer polls hourly, so this allows for one failed attempt. */
 const LEAST_GRACE: Millis = 2 * 3_600_000;
 
-export function sameProcess(a: BackupRun, b: BackupRun): boolean {
+function sameProcess(a: BackupRun, b: BackupRun): boolean {
   return a.node === b.node && a.boot === b.boot && a.pid === b.pid && a.startTicks === b.startTicks;
 }
 
@@ -31,41 +25,46 @@ export function activities({ guests, schedules }: Backups): readonly Activity[] 
   ];
 }
 
+/** The run of another process that is still in progress. */
+export function rivalOf(schedule: Schedule | undefined, run: BackupRun): BackupRun | undefined {
+  return schedule?.isRunning && !sameProcess(schedule.run, run) ? schedule.run : undefined;
+}
+
 /** The guests that the claim may back up, or undefined if it must not run. */
-export function dueGuests({ schedules }: Backups, { run, period, guests }: Update<'claim'>) {
-  const schedule = schedules.get(run.target);
-  if (schedule?.isRunning && !sameProcess(schedule.run, run)) return undefined;
+export function dueGuests(
+  schedule: Schedule | undefined,
+  { run, period, guests }: Update<'claim'>,
+): readonly string[] | undefined {
+  if (rivalOf(schedule, run) !== undefined) return undefined;
   const due = guests.filter((guest) => !isDone(entryOf(schedule, guest), period));
   return due.length > 0 || schedule?.error !== undefined ? due : undefined;
 }
 
-export function applyUpdates(
-  before: Backups,
-  updates: readonly BackupUpdate[],
-  situation: Situation,
-): Backups {
+export function applyUpdates(before: Backups, updates: readonly BackupUpdate[], services: Services): Backups {
   const guests = new Map(before.guests);
   const schedules = new Map(before.schedules);
-  const after = { guests, schedules };
   for (const update of updates) {
-    if (update.kind === 'end-schedule') schedules.delete(update.target);
-    if (update.kind === 'claim') {
-      const schedule = claimed(after, update, situation);
-      if (schedule !== undefined) schedules.set(update.run.target, schedule);
+    if (update.kind === 'end-schedule') {
+      schedules.delete(update.target);
+      continue;
     }
-    if (update.kind !== 'start' && update.kind !== 'result') continue;
-    const { guest, run } = update;
-    const service = guest === undefined ? undefined : situation.services.get(guest);
-    if (guest !== undefined && service !== undefined)
-      guests.set(guest, reported({ running: [], ...guests.get(guest), service }, update, situation.now));
-    const schedule = schedules.get(run.target);
-    if (update.kind === 'result' && schedule !== undefined)
-      schedules.set(run.target, credited(schedule, update, situation.now));
+    const { target } = update.run;
+    let schedule = schedules.get(target);
+    if (update.kind === 'claim') schedule = claimed(schedule, update, services);
+    else if (update.guest !== undefined) {
+      const { guest } = update;
+      const service = services.get(guest);
+      if (service) guests.set(guest, reported({ running: [], ...guests.get(guest), service }, update));
+    }
+    // Only the process that has claimed the run changes the schedule, so a manual backup hides no failure.
+    if (update.kind === 'result' && schedule && sameProcess(schedule.run, update.run))
+      schedule = credited(schedule, update);
+    if (schedule !== undefined) schedules.set(target, schedule);
   }
-  return after;
+  return { guests, schedules };
 }
 
-export function withoutRemovedGuests({ guests, schedules }: Backups, { services }: Situation): Backups {
+export function withoutRemovedGuests({ guests, schedules }: Backups, services: Services): Backups {
   const kept = <T>(entries: Iterable<[string, T]>) => [...entries].filter(([guest]) => services.has(guest));
   return {
     guests: new Map(kept(guests)),
@@ -87,7 +86,13 @@ function entryOf(schedule: Schedule | undefined, guest: string): ScheduledGuest 
  * must not suppress the backups until then.
  */
 function isDone(entry: ScheduledGuest | undefined, { start, next }: Period): boolean {
-  return entry?.goodFor !== undefined && entry.goodFor >= start && entry.goodFor <= next;
+  const { goodFor = -1, error } = entry ?? {};
+  return error === undefined && goodFor >= start && goodFor <= next;
+}
+
+/** A backup from the future has an unknown age, and its deadline would hide a timer that has stopped. */
+export function isOverdue({ deadline, goodFor = 0 }: ScheduledGuest, period: Period, now: Millis): boolean {
+  return now > deadline || goodFor > now + (period.next - period.start);
 }
 
 /** Half a period after the next backup is expected. A guest that comes late in a long run is expected as late again. */
@@ -95,10 +100,13 @@ function deadlineAfter({ start, next }: Period, finished: Millis): Millis {
   return Math.max(next, finished + next - start) + Math.max((next - start) / 2, LEAST_GRACE);
 }
 
-function claimed(backups: Backups, claim: Update<'claim'>, { services }: Situation): Schedule | undefined {
+function claimed(
+  before: Schedule | undefined,
+  claim: Update<'claim'>,
+  services: Services,
+): Schedule | undefined {
   const { run, period } = claim;
-  const before = backups.schedules.get(run.target);
-  if (before?.isRunning && !sameProcess(before.run, run)) return undefined;
+  if (rivalOf(before, run) !== undefined) return before;
   const first = { deadline: run.since + Math.max(period.next - period.start, LEAST_GRACE) };
   const guests = Object.fromEntries(
     claim.guests
@@ -110,50 +118,30 @@ function claimed(backups: Backups, claim: Update<'claim'>, { services }: Situati
         return [guest, { ...entry, deadline: Math.max(entry.deadline, least) }];
       }),
   );
-  if (dueGuests(backups, claim) !== undefined) return { ...before, ...period, run, isRunning: true, guests };
+  if (dueGuests(before, claim) !== undefined) return { ...before, ...period, run, isRunning: true, guests };
   return before && { ...before, ...period, guests };
 }
 
-function reported(before: GuestBackups, update: Update<'start' | 'result'>, now: Millis): GuestBackups {
+function reported(before: GuestBackups, update: Update<'start' | 'result'>): GuestBackups {
   const { run } = update;
   const running = before.running.filter((other) => !sameProcess(other, run));
   if (update.kind === 'start') return { ...before, running: [...running, run] };
   const { at, error, consistency } = update;
   const { node, target, since } = run;
-  if (isLater(before.good?.at, error === undefined ? since : at, now)) return { ...before, running };
-  if (error !== undefined)
-    return { ...before, running, failure: { at, node, target, scheduled: run.period !== undefined, error } };
+  if (error !== undefined) return { ...before, running, failure: { at, node, target, error } };
   const { failure: _, ...rest } = before;
-  const good = {
-    at: since,
-    took: Math.max(0, at - since),
-    node,
-    target,
-    ...(consistency && { consistency }),
-  };
-  return { ...rest, running, good };
+  const took = Math.max(0, at - since);
+  return { ...rest, running, good: { at: since, took, node, target, ...(consistency && { consistency }) } };
 }
 
-function credited(schedule: Schedule, { run, guest, at, error }: Update<'result'>, now: Millis): Schedule {
-  const failure = error === undefined ? {} : { error };
+function credited(schedule: Schedule, { guest, at, error }: Update<'result'>): Schedule {
   if (guest === undefined) {
     const { error: _, ...rest } = schedule;
-    return sameProcess(schedule.run, run) ? { ...rest, isRunning: false, ...failure } : schedule;
+    return { ...rest, isRunning: false, ...(error !== undefined && { error }) };
   }
-  const { period } = run;
   const entry = entryOf(schedule, guest);
-  if (period === undefined || entry === undefined || isLater(entry.goodFor, period.start, now))
-    return schedule;
-  // A failure that is recorded late must not replace the result of a successful retry, which is never repeated.
-  if (error !== undefined && isDone(entry, period)) return schedule;
-  const next =
-    error === undefined
-      ? { goodFor: period.start, deadline: deadlineAfter(period, at) }
-      : { ...entry, error };
+  if (entry === undefined) return schedule;
+  const good = { goodFor: schedule.start, deadline: deadlineAfter(schedule, at) };
+  const next = error === undefined ? good : { ...entry, error };
   return { ...schedule, guests: { ...schedule.guests, [guest]: next } };
-}
-
-/** Whether a recorded time shows that a delayed update is outdated. A time in the future results from a wrong clock. */
-function isLater(recorded: Millis | undefined, update: Millis, now: Millis): boolean {
-  return recorded !== undefined && recorded > update && recorded <= now;
 }

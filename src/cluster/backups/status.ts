@@ -1,67 +1,43 @@
 /** Derives the backups in the status, and their warnings, from the records. Every member derives the same. */
 import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Backups, GuestBackups, Schedule } from '#src/cluster/ledger/backup-records.ts';
+import type { Backups, Schedule } from '#src/cluster/ledger/backup-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Activity, type Situation, withoutRemovedGuests } from './rules.ts';
+import { type Activity, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
 
-interface Input extends Situation, Pick<NodeContext, 'nodeName'> {
-  /** Returns undefined if the activity is known to have ended. */
-  progressOf(activity: Activity): { readonly percent?: number | undefined } | undefined;
+interface Input extends Pick<NodeContext, 'nodeName'> {
+  readonly services: Services;
+  readonly now: Millis;
+  percentOf(activity: Activity): number | undefined;
 }
 
 export function backupsStatus(backups: Backups, input: Input): BackupsStatus | undefined {
-  const { guests, schedules } = withoutRemovedGuests(backups, input);
+  const { services, nodeName, percentOf } = input;
+  const { guests, schedules } = withoutRemovedGuests(backups, services);
   if (guests.size + schedules.size === 0) return undefined;
+  const named = <T extends { readonly node: number }>(one: T) => ({ ...one, node: nodeName(one.node) });
   return {
-    guests: [...input.services].map(([guest, service]) => ({
-      guest,
-      service,
-      ...guestStatus(guest, guests.get(guest), input),
-    })),
+    guests: [...services].map(([guest, service]): GuestBackupStatus => {
+      const { running: [run] = [], good, failure } = guests.get(guest) ?? {};
+      const running = run && {
+        node: nodeName(run.node),
+        pid: run.pid,
+        since: run.since,
+        target: run.target,
+        percent: percentOf({ run, guest }) ?? null,
+      };
+      const [lastGood, lastFailure] = [good ? named(good) : null, failure ? named(failure) : null];
+      return { guest, service, running: running ?? null, lastGood, lastFailure };
+    }),
     schedules: [...schedules.values()]
       .map((schedule) => scheduleStatus(schedule, input))
       .sort((a, b) => (a.target < b.target ? -1 : 1)),
   };
 }
 
-function guestStatus(
-  guest: string,
-  { running, good, failure }: Omit<GuestBackups, 'service'> = { running: [] },
-  { nodeName, progressOf }: Input,
-): Omit<GuestBackupStatus, 'guest' | 'service'> {
-  const run = running.find((one) => progressOf({ run: one, guest }) !== undefined);
-  return {
-    running:
-      run === undefined
-        ? null
-        : {
-            node: nodeName(run.node),
-            pid: run.pid,
-            since: run.since,
-            target: run.target,
-            scheduled: run.period !== undefined,
-            percent: progressOf({ run, guest })?.percent ?? null,
-          },
-    lastGood:
-      good === undefined
-        ? null
-        : {
-            at: good.at,
-            took: good.took,
-            target: good.target,
-            ...(good.consistency && { consistency: good.consistency }),
-          },
-    lastFailure:
-      failure === undefined
-        ? null
-        : { at: failure.at, target: failure.target, scheduled: failure.scheduled, error: failure.error },
-  };
-}
-
-function scheduleStatus(schedule: Schedule, { now, nodeName, progressOf }: Input): BackupScheduleStatus {
+function scheduleStatus(schedule: Schedule, { now, nodeName }: Input): BackupScheduleStatus {
   const { run, isRunning, next } = schedule;
   const guests = Object.entries(schedule.guests);
   const failed = guests.filter(([, { error }]) => error !== undefined);
@@ -69,12 +45,12 @@ function scheduleStatus(schedule: Schedule, { now, nodeName, progressOf }: Input
     target: run.target,
     node: nodeName(run.node),
     lastRun: run.since,
-    running: isRunning && progressOf({ run }) !== undefined,
+    running: isRunning,
     next,
     guests: guests.map(([guest]) => guest),
     failed: failed.map(([guest]) => guest),
     error: failed[0]?.[1].error ?? schedule.error ?? null,
-    overdue: guests.flatMap(([guest, { deadline }]) => (now > deadline ? guest : [])),
+    overdue: guests.flatMap(([guest, entry]) => (isOverdue(entry, schedule, now) ? guest : [])),
   };
 }
 

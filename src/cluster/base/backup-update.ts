@@ -14,8 +14,6 @@ export const BackupRun = object({
   startTicks: number(),
   since: number(),
   target: text(),
-  /** The period of the schedule; absent for a manual backup. */
-  period: optional(Period),
 });
 
 export type BackupUpdate = Infer<typeof BackupUpdate>;

@@ -3,7 +3,6 @@
  * arrival (calls/exchange.ts), and wiring/call-handlers.ts must have a handler for each call.
  */
 import * as v from 'valibot';
-import { BackupTurn } from '#src/api/types/backups.ts';
 import * as commands from '#src/api/types/commands.ts';
 import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
@@ -128,14 +127,12 @@ export const CALLS = {
   /** Whether the member's client still performs the operation. */
   'operation-running': member(schemas.OperationRecord, object({ isRunning: flag() })),
 
-  /** Stores changes to the records of backups. `turn` answers a claim. */
-  backups: command(object({ updates: list(BackupUpdate) }), { turn: BackupTurn }),
-  /** Returns the backups and scheduled runs whose processes exist on the member. */
-  'backups-running': member(
-    none,
-    object({
-      running: list(object({ run: BackupRun, guest: optional(text()), percent: v.optional(number()) })),
-    }),
+  /** Stores a change to the records of backups. `due` grants a claim. */
+  backup: command(BackupUpdate, { due: texts }),
+  /** Whether the process of a backup, or without `guest` of a scheduled run, still exists on the member. */
+  'backup-running': member(
+    object({ run: BackupRun, guest: optional(text()) }),
+    object({ isRunning: flag(), percent: v.optional(number()) }),
   ),
 
   /** Returns the member's versions of cluster.xml. */

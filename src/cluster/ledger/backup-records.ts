@@ -16,9 +16,7 @@ const GuestBackups = object({
     object({ at: number(), took: number(), node: number(), target: text(), consistency: optional(text()) }),
   ),
   /** Removed by the next good backup. */
-  failure: optional(
-    object({ at: number(), node: number(), target: text(), scheduled: flag(), error: text() }),
-  ),
+  failure: optional(object({ at: number(), node: number(), target: text(), error: text() })),
 });
 
 export type ScheduledGuest = Infer<typeof ScheduledGuest>;

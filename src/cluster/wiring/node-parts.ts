@@ -301,6 +301,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     leave: hooks.leave,
     evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
+  const backups = createBackupTracker({ ...shared, mayAct: quorum.mayAct });
   const watches: NodeParts['watches'] = createWatches({
     ...shared,
     quorum,
@@ -317,6 +318,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...hooks.warnings(),
       ...configManager.warnings(),
       ...rolling.warnings(),
+      ...backups.warnings(),
       ...(connections?.warnings() ?? []),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
@@ -363,7 +365,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     daemon,
     preview,
     operations,
-    backups: createBackupTracker({ ...shared, mayAct: quorum.mayAct }),
+    backups,
     rolling,
     operators,
     reboots,

@@ -92,6 +92,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.disks.warnings(),
       ...parts.drbd.warnings(),
       ...parts.lockspaces.warnings(),
+      ...parts.backups.warnings(),
       // Without quorum, the records may be outdated.
       ...(backups && parts.quorum.mayAct() ? backupWarnings(backups, clock.wall()) : []),
     ],

@@ -9,7 +9,7 @@ import type { Cell, Palette } from '../columns.ts';
 
 const MAX_NAMES = 3;
 
-/** `db running on n1 (43 %); 28 guests backed up, the oldest 9 h ago (web3); none of mail`. */
+/** `db running on n1 (43 %); last good: 28 guests, the oldest 9 h ago (web3); no backup: mail`. */
 export function backupsLine({ backups, at }: StatusDocument): string | undefined {
   if (backups === undefined) return undefined;
   const { guests } = backups;
@@ -50,7 +50,7 @@ export function backupRows({ backups, at }: StatusDocument, palette: Palette): r
   return [head, ...rows];
 }
 
-/** The age of the last good backup, which is highlighted only if a schedule has a problem with the guest. */
+/** The age of the last good backup. Only a schedule determines whether that age is acceptable. */
 export function lastGoodCell(
   { guest, lastGood }: GuestBackupStatus,
   { schedules }: BackupsStatus,
@@ -62,7 +62,11 @@ export function lastGoodCell(
     schedules.some((schedule) => schedule[problem].includes(guest)),
   );
   if (problems.length > 0) return { text: `${age} [${problems.join(', ')}]`, paint: palette.careful };
-  return { text: age, paint: lastGood === null ? palette.dim : palette.good };
+  if (lastGood === null) return { text: age, paint: palette.dim };
+  return {
+    text: age,
+    ...(schedules.some(({ guests }) => guests.includes(guest)) && { paint: palette.good }),
+  };
 }
 
 function runningText({ running }: GuestBackupStatus): string {

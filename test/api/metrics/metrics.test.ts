@@ -208,8 +208,8 @@ test('every metric in the catalog is reported if it has a value', async () => {
         {
           guest: 'a',
           service: 'vm:a',
-          running: { node: 'node1', pid: 7, since: NOW, target: '/backup', scheduled: false, percent: 40 },
-          lastGood: { at: NOW, took: 1_000, target: '/backup' },
+          running: { node: 'node1', pid: 7, since: NOW, target: '/backup', percent: 40 },
+          lastGood: { at: NOW, took: 1_000, node: 'node1', target: '/backup' },
           lastFailure: null,
         },
       ],

@@ -1,5 +1,6 @@
 /** A simulated cluster with guests, and backup commands that a test drives step by step. */
-import type { BackupReport, BackupTurn, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { BackupReport, GuestBackupStatus } from '#src/api/types/backups.ts';
+import type { BackupTurn, CommandResult } from '#src/api/types/commands.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -18,7 +19,7 @@ export function cluster(nodes = 2, guests = GUESTS): Promise<World> {
 
 export interface Command {
   claim(guests?: readonly string[], length?: number): Promise<BackupTurn>;
-  report(fields: Omit<BackupReport, 'target' | 'pid' | 'startTicks'>): Promise<void>;
+  report(fields: Omit<BackupReport, 'target' | 'pid' | 'startTicks' | 'since'>): Promise<CommandResult>;
   backUp(name: string, error?: string): Promise<void>;
   kill(): void;
 }
@@ -30,16 +31,19 @@ export function command(world: World, node: number, target = TARGET): Command {
     () => {},
   );
   const id = spawned ?? { pid: 0, startTicks: 0 };
-  let scheduled = false;
+  const since = statusOf(world, node).at;
   const report: Command['report'] = async (fields) => {
-    await host.daemon?.backups.report({ ...id, target, scheduled, ...fields });
+    const reply = await asked(world, host.daemon?.backups.report({ ...id, target, since, ...fields }));
     await world.run(200);
+    return reply;
   };
   return {
     claim(guests = GUESTS, length = DAY) {
-      scheduled = true;
-      const start = Math.floor(statusOf(world, node).at / length) * length;
-      return asked(world, host.daemon?.backups.claim({ ...id, target, start, next: start + length, guests }));
+      const start = Math.floor(since / length) * length;
+      return asked(
+        world,
+        host.daemon?.backups.claim({ ...id, target, since, start, next: start + length, guests }),
+      );
     },
     report,
     async backUp(name, error) {
@@ -61,8 +65,8 @@ export async function poll(
   { guests = GUESTS, failing = [] as readonly string[], length = DAY, target = TARGET } = {},
 ): Promise<readonly string[] | undefined> {
   const run = command(world, node, target);
-  const { turn, guests: due } = await run.claim(guests, length);
-  if (turn !== 'taken') {
+  const { due } = await run.claim(guests, length);
+  if (due !== undefined) {
     for (const name of due) await run.backUp(name, failing.includes(name) ? 'no space left' : undefined);
     const hasFailed = due.some((name) => failing.includes(name));
     await run.report(
@@ -70,7 +74,7 @@ export async function poll(
     );
   }
   run.kill();
-  return turn === 'taken' ? undefined : due;
+  return due;
 }
 
 /** Steps all wall clocks, because simulating days of heartbeats would take minutes. */

@@ -8,6 +8,7 @@ import { Membership } from '#src/membership/membership.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { check } from '#src/views/status/check.ts';
+import { pageView } from '#src/views/web/page-view.ts';
 import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import {
   backupOf,
@@ -64,7 +65,6 @@ test.each([1, 2])(
       expect(backupOf(world, at)?.running).toMatchObject({
         node: `node${node}`,
         percent: 40,
-        scheduled: false,
       });
     expect(v.safeParse(StatusDocument, statusOf(world, 1)).issues).toBeUndefined();
     await run.report({ guest: 'web', state: 'done', consistency: 'frozen' });
@@ -92,9 +92,13 @@ test('manual backups cause no warning, however they end and however old they are
   });
   expect(backupOf(world, 1, 'db')).toMatchObject({
     running: null,
-    lastFailure: { error: 'the command on node2 exited without reporting a result' },
+    lastFailure: { error: 'the command on node2 exited without a recorded result' },
   });
   expect(check(statusOf(world, 1)).state).toBe('OK');
+  expect(pageView(statusOf(world, 1), []).services[0]?.backup).toMatchObject({
+    text: '30 d ago',
+    tone: 'plain',
+  });
 });
 
 test('a second command for the same guest does not end the record of the first', async () => {
@@ -189,20 +193,18 @@ test('the records survive a power failure of all nodes, which ends the running b
   expect(warningsOf(world, 1)[0]?.cause).toBe('db: node2 rebooted during the backup');
 });
 
-test('a node without quorum runs its backup, and records it when it rejoins', async () => {
+test('a node without quorum refuses claims and results, and accepts them when it has rejoined', async () => {
   const world = await cluster(3);
+  const run = command(world, 3);
   world.apply({ kind: 'device', node: 3, mode: 'fails' });
   world.apply({ kind: 'isolate', node: 3 });
   await world.run(10_000);
-  const run = command(world, 3);
-  expect(await run.claim(['web'])).toMatchObject({ turn: 'unrecorded', guests: ['web'] });
-  await run.backUp('web');
-  await run.report({ state: 'done' });
-  expect(backupOf(world, 1)).toBeUndefined();
+  expect(await run.claim()).toMatchObject({ code: 'QUORUM' });
+  expect(await run.report({ guest: 'web', state: 'done' })).toMatchObject({ code: 'QUORUM' });
   world.apply({ kind: 'heal' });
-  await world.until('the result is recorded', () => backupOf(world, 1)?.lastGood?.target === TARGET);
-  expect(codesOf(world, 1)).toEqual([]);
-  expect(await poll(world, 1, { guests: ['web'] })).toBeUndefined();
+  await world.until('node3 has rejoined', () => isWhole(world));
+  await run.report({ guest: 'web', state: 'done' });
+  expect(backupOf(world, 1)?.lastGood?.target).toBe(TARGET);
 });
 
 test('the records of a removed guest disappear, and do not return with a node that was down', async () => {
@@ -221,58 +223,27 @@ test('the records of a removed guest disappear, and do not return with a node th
   expect(backupOf(world, 2, 'db')).toMatchObject({ lastGood: null, lastFailure: null });
 });
 
-test('no credential of the target reaches the status or the events', async () => {
+test('no credential or control character of the target reaches the status or the events', async () => {
   const world = await cluster();
-  const target = 'restic:rest:https://alice:s3cr3t@backup.example:8000/vms';
+  const target = 'restic:rest:https://alice:s3cr3t@backup.example:8000/vms\u001b[2J\n';
   const run = command(world, 2, target);
   await run.claim();
   await run.backUp('web', `Fatal: unable to open ${target}: the password s3cr3t is wrong`);
   await run.report({ state: 'failed', error: `cannot prune ${target}` });
   const shown = JSON.stringify([statusOf(world, 1), eventsOf(world, 1)]);
   expect(shown).toContain('restic:rest:https://backup.example:8000/vms');
-  expect(shown).not.toMatch(/s3cr3t|alice/);
+  expect(shown).not.toMatch(/s3cr3t|alice|\\u001b|\\n/);
 });
 
-/** The node then lacks the calls and the tracker, like one that runs an earlier release. Returns the undo function. */
-function downgrade(world: World, node: number): () => void {
+/** The node then lacks the calls and the tracker, like one that runs an earlier release. */
+function downgrade(world: World, node: number): void {
   const { request } = Membership.prototype;
-  const calls = vi.spyOn(Membership.prototype, 'request').mockImplementation(function (
-    this: Membership,
-    to,
-    body,
-    ms,
-  ) {
-    const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backups');
+  vi.spyOn(Membership.prototype, 'request').mockImplementation(function (this: Membership, to, body, ms) {
+    const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backup');
     return request.call(this, to, isNew ? { ...body, command: 'unknown' } : body, ms);
   });
   vi.spyOn(world.host(node).daemon?.backups as BackupTracker, 'follow').mockImplementation(() => {});
-  return () => calls.mockRestore();
 }
-
-test('with an older coordinator, a node follows its schedule alone, and records it after the upgrade', async () => {
-  const world = await cluster();
-  await poll(world, 2);
-  const upgrade = downgrade(world, 1);
-  for (let day = 0; day < 3; day++) {
-    await later(world, DAY);
-    expect(await poll(world, 2, { failing: ['db'] })).toEqual(GUESTS);
-    expect(codesOf(world, 2)).toEqual(['backup.failed']);
-    expect(await poll(world, 2)).toEqual(['db']);
-    expect(await poll(world, 2)).toBeUndefined();
-    expect(codesOf(world, 2)).toEqual([]);
-  }
-  const { calls } = vi.mocked(Membership.prototype.request).mock;
-  const sent = () => calls.filter(([, body]) => body.type === 'forward' && body.command === 'backups').length;
-  const before = sent();
-  await world.run(20_000);
-  expect(sent()).toBe(before);
-  const expected = statusOf(world, 2).backups;
-  upgrade();
-  await restartDaemon(world, 1);
-  await world.run(3_000);
-  expect(statusOf(world, 1).backups).toEqual(expected);
-  expect(await poll(world, 1)).toBeUndefined();
-});
 
 test('a killed command is not shown as running although an older coordinator cannot record its end', async () => {
   const world = await cluster(3);
@@ -284,6 +255,11 @@ test('a killed command is not shown as running although an older coordinator can
   await world.run(5_000);
   expect([backupOf(world, 2)?.running, backupOf(world, 3)?.running]).toEqual([null, null]);
   expect(codesOf(world, 2)).toEqual(['backup.failed']);
+  const { calls } = vi.mocked(Membership.prototype.request).mock;
+  const sent = () => calls.filter(([, body]) => body.type === 'forward').length;
+  const before = sent();
+  await world.run(10_000);
+  expect(sent()).toBe(before);
 });
 
 test('the backup of a node that was downgraded does not stay running', async () => {
@@ -291,5 +267,5 @@ test('the backup of a node that was downgraded does not stay running', async () 
   await command(world, 2).report({ guest: 'web', state: 'running' });
   downgrade(world, 2);
   await world.run(5_000);
-  expect(backupOf(world, 1)).toMatchObject({ running: null, lastFailure: { scheduled: false } });
+  expect(backupOf(world, 1)).toMatchObject({ running: null, lastFailure: { node: 'node2' } });
 });

@@ -17,6 +17,7 @@ test('of simultaneous claims, exactly one is granted', async () => {
       startTicks: 0,
       ...process,
       target: TARGET,
+      since: 0,
       start: 0,
       next: DAY + id,
       guests: GUESTS,
@@ -24,7 +25,7 @@ test('of simultaneous claims, exactly one is granted', async () => {
     return Promise.resolve(daemon?.backups.claim(claim));
   });
   const turns = await asked(world, Promise.all(claims));
-  expect(turns.map((one) => one?.turn).sort()).toEqual(['granted', 'taken', 'taken']);
+  expect(turns.map((one) => one?.due).sort()).toEqual([GUESTS, undefined, undefined]);
 });
 
 test('each period is backed up once, even if the clocks disagree about it', async () => {
@@ -41,12 +42,14 @@ test('each period is backed up once, even if the clocks disagree about it', asyn
   expect(codesOf(world, 1)).toEqual([]);
 });
 
-test('a clock that was a year ahead does not suppress the backups', async () => {
+test('a clock that was a year ahead neither hides an overdue backup nor suppresses the next one', async () => {
   const world = await cluster();
   await later(world, 365 * DAY);
   await poll(world, 1);
   await later(world, -365 * DAY);
+  expect(warningsOf(world, 2)[0]?.cause).toContain('the last run is dated in the future');
   expect([await poll(world, 1), await poll(world, 1)]).toEqual([GUESTS, undefined]);
+  expect(codesOf(world, 1)).toEqual([]);
   await later(world, 2 * DAY);
   expect(codesOf(world, 1)).toEqual(['backup.overdue']);
 });
@@ -65,7 +68,7 @@ test('a failure is a warning until a retry succeeds, and a manual backup does no
   expect(warningsOf(world, 1)).toMatchObject([{ code: 'backup.failed', cause: 'db: no space left' }]);
   expect(check(statusOf(world, 1)).state).toBe('WARNING');
   const retry = command(world, 1);
-  expect(await retry.claim()).toMatchObject({ turn: 'granted', guests: ['db'] });
+  expect(await retry.claim()).toMatchObject({ due: ['db'] });
   expect(codesOf(world, 2)).toEqual(['backup.failed']);
   await retry.backUp('db');
   await retry.report({ state: 'done' });
@@ -91,7 +94,7 @@ test.each([
   for (const name of done) await run.backUp(name);
   run.kill();
   await world.run(3_000);
-  expect(warningsOf(world, 1)[0]?.cause).toBe('the command on node2 exited without reporting a result');
+  expect(warningsOf(world, 1)[0]?.cause).toBe('the command on node2 exited without a recorded result');
   expect(await poll(world, 1)).toEqual(due);
   expect(codesOf(world, 2)).toEqual([]);
 });
@@ -128,6 +131,29 @@ test('a longer period or a shorter list of guests causes no warning', async () =
   expect(await poll(world, 1, { guests: ['web'], length: 1_000 * DAY })).toBeUndefined();
   await later(world, 5 * DAY);
   expect(codesOf(world, 2)).toEqual([]);
+});
+
+test('a failed guest is retried even if a longer period includes its last good backup', async () => {
+  const world = await cluster();
+  await poll(world, 1);
+  await later(world, DAY);
+  await poll(world, 1, { failing: ['db'] });
+  expect(await poll(world, 1, { length: 1_000 * DAY })).toEqual(['db']);
+  expect(codesOf(world, 2)).toEqual([]);
+});
+
+test('invalid settings are a warning on all nodes, until a run starts on that node', async () => {
+  const world = await cluster();
+  await world.host(2).daemon?.backups.misconfigured('cannot use https://me:secret@nas/vms');
+  await poll(world, 1);
+  await world.run(5_000);
+  for (const node of [1, 2])
+    expect(warningsOf(world, node)).toMatchObject([
+      { code: 'backup.misconfigured', node: 'node2', cause: 'cannot use https://nas/vms' },
+    ]);
+  await poll(world, 2);
+  await world.run(5_000);
+  expect(check(statusOf(world, 1)).state).toBe('OK');
 });
 
 test('the suggested command ends a schedule, and a node that was down does not bring it back', async () => {

@@ -8,7 +8,7 @@ import {
   previewBackup,
 } from '#src/apps/backup/capture/capture.ts';
 import { openStore } from '#src/apps/backup/open.ts';
-import { createBackupReporter } from '#src/apps/backup/reporter.ts';
+import { createBackupReporter, reportMisconfigured } from '#src/apps/backup/reporter.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -48,8 +48,10 @@ export async function backUpGuests(
     return { text, config: good(text) };
   };
   const { config } = await readConfig();
-  const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
-  const store = openStore(options.to);
+  const { period, store } = await readSettings(options).catch(async (error: unknown) => {
+    if (schedule !== undefined && !dryRun) await reportMisconfigured(client, error);
+    throw error;
+  });
   const reporter = createBackupReporter(client, {
     target: store.location,
     warn: (text) => printError(`Warning: ${text}`),
@@ -104,6 +106,11 @@ export async function backUpGuests(
   const ok = failed().length === 0;
   if (json) print(JSON.stringify({ ok, dryRun, target: store.location, guests: results }));
   return ok ? 0 : 1;
+}
+
+async function readSettings({ schedule, to }: BackupOptions) {
+  const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
+  return { period, store: openStore(to) };
 }
 
 /** No names select all guests. */
