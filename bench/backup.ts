@@ -8,10 +8,10 @@ const HELP = `Usage: npm run bench:backup -- [options]
 
 Back up two running guests to a directory, and restore them as clones, on two hosts (namespaces) with systemd, libvirt
 and the installed package. The disks are loop devices full of random data. Requires root, the test packages, and free
-space for 50 times --size.
+space for 31 times --size.
 
   --size M   MiB of the small guest's disk; the large one has ten times as much (1024)
-  --runs N   number of rounds (3)
+  --runs N   number of rounds (1)
 
 picketMs: duration of the whole command. A restore includes adding the guest to the cluster and starting it.
 plainMs: duration of qemu-img convert with direct I/O, sync, and openssl dgst -sha256 of the image.
@@ -19,7 +19,7 @@ percent: picketMs in percent of plainMs, within each round. Target for the large
 marginalPercent: the same for the difference between both guests, which excludes the fixed time of the command.
 peakMiB: the largest sum of the anonymous memory of the command and its descendants. Target: equal for both guests.`;
 
-const { numbers } = options(HELP, { size: 1024, runs: 3 });
+const { numbers } = options(HELP, { size: 1024, runs: 1 });
 
 async function measure(hosts: BackupHosts) {
   const rounds: Record<(typeof GUESTS)[number], Round[]> = { small: [], large: [] };

@@ -39,20 +39,24 @@ const PID_FILE = '/run/bench.pid';
 const SAMPLE_MS = 100;
 /** The sha256sum of Debian 12 does not use the CPU's SHA instructions, and would flatter Picket. */
 const CHECKSUM = 'openssl dgst -sha256';
+const DIRECT = 'bs=16M iflag=fullblock oflag=direct conv=notrunc,fsync';
+
+/** The constant key produces no boot signature, so the guest idles in its BIOS. */
+const noise = (size: number): string =>
+  `head -c ${size} /dev/zero | openssl enc -aes-128-ctr -K ${'1'.repeat(32)} -iv ${'0'.repeat(32)}`;
 
 export async function createBackupHosts(smallMiB: number, runs: number): Promise<BackupHosts> {
   const missing = (await systemdMissing()) ?? (await libvirtMissing());
   if (missing !== undefined) throw new Error(`bench:backup ${missing}`);
+  const sizeOf = (guest: string): number => smallMiB * MIB * (guest === 'small' ? 1 : 10);
   const hosts = await createSystemdHosts(async (lab) => {
     await installLibvirt(lab);
     for (const guest of GUESTS) {
-      const size = smallMiB * MIB * (guest === 'small' ? 1 : 10);
+      const size = sizeOf(guest);
       const clones = Array.from({ length: runs }, (_, run) => `${guest}${run}`);
       for (const name of [guest, `${guest}-plain`, ...clones])
         await addDisk(lab, name, Buffer.alloc(0), size);
-      // The constant key produces no boot signature, so the guest idles in its BIOS.
-      const noise = `head -c ${size} /dev/zero | openssl enc -aes-128-ctr -K ${'1'.repeat(32)} -iv ${'0'.repeat(32)}`;
-      await must(['sh', '-c', `${noise} | dd of=${lab.shared}/${guest}.raw bs=4M conv=notrunc,fsync`], SLOW);
+      await must(['sh', '-c', `${noise(size)} | dd of=${lab.shared}/${guest}.raw ${DIRECT}`], SLOW);
       const definition = domainXml(guest, { disk: `/dev/luns/${guest}`, console: '' }, {});
       await writeFile(`${lab.shared}/${guest}.xml`, definition.replace(/<serial.*/, ''));
     }
@@ -64,7 +68,7 @@ export async function createBackupHosts(smallMiB: number, runs: number): Promise
     throw error;
   }
   return {
-    round: (guest, run) => round(hosts, guest, run),
+    round: (guest, run) => round(hosts, guest, sizeOf(guest), run),
     [Symbol.asyncDispose]: () => hosts.lab.destroy(),
   };
 }
@@ -88,12 +92,12 @@ async function startGuests(hosts: SystemdHosts): Promise<void> {
   );
 }
 
-async function round(hosts: SystemdHosts, guest: string, run: number): Promise<Round> {
+async function round(hosts: SystemdHosts, guest: string, size: number, run: number): Promise<Round> {
   const { shared } = hosts.lab;
   const [to, clone] = [`${shared}/backups`, `${guest}${run}`];
   const shell = (lines: string): Promise<string> => hosts.shell('n1', lines, SLOW);
   // A real backup is not in the page cache when it is restored.
-  const evict = `find ${to} -name '*.qcow2' -exec dd if={} iflag=nocache count=0 status=none ';'`;
+  const evict = `find ${to} -name '*.qcow2' -exec dd if={} iflag=nocache count=0 status=none ';'; sync -f ${to}`;
 
   async function timed(lines: string): Promise<number> {
     await shell(evict);
@@ -102,8 +106,9 @@ async function round(hosts: SystemdHosts, guest: string, run: number): Promise<R
     return Math.round(performance.now() - begin);
   }
 
-  async function compare(plain: string, picket: string): Promise<Comparison> {
+  async function compare(plain: string, cleanup: string, picket: string): Promise<Comparison> {
     const plainMs = await timed(plain);
+    await shell(cleanup);
     const proc = await hosts.lab.inside('n1', '/proc');
     const pidFile = await hosts.lab.inside('n1', PID_FILE);
     let peakMiB = 0;
@@ -120,15 +125,19 @@ async function round(hosts: SystemdHosts, guest: string, run: number): Promise<R
   const [image, device] = [`${to}/plain.qcow2`, `/dev/luns/${guest}-plain`];
   const backup = await compare(
     `qemu-img convert -U -T none -t none -f raw -O qcow2 /dev/luns/${guest} ${image}; sync ${image}; ${CHECKSUM} ${image}`,
+    `rm ${image}`,
     `picket guest backup ${guest} --to ${to}`,
   );
+  const stored = `${to}/${guest}/*/*.qcow2`;
   // The hosts have no LVM, so the restore runs from the sources with a pool of prepared disks.
   const restore = await compare(
-    `${CHECKSUM} ${image}; qemu-img convert -n --target-is-zero -t none -f qcow2 -O raw ${image} ${device}; sync ${device}`,
+    `${CHECKSUM} ${stored}; qemu-img convert -n -W --target-is-zero -t none -f qcow2 -O raw ${stored} ${device}; sync ${device}`,
+    `blkdiscard --force ${device}`,
     `${PICKET_WITH_POOL} guest restore ${to}/${guest} --as ${clone} --yes`,
   );
-  await shell(`cmp ${shared}/${guest}.raw ${shared}/${clone}.raw; rm -r ${to}`);
-  for (const name of [clone, `${guest}-plain`]) await shell(`blkdiscard --force /dev/luns/${name}`);
+  await shell(
+    `rm -r ${to}; ${noise(size)} | cmp - ${shared}/${clone}.raw; blkdiscard --force /dev/luns/${clone}`,
+  );
   return { backup, restore };
 }
 
