@@ -13,9 +13,19 @@ async function setUp() {
   const home = scratchDirectory();
   const disk = await exportDisk(writeDisk(`${home}/vda`, 8 * MIB, MIB));
   const store = openStore(home);
-  const { source, manifest } = await backUp(store, [disk]);
-  const shell = (script: string) => must(['sh', '-ec', script], { cwd: source });
-  return { home, disk, store, source, manifest, shell };
+  const { source } = await backUp(store, [disk]);
+  return { home, disk, store, source };
+}
+
+/** Returns a copy of format-1. */
+function storedBackup() {
+  const source = `${scratchDirectory()}/backup`;
+  cpSync(`${import.meta.dirname}/format-1`, source, { recursive: true });
+  for (const name of ['vda.qcow2', 'vdb.qcow2']) {
+    const encoded = readFileSync(`${source}/${name}.gz.base64`, 'utf8');
+    writeFileSync(`${source}/${name}`, gunzipSync(Buffer.from(encoded, 'base64')));
+  }
+  return { source, shell: (script: string) => must(['sh', '-ec', script], { cwd: source }) };
 }
 
 /** Reads every file of a backup, and returns the contents by name. */
@@ -32,7 +42,8 @@ async function restore(source: string): Promise<Readonly<Record<string, Buffer>>
 }
 
 /** Makes the sizes and checksums of the disks match their files again. */
-function rewriteManifest(source: string, manifest: Manifest): void {
+function rewriteManifest(source: string): void {
+  const manifest: Manifest = JSON.parse(readFileSync(`${source}/manifest.json`, 'utf8'));
   const disks = manifest.disks.map((disk) => {
     const data = readFileSync(`${source}/${disk.name}`);
     return { ...disk, size: data.length, sha256: createHash('sha256').update(data).digest('hex') };
@@ -49,12 +60,7 @@ test('a backup returns what was stored', async () => {
 });
 
 test('the stored backup of format 1 is restored', async () => {
-  const source = scratchDirectory();
-  cpSync(`${import.meta.dirname}/format-1`, source, { recursive: true });
-  for (const name of ['vda.qcow2', 'vdb.qcow2']) {
-    const encoded = readFileSync(`${source}/${name}.gz.base64`, 'utf8');
-    writeFileSync(`${source}/${name}`, gunzipSync(Buffer.from(encoded, 'base64')));
-  }
+  const { source } = storedBackup();
   const texts = Object.entries(await restore(source)).map(([name, data]) => [
     name,
     data.toString().replaceAll('\0', ''),
@@ -80,7 +86,6 @@ test("a guest's directory means its newest complete backup, and damage to that i
   rmSync(`${newest.source}/manifest.json`);
   await expect(openBackup(newest.source)).rejects.toThrow('is incomplete: it has no manifest.json');
   expect((await openBackup(`${home}/web0`)).source).toBe(source);
-  expect((await store.list('web0')).map((backup) => backup.source)).toEqual([source]);
 });
 
 test('a path that is no backup is refused with advice', async () => {
@@ -104,42 +109,42 @@ test.for([
   ['rm manifest.json; mkfifo manifest.json', 'manifest.json is not a regular file'],
   ['rm domain.xml; mkdir domain.xml', 'domain.xml is not a regular file'],
 ] as const)('after "%s", the backup is not even opened', async ([script, cause]) => {
-  const { source, shell } = await setUp();
+  const { source, shell } = storedBackup();
   await shell(script);
   await expect(openBackup(source)).rejects.toThrow(`backup ${source} is damaged: ${cause}`);
 });
 
 test.for([
-  ['-F raw -b ../../vda vda.qcow2 8M', 'refers to a backing file'],
+  ['-F raw -b domain.xml vda.qcow2 8M', 'refers to a backing file'],
   ['-o data_file=../outside,data_file_raw=on vda.qcow2 8M', 'refers to an external data file'],
-  ['vda.qcow2 9M', 'holds a disk of 9437184 bytes instead of 8388608'],
+  ['vda.qcow2 9M', 'holds a disk of 9437184 bytes instead of'],
 ] as const)(
   'an image from "qemu-img create %s" is refused despite a valid checksum',
   async ([args, cause]) => {
-    const { source, manifest, shell } = await setUp();
+    const { source, shell } = storedBackup();
     await shell(`qemu-img create -f qcow2 ${args}`);
-    rewriteManifest(source, manifest);
+    rewriteManifest(source);
     await expect(openBackup(source)).rejects.toThrow(`vda.qcow2 ${cause}`);
   },
 );
 
 test('a file that is replaced after the backup was opened is checked again', async () => {
-  const { home, source, shell } = await setUp();
+  const { source, shell } = storedBackup();
   const backup = await openBackup(source);
   await shell('mv vda.qcow2 ..; ln -s ../vda.qcow2 .');
-  const copies = backup.manifest.disks.map((disk) =>
-    backup.copyDisk(disk, writeDisk(`${home}/new`, 8 * MIB)),
+  const [disk = expect.unreachable()] = backup.manifest.disks;
+  await expect(backup.copyDisk(disk, writeDisk(`${source}/new`, disk.virtualSize))).rejects.toThrow(
+    'vda.qcow2 is a symbolic link',
   );
-  await expect(Promise.all(copies)).rejects.toThrow('vda.qcow2 is a symbolic link');
 });
 
 test.for([
   ['domain.xml', 10],
-  ['vda.qcow2', MIB],
+  ['vda.qcow2', 330_000],
   // qemu-img itself rejects this cluster size.
   ['vda.qcow2', 20],
 ] as const)('a changed byte in %s at offset %i is reported as damage', async ([name, offset]) => {
-  const { source } = await setUp();
+  const { source } = storedBackup();
   const data = readFileSync(`${source}/${name}`);
   data.writeUInt8(data.readUInt8(offset) ^ 0xff, offset);
   writeFileSync(`${source}/${name}`, data);

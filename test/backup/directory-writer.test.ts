@@ -1,8 +1,7 @@
 /** Writes backups to directories, with the real qemu-img and qemu-nbd. Full targets are small mounts, which require root. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
-import { basename } from 'node:path';
+import { cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import { openDirectoryStore } from '#src/apps/backup/directory/writer.ts';
 import { openBackup, openStore } from '#src/apps/backup/open.ts';
@@ -55,29 +54,29 @@ test('a backup consists of private, sparse files that standard tools can verify 
   expect(Math.max(...manifest.disks.map(({ size }) => size))).toBeLessThan(2 * MIB);
   const modes = await must(['find', `${to}/web0`, '-printf', '%y%m ']);
   expect(new Set(modes.trim().split(' '))).toEqual(new Set(['d700', 'f600']));
-  expect(await store.list('web0')).toEqual([{ source, manifest }]);
-  expect(await store.list('db')).toEqual([]);
+  expect(await openBackup(`${to}/web0`)).toMatchObject({ source, manifest });
 });
 
-test('backups of the same second get separate names, in their order', async () => {
-  const { store } = await setUp();
-  const sources: string[] = [];
-  for (let count = 0; count < 11; count++) sources.push((await backUp(store, [])).source);
-  expect(basename(sources[10] ?? '')).toBe(`${FIRST}-11`);
-  expect((await store.list('web0')).map(({ source }) => source)).toEqual(sources);
+test('the last of several backups of the same second is the newest', async () => {
+  const { to, store } = await setUp();
+  await backUp(store, []);
+  for (let count = 2; count < 10; count++)
+    cpSync(`${to}/web0/${FIRST}`, `${to}/web0/${FIRST}-${count}`, { recursive: true });
+  await backUp(store, []);
+  expect((await openBackup(`${to}/web0`)).source).toBe(`${to}/web0/${FIRST}-10`);
 });
 
 test("the manual's command keeps the newest seven backups of each guest", async () => {
-  const { to, store } = await setUp();
-  const onDay = (day: number) => ({ time: `2026-01-0${day}T02:00:00.000Z` });
-  for (let day = 1; day <= 9; day++) await backUp(store, [], onDay(day));
-  await backUp(store, [], onDay(1), 'db');
-  const before = await store.list('web0');
+  const { to, store, names } = await setUp();
+  for (let day = 1; day <= 8; day++) mkdirSync(`${to}/web0/2026-01-0${day}T020000Z`, { recursive: true });
+  await backUp(store, []);
+  const other = await backUp(store, [], { time: '2025-01-01T02:00:00.000Z' }, 'db');
+  const before = names();
   const command = await commandsOf('backup.md', 'Back up to a directory');
   expect(command).toContain(' /mnt/backup/');
   await must(['sh', '-ec', command.replace('/mnt/backup', `"${to}"`)]);
-  expect(await store.list('web0')).toEqual(before.slice(2));
-  expect(await store.list('db')).toHaveLength(1);
+  expect(names()).toEqual(before.slice(2));
+  await verify(other.source);
 });
 
 test("a guest's name cannot lead out of the target", async () => {
@@ -86,7 +85,7 @@ test("a guest's name cannot lead out of the target", async () => {
 });
 
 test('a second backup of the same guest is refused without harming the first, and other guests proceed', async () => {
-  const { to, disk, store } = await setUp();
+  const { to, disk, store, names } = await setUp();
   const first = await store.begin('web0', 'pair');
   await first.addFile('definition', 'domain.xml', Buffer.from('<domain/>'));
   await expect(backUp(openStore(to), [disk])).rejects.toThrow('another backup of web0 is writing to');
@@ -94,7 +93,7 @@ test('a second backup of the same guest is refused without harming the first, an
   await first.addDisk(disk);
   await verify((await first.commit(DESCRIPTION)).source);
   await backUp(store, [disk], NEXT_DAY);
-  expect(await store.list('web0')).toHaveLength(2);
+  expect(names()).toHaveLength(2);
 });
 
 test('a killed command leaves no process and no false backup, and the next backup removes its files', async () => {

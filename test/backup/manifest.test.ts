@@ -3,13 +3,14 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { formatManifest, type Manifest, parseManifest, requirePlainName } from '#src/apps/backup/manifest.ts';
+import { closingFiles, type Manifest, parseManifest, stateFile } from '#src/apps/backup/manifest.ts';
 import { HostError } from '#src/host/ports.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 
 const TEXT = readFileSync(`${import.meta.dirname}/format-1/manifest.json`, 'utf8');
 const STORED: Manifest = JSON.parse(TEXT);
 const parse = (text: string) => parseManifest(text, '/backup/manifest.json');
+const formatManifest = (manifest: Manifest) => String(closingFiles(manifest).get('manifest.json'));
 
 /** Returns the stored manifest with one field replaced. The path is separated by dots. */
 function changed(path: string, value: unknown): string {
@@ -68,7 +69,7 @@ test.each(['../vda.qcow2', '/etc/shadow', 'a/b', '..', '.', '', '-f', 'json:{}',
   (name) => {
     for (const path of ['files.0.name', 'disks.0.name'])
       expect(() => parse(changed(path, name))).toThrow('must be a file name without a directory');
-    expect(() => requirePlainName(name)).toThrow('cannot store a file named');
+    expect(() => stateFile('tpm', name, new Uint8Array())).toThrow('cannot store a file named');
   },
 );
 

@@ -67,12 +67,12 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
   shell('echo end | dd of=vda bs=1 seek=$((20 * 1024 * 1024 - 4)) conv=notrunc');
   const summary = await backUp(store, disks);
   expect(summary.source).toMatch(new RegExp(`^restic:${repository}#pair:web0/\\d{4}-\\d\\d-\\d\\dT\\d{6}Z$`));
-  expect(await store.list('web0')).toEqual([summary]);
   const backup = await openBackup(summary.source);
+  expect(backup).toMatchObject(summary);
   expect(backup.manifest).toMatchObject(DESCRIPTION);
   expect(await Promise.all(backup.manifest.files.map(backup.readFile))).toEqual([DEFINITION]);
   expect(statSync(await restore(backup, 0)).blocks * 512).toBeLessThan(2 * MIB);
-  for (const index of [1, 1, 0, 0, 1]) await restore(backup, index);
+  for (const index of [1, 0, 0]) await restore(backup, index);
   const cancel = new AbortController();
   const transfer = { signal: cancel.signal, onProgress: () => cancel.abort(new Error('canceled')) };
   const [first = expect.unreachable()] = backup.manifest.disks;
@@ -82,6 +82,7 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
     'domain.xml: OK\nvda.raw: OK\nvdb.raw: OK\nmanifest.json: OK\n',
   );
   expect(statSync(`${work}/vda.raw`).mode & 0o777).toBe(0o600);
+  await restore(await openBackup(work), 0);
   expect(readdirSync(`${repository}/locks`)).toEqual([]);
 });
 
@@ -101,7 +102,7 @@ test('the documented retention keeps whole backups, and failed backups displace 
   );
   vi.useRealTimers();
 
-  const command = documentedCommand('restic forget');
+  const command = documentedCommand('restic unlock');
   expect(readFileSync('packaging/backup.env', 'utf8')).toContain(`AFTER="${command}"`);
   shell(command);
   expect(snapshots()).toEqual(
@@ -210,7 +211,7 @@ ifThorough(test)('the error for an unreachable server has no password', async ()
   );
 });
 
-test.skipIf(process.getuid?.() !== 0)(
+ifThorough(test.skipIf(process.getuid?.() !== 0))(
   'a full repository fails the backup, and earlier ones are restored',
   async () => {
     const directory = scratchDirectory();

@@ -29,16 +29,22 @@ test.each([
 
 test('a failure of the --after command is reported without passwords', async () => {
   const { signal } = new AbortController();
-  await runAfterCommand('true', signal);
+  await runAfterCommand('true', [], signal);
   await expect(
-    runAfterCommand('echo cannot reach https://me:hunter22@nas/ >&2; exit 1', signal),
+    runAfterCommand('echo cannot reach https://me:hunter22@nas/ >&2; exit 1', [], signal),
   ).rejects.toThrow('the command of --after failed: cannot reach https://me:***@nas/');
-  await expect(runAfterCommand('exit 3', signal)).rejects.toThrow('exit code 3');
+  await expect(runAfterCommand('exit 3', [], signal)).rejects.toThrow('it exited with code 3');
+});
+
+test('the --after command runs although one guest has failed, but not if all have', async () => {
+  const { signal } = new AbortController();
+  await expect(runAfterCommand('exit 3', [{ ok: false }, { ok: true }], signal)).rejects.toThrow('code 3');
+  await runAfterCommand('exit 3', [{ ok: false }], signal);
 });
 
 test('the --after command gives way to a shutdown', async () => {
   const cancel = new AbortController();
-  const running = runAfterCommand('exec sleep infinity', cancel.signal);
+  const running = runAfterCommand('exec sleep infinity', [], cancel.signal);
   cancel.abort(new Error('interrupted'));
   await expect(running).rejects.toThrow('interrupted');
 });

@@ -2,6 +2,7 @@
  * manifest.json describes one backup of one guest. Every later release must read it, so only add optional fields, which
  * earlier releases ignore. Increase FORMAT only if earlier releases must refuse the backup.
  */
+import { hash } from 'node:crypto';
 import * as v from 'valibot';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { errorMessage } from '#src/host/ports.ts';
@@ -65,7 +66,6 @@ export interface Manifest extends Description {
 
 /** Such a name is neither a path nor an option, and `sha256sum` does not escape it. */
 const PLAIN_NAME = /^\w[\w.-]{0,127}$/;
-const PLAIN_NAME_RULE = 'must be a file name without a directory';
 
 const matching = (pattern: RegExp, rule: string) => v.message(v.pipe(v.string(), v.regex(pattern)), rule);
 const oneOf = <const T extends string>(values: readonly T[]) =>
@@ -79,7 +79,7 @@ const bytes = (least: number, most: number) =>
   );
 
 const label = matching(/^\P{Cc}{1,256}$/u, 'must be a name of 1 to 256 printable characters');
-const name = matching(PLAIN_NAME, PLAIN_NAME_RULE);
+const fileName = matching(PLAIN_NAME, 'must be a file name without a directory');
 const sha256 = matching(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits in lowercase');
 
 const schema: v.GenericSchema<unknown, Manifest> = object({
@@ -101,13 +101,13 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
       ),
     ),
   }),
-  files: list(object({ role: oneOf(ROLES), name, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
+  files: list(object({ role: oneOf(ROLES), name: fileName, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
   disks: list(
     object({
       target: matching(/^[a-z]\w{1,31}$/, 'must be a device name such as vda'),
       format: oneOf(['qcow2', 'raw']),
       virtualSize: bytes(1, Number.MAX_SAFE_INTEGER),
-      name,
+      name: fileName,
       size: bytes(1, Number.MAX_SAFE_INTEGER),
       sha256,
     }),
@@ -118,20 +118,34 @@ function isTime(text: string): boolean {
   return /^\d{4}-/.test(text) && new Date(text).toJSON() === text;
 }
 
-/** Throws unless a store can use the name for one of the guest's files. */
-export function requirePlainName(text: string): void {
-  if (!PLAIN_NAME.test(text) || isReserved(text))
-    fail(`cannot store a file named ${quoted(text)} in a backup. Remove or rename that file`);
+export function sha256Of(data: Uint8Array): string {
+  return hash('sha256', data);
+}
+
+/** Throws unless a store can use the name. */
+export function stateFile(role: FileRole, name: string, data: Uint8Array): StateFile {
+  if (!PLAIN_NAME.test(name) || isReserved(name))
+    fail(`cannot store a file named ${quoted(name)} in a backup. Remove or rename that file`);
+  return { role, name, size: data.length, sha256: sha256Of(data) };
 }
 
 function isReserved(text: string): boolean {
   return text === MANIFEST_FILE || text === CHECKSUM_FILE;
 }
 
-/** Throws if `parseManifest` would refuse the result, so that the fault appears before the backup is needed. */
-export function formatManifest(manifest: Manifest): string {
+/**
+ * Returns the checksum list and the manifest, which a store writes last and in this order. Throws if `parseManifest` would
+ * refuse the result, so that the fault appears before the backup is needed.
+ */
+export function closingFiles(manifest: Manifest): ReadonlyMap<string, Buffer> {
   const checked = validate(manifest, (problem) => fail(`cannot write the backup's manifest: ${problem}`));
-  return `${JSON.stringify(checked, undefined, 2)}\n`;
+  const text = Buffer.from(`${JSON.stringify(checked, undefined, 2)}\n`);
+  const listed = [...checked.files, ...checked.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
+  const checksums = Buffer.from(listed.map((file) => `${file.sha256}  ${file.name}\n`).join(''));
+  return new Map([
+    [CHECKSUM_FILE, checksums],
+    [MANIFEST_FILE, text],
+  ]);
 }
 
 /** `location` names the file in errors. */

@@ -1,11 +1,23 @@
-/** Runs a program on the local node. The kernel kills it when this process exits, so it cannot outlive the command's locks. */
-import { spawn } from 'node:child_process';
+/** Runs programs on the local node. The kernel kills them when this process exits, so they cannot outlive its locks. */
+import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
+import { addAbortListener } from 'node:events';
 import { createInterface } from 'node:readline';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
-import { hostError } from '#src/host/host-error.ts';
+import { createClock } from '#src/host/clock.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { fail } from '../storage/node.ts';
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface Program {
+  readonly child: ChildProcess;
+  /** Never rejects. The code is null after a signal. */
+  readonly exited: Promise<{ readonly code: number | null; readonly stderr: string }>;
+  /** Resolves when the program has exited. */
+  kill(): Promise<void>;
+}
 
 export interface ProgramOptions {
   /** An open file, which the program receives as descriptor 3. */
@@ -16,13 +28,49 @@ export interface ProgramOptions {
 }
 
 export interface Outcome {
-  /** -1 if a signal terminated the program. */
-  readonly code: number;
-  /** The end of the error output, as one line. */
+  readonly code: number | null;
+  /** The error output as one line, or else the exit status. */
   readonly reason: string;
 }
 
-const STDERR_TAIL = 4_096;
+const LONGEST_STDERR = 64 * 1024;
+/** A child of the program, such as the ssh of an SFTP repository, can outlive it and keep its standard error open. */
+const LINGER_MS: Millis = 1_000;
+
+/** `stdio` must pipe the standard error. Without `env`, the program inherits the environment. */
+export function startProgram(argv: readonly string[], stdio: StdioOptions, env?: Environment): Program {
+  const child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', ...argv], { stdio, env });
+  let stderr = '';
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
+    stderr += text;
+    // A partial first line could hold the end of a password that is no longer recognizable.
+    if (stderr.length > LONGEST_STDERR) stderr = stderr.slice(-LONGEST_STDERR).replace(/^.*/, '');
+  });
+  const exited: Program['exited'] = new Promise((resolve) => {
+    child.on('error', (error) => resolve({ code: null, stderr: errorMessage(error) }));
+    child.on('close', (code) => resolve({ code, stderr }));
+    child.on('exit', () =>
+      child.on(
+        'close',
+        createClock().after(LINGER_MS, () => child.stderr?.destroy()),
+      ),
+    );
+  });
+  return {
+    child,
+    exited,
+    async kill() {
+      child.kill('SIGKILL');
+      child.stdout?.destroy();
+      await exited;
+    },
+  };
+}
+
+/** Calls `stop` if the signal is aborted before the result is disposed of. */
+export function onAbort(signal: AbortSignal | undefined, stop: () => Promise<void>): Disposable | undefined {
+  return signal && addAbortListener(signal, () => void stop());
+}
 
 /** If the signal is aborted, this rejects with its reason once the program has exited. */
 export async function runProgram(
@@ -30,23 +78,18 @@ export async function runProgram(
   { descriptor, onLine = () => {}, signal }: ProgramOptions = {},
 ): Promise<Outcome> {
   signal?.throwIfAborted();
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', ...argv], {
-    stdio: ['ignore', 'pipe', 'pipe', descriptor ?? 'ignore'],
-    env: { PATH: USUAL_PATH, LC_ALL: 'C' },
-  });
-  const kill = (): void => void child.kill('SIGKILL');
-  signal?.addEventListener('abort', kill);
-  let errors = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    errors = (errors + text).slice(-STDERR_TAIL);
-  });
+  const stdio: StdioOptions = ['ignore', 'pipe', 'pipe', descriptor ?? 'ignore'];
+  const { child, exited, kill } = startProgram(argv, stdio, { PATH: USUAL_PATH, LC_ALL: 'C' });
+  using _ = onAbort(signal, kill);
   if (child.stdout) createInterface({ input: child.stdout }).on('line', onLine);
-  const code = await new Promise<number>((resolve, reject) => {
-    child.on('error', (error) => reject(hostError(error, 'run setpriv from util-linux')));
-    child.on('close', (status) => resolve(status ?? -1));
-  }).finally(() => signal?.removeEventListener('abort', kill));
+  const { code, stderr } = await exited;
   signal?.throwIfAborted();
   if (code === NOT_FOUND) fail(`${argv[0]} is not installed on this node. Install it, and try again`);
-  const fallback = code === -1 ? `${argv[0]} was terminated by ${child.signalCode}` : `exit code ${code}`;
-  return { code, reason: shortened(oneLine(errors).trim().replace(/\.$/, ''), 600) || fallback };
+  return { code, reason: failureText(argv[0] ?? '', code, stderr) };
+}
+
+/** Returns the last lines of a program's error output as one line, or else its exit status. */
+export function failureText(name: string, code: number | null, stderr: string): string {
+  const output = oneLine(stderr.trim().split('\n').slice(-5).join(' ')).replace(/\.$/, '');
+  return shortened(output, 600) || `${name} ${code === null ? 'was killed' : `exited with code ${code}`}`;
 }

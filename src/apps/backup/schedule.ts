@@ -41,8 +41,8 @@ async function occurrencesAfter(calendar: string, time: Millis): Promise<readonl
   const options = [`--base-time=@${Math.floor(time / 1_000)}`, `--iterations=${BATCH}`];
   const { code, reason } = await runProgram(['systemd-analyze', 'calendar', ...options, '--', calendar], {
     onLine(line) {
-      // systemd adds a line in UTC to each local time.
-      const [, date, clock] = /: \w{3} (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/.exec(line) ?? [];
+      // systemd adds a line in UTC to each local time, unless the zone is always GMT, as in Iceland.
+      const [, date, clock] = /: \w{3} (\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) (?:UTC|GMT)$/.exec(line) ?? [];
       if (date !== undefined && !line.includes('form:')) times.push(Date.parse(`${date}T${clock}Z`));
     },
   });

@@ -22,8 +22,6 @@ export interface BackupStore {
   readonly location: string;
   /** Verifies that the store is usable, so call it before touching the guest. Must be followed by `commit` or `discard`. */
   begin(guest: string, cluster: string): Promise<BackupWriter>;
-  /** Returns the complete backups of a guest, oldest first. */
-  list(guest: string): Promise<readonly BackupSummary[]>;
 }
 
 export interface BackupSummary {

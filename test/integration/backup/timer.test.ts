@@ -2,7 +2,8 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { createRepository, documentedCommand, PASSWORD } from '#test/backup/restic-repository.ts';
-import { type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
+import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
+import { addDisk, type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { openSsh } from '#test/lab/ssh.ts';
@@ -22,12 +23,16 @@ const dueSince = (ms: number): string =>
   `SCHEDULE=${new Date(Date.now() - ms).toISOString().slice(11, 19)} UTC`;
 
 test.skipIf(packages === undefined)(
-  'the cluster backs up once for each period, whichever node is up',
+  'the cluster backs up once for each period, whichever node is up, and the guest is restored from restic',
   { timeout: 300_000 },
   async () => {
     let guest: Guest | undefined;
+    let other: Guest | undefined;
     const hosts = await createSystemdHosts(async (lab) => {
-      guest = await (await installLibvirt(lab)).addGuest('web0');
+      const libvirt = await installLibvirt(lab);
+      guest = await libvirt.addGuest('web0');
+      other = await libvirt.addGuest('web1');
+      await addDisk(lab, 'web0-r2', Buffer.alloc(0), 4 << 20);
     });
     const { lab, shell } = hosts;
     onTestFinished(async ({ task }) => {
@@ -39,12 +44,12 @@ test.skipIf(packages === undefined)(
     expect(await onBoth('systemctl is-enabled picket-backup.timer || :')).toEqual(['disabled', 'disabled']);
 
     if (packages !== undefined) await installLibvirtUnits(hosts, packages);
-    await guest?.define('n1');
+    for (const one of [guest, other]) await one?.define('n1');
     const timing = { keepalive: '200ms', warntime: '1s', deadtime: LONG_DEADTIME, initdead: '20s' };
     await startPicket(hosts, {
       name: 'pair',
       timing,
-      rm: '<rm><vm name="web0" migrate_transport="tcp"/></rm>',
+      rm: '<rm>\n<vm name="web0" migrate_transport="tcp" shutdown_timeout="1s"/>\n<vm name="web1" autostart="0"/>\n</rm>',
     });
     const { services } = await hosts.statusWhen(
       'n1',
@@ -58,8 +63,9 @@ test.skipIf(packages === undefined)(
     const repository = createRepository(`${lab.shared}/repository`);
     const settings = [
       `RESTIC_REPOSITORY=${repository}`,
+      'GUESTS=web0',
       dueSince(3_600_000),
-      `AFTER="${documentedCommand('restic forget')} && hostname >> ${lab.shared}/runs"`,
+      `AFTER="${documentedCommand('restic unlock')} && hostname >> ${lab.shared}/runs"`,
     ];
     const runs = async (): Promise<readonly string[]> =>
       (await readFile(`${lab.shared}/runs`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
@@ -86,6 +92,30 @@ test.skipIf(packages === undefined)(
     await hosts.statusWhen(standby, 'a view of both', ({ view }) => view?.members.length === 2);
     await shell(standby, 'systemctl start picket-backup', SLOW);
     expect(await runs()).toHaveLength(2);
+
+    // A stopped guest cannot be backed up while it is frozen. The retry stores nothing, so it skips AFTER.
+    await shell(standby, 'systemctl stop picket-backup.timer picket-backup; picket freeze web1');
+    await shell(owner, `printf '%s\\n' '${dueSince(0)}' GUESTS=--all >> /etc/picket/backup.env`);
+    for (const attempt of ['1 of 2 backups failed', '1 of 1 backups failed']) {
+      const log =
+        'systemctl start picket-backup || { journalctl --sync; journalctl -o cat -u picket-backup; }';
+      expect(await shell(owner, log, SLOW)).toContain(attempt);
+      expect(await runs()).toHaveLength(3);
+    }
+
+    await onBoth(`ln -s /run/luns /dev/luns; mkdir -p /var/lib/libvirt/images /run/lun-tags
+      echo [] > /run/lun-tags/web0`);
+    const restored = await shell(
+      standby,
+      `picket thaw web1; set -a; . <(grep ^RESTIC /etc/picket/backup.env); RESTIC_CACHE_DIR=/var/cache/picket-backup
+      ${PICKET_WITH_POOL} guest restore 'restic:#web0' --yes 2>&1`,
+      SLOW,
+    );
+    expect(restored).toContain('/dev/luns/web0-r2');
+    const ticks = await guest?.ticks();
+    const boot = (await guest?.console())?.findLast(({ word }) => word === 'UP')?.count;
+    expect(boot).toBeGreaterThan(0);
+    expect(ticks).toBeGreaterThan(boot ?? Infinity);
 
     await hosts.dpkg(standby, '--remove picket');
     expect(await shell(standby, "find /etc/systemd/system -name 'picket-backup*'")).toBe('');

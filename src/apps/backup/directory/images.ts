@@ -5,25 +5,22 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { type Outcome, type ProgramOptions, runProgram } from '../programs.ts';
 import type { Transfer } from '../store.ts';
 
-const CHUNK_BYTES = 4 << 20;
+const CHUNK_BYTES = 2 << 20;
 const QCOW2_MAGIC = 0x514649fb;
 const EXTERNAL_DATA_FILE = 0x04;
 
-export function sha256Of(data: Uint8Array): string {
-  return createHash('sha256').update(data).digest('hex');
-}
-
-/** The progress is in bytes of the file. */
+/** One buffer is hashed while the other is read. The progress is in bytes of the file. */
 export async function sha256OfFile(file: FileHandle, { onProgress, signal }: Transfer): Promise<string> {
   const { size } = await file.stat();
   const hash = createHash('sha256');
-  const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-  for (let offset = 0; ; ) {
+  let [current, next] = [Buffer.allocUnsafe(CHUNK_BYTES), Buffer.allocUnsafe(CHUNK_BYTES)];
+  for (let offset = 0, length = 0; ; [current, next] = [next, current]) {
     signal?.throwIfAborted();
-    const { bytesRead } = await file.read(buffer, 0, CHUNK_BYTES, offset);
-    if (bytesRead === 0) return hash.digest('hex');
-    hash.update(buffer.subarray(0, bytesRead));
-    offset += bytesRead;
+    const reading = file.read(next, 0, CHUNK_BYTES, offset);
+    hash.update(current.subarray(0, length));
+    length = (await reading).bytesRead;
+    if (length === 0) return hash.digest('hex');
+    offset += length;
     onProgress?.(Math.max(0, size - offset));
   }
 }

@@ -2,7 +2,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorCode, hostError } from '#src/host/host-error.ts';
-import type { StoredFile } from '../manifest.ts';
 
 export const INCOMPLETE = 'incomplete-';
 export const LOCK_FILE = '.lock';
@@ -30,9 +29,4 @@ export async function namesIn(directory: string): Promise<readonly string[]> {
     if (errorCode(error) === 'ENOENT' || errorCode(error) === 'ENOTDIR') return [];
     throw hostError(error, `list ${directory}`);
   });
-}
-
-/** A line in the format of `sha256sum`. */
-export function checksumLine({ name, sha256 }: Omit<StoredFile, 'size'>): string {
-  return `${sha256}  ${name}\n`;
 }

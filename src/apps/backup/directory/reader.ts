@@ -15,24 +15,15 @@ import {
   parseManifest,
   type StoredDisk,
   type StoredFile,
+  sha256Of,
   USE_ANOTHER,
 } from '../manifest.ts';
-import type { Backup, BackupSummary, Transfer } from '../store.ts';
-import { convert, qcow2Problem, sha256Of, sha256OfFile, syncPath } from './images.ts';
+import type { Backup, Transfer } from '../store.ts';
+import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
 import { backupsIn, INCOMPLETE, namesIn } from './layout.ts';
 
 const LARGEST_MANIFEST = 1 << 20;
 const MISMATCH = 'does not match its checksum';
-
-/** Skips the backups whose manifest is missing or invalid. */
-export async function listBackups(directory: string): Promise<readonly BackupSummary[]> {
-  const found: BackupSummary[] = [];
-  for (const source of await backupsIn(directory)) {
-    const manifest = await readManifest(source).catch(() => undefined);
-    if (manifest !== undefined) found.push({ source, manifest });
-  }
-  return found;
-}
 
 /** `source` is a backup, or a guest's directory for its newest complete backup. */
 export async function openDirectoryBackup(source: string): Promise<Backup> {
@@ -114,7 +105,7 @@ async function readManifest(source: string): Promise<Manifest> {
   return manifest;
 }
 
-/** The checksum is computed during the copy, so that both readers share the page cache and a slow source is read once. */
+/** The checksum is computed during the copy, so that both readers can share the page cache. */
 async function copyDisk(
   source: string,
   { name, format, size, sha256, virtualSize }: StoredDisk,
@@ -137,7 +128,8 @@ async function copyDisk(
       damaged(source, name, MISMATCH);
   };
   const copy = async (verified: Promise<void>): Promise<void> => {
-    const args = ['-n', '--target-is-zero', '-f', format, '-O', 'raw', '/proc/self/fd/3'];
+    // Concurrent writes (-W) hide the round trip to the DRBD peer.
+    const args = ['-n', '-W', '--target-is-zero', '-f', format, '-O', 'raw', '/proc/self/fd/3'];
     const options = { ...transfer('copy', 1), args, target, virtualSize, descriptor: handle.fd };
     const { code, reason } = await convert(options);
     if (code === 0)

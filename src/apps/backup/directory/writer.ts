@@ -10,20 +10,17 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 import { HostError } from '#src/host/ports.ts';
 import { fail } from '../../storage/node.ts';
 import {
-  CHECKSUM_FILE,
+  closingFiles,
   FORMAT,
-  formatManifest,
-  MANIFEST_FILE,
   type Manifest,
-  requirePlainName,
   type StateFile,
   type StoredDisk,
+  stateFile,
 } from '../manifest.ts';
 import { runProgram } from '../programs.ts';
 import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
-import { convert, qcow2Problem, sha256Of, sha256OfFile, syncPath } from './images.ts';
-import { backupName, checksumLine, guestDirectory, INCOMPLETE, LOCK_FILE, namesIn } from './layout.ts';
-import { listBackups } from './reader.ts';
+import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
+import { backupName, guestDirectory, INCOMPLETE, LOCK_FILE, namesIn } from './layout.ts';
 import { keepingReserve, requirePrivate, requireReserve, requireTarget, targetFull } from './target.ts';
 
 const BUSY = 75;
@@ -39,7 +36,6 @@ export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupSt
         await requireTarget(directory, fstab);
         return begin(directory, guest);
       }),
-    list: (guest) => listBackups(guestDirectory(directory, guest)),
   };
 }
 
@@ -114,9 +110,8 @@ function createWriter(
 
   async function addDisk(disk: NbdDisk, transfer: Transfer): Promise<void> {
     const { target, virtualSize, socket, exportName } = disk;
-    const name = `${target}.qcow2`;
+    const name = `${encodeURIComponent(target)}.qcow2`;
     const path = join(partial, name);
-    requirePlainName(name);
     // qemu-img would create the file with the mode 0644.
     await write(name, new Uint8Array());
     // The driver is explicit, because the guest's data may itself look like an image.
@@ -150,10 +145,7 @@ function createWriter(
   }
 
   async function publish(manifest: Manifest): Promise<string> {
-    const text = Buffer.from(formatManifest(manifest));
-    const listed = [...manifest.files, ...manifest.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
-    await write(CHECKSUM_FILE, Buffer.from(listed.map(checksumLine).join('')));
-    await write(MANIFEST_FILE, text);
+    for (const [name, data] of closingFiles(manifest)) await write(name, data);
     await syncPath(partial);
     const parent = dirname(partial);
     const taken = await namesIn(parent);
@@ -169,9 +161,9 @@ function createWriter(
   return {
     addFile: (role, name, data) =>
       explaining(directory, undefined, async () => {
-        requirePlainName(name);
+        const file = stateFile(role, name, data);
         await write(name, data);
-        files.push({ role, name, size: data.length, sha256: sha256Of(data) });
+        files.push(file);
       }),
     addDisk: (disk, transfer = {}) => explaining(directory, transfer.signal, () => addDisk(disk, transfer)),
     commit: (description, transfer = {}) =>

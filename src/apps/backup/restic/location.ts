@@ -3,10 +3,9 @@ import { readFileSync } from 'node:fs';
 import { fail } from '#src/apps/storage/node.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { errorMessage } from '#src/host/ports.ts';
+import type { Environment } from '../programs.ts';
 
 export const RESTIC_PREFIX = 'restic:';
-
-export type Environment = Readonly<Record<string, string | undefined>>;
 
 export interface Repository {
   /** For messages and records. */

@@ -1,26 +1,15 @@
 /** Runs restic, and explains its failures. The exit codes of version 0.14 do not distinguish between causes. */
-import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
-import { addAbortListener } from 'node:events';
+import type { StdioOptions } from 'node:child_process';
 import { fail } from '#src/apps/storage/node.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';
-import type { Environment, Repository } from './location.ts';
+import { type Program, startProgram } from '../programs.ts';
+import type { Repository } from './location.ts';
 
-export interface Program {
-  readonly child: ChildProcess;
-  /** Never rejects. The code is null after a signal. */
-  readonly exited: Promise<{ readonly code: number | null; readonly stderr: string }>;
-  /** Resolves when the program has exited. */
-  kill(): Promise<void>;
-}
-
-const LONGEST_STDERR = 64 * 1024;
 /** restic 0.18 retries an unreachable server for 15 minutes. */
 const ANSWER_MS: Millis = 120_000;
-/** The ssh of an SFTP repository can outlive restic, and keeps its standard error open. */
-const LINGER_MS: Millis = 1_000;
 
 const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   [
@@ -46,41 +35,6 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
     'Run restic check --read-data',
   ],
 ];
-
-/** The kernel kills the program if the command is killed. `stdio` must pipe the standard error. */
-export function startProgram(argv: readonly string[], stdio: StdioOptions, env?: Environment): Program {
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', '--', ...argv], { stdio, env });
-  let stderr = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => {
-    stderr += text;
-    // A partial first line could hold the end of a password that is no longer recognizable.
-    if (stderr.length > LONGEST_STDERR) stderr = stderr.slice(-LONGEST_STDERR).replace(/^.*/, '');
-  });
-  const exited: Program['exited'] = new Promise((resolve) => {
-    child.on('error', (error) => resolve({ code: null, stderr: errorMessage(error) }));
-    child.on('close', (code) => resolve({ code, stderr }));
-    child.on('exit', () =>
-      child.on(
-        'close',
-        createClock().after(LINGER_MS, () => child.stderr?.destroy()),
-      ),
-    );
-  });
-  return {
-    child,
-    exited,
-    async kill() {
-      child.kill('SIGKILL');
-      child.stdout?.destroy();
-      await exited;
-    },
-  };
-}
-
-/** Calls `stop` if the signal is aborted before the result is disposed of. */
-export function onAbort(signal: AbortSignal | undefined, stop: () => Promise<void>): Disposable | undefined {
-  return signal && addAbortListener(signal, () => void stop());
-}
 
 export function startRestic(repository: Repository, args: readonly string[], stdio: StdioOptions): Program {
   return startProgram(['restic', ...args], stdio, repository.environment());

@@ -5,17 +5,18 @@ import type { Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { fail } from '#src/apps/storage/node.ts';
 import { errorMessage, HostError } from '#src/host/ports.ts';
-import { sha256Of } from '../directory/images.ts';
 import {
   LARGEST_STATE_FILE,
   MANIFEST_FILE,
   parseManifest,
   type StoredDisk,
+  sha256Of,
   USE_ANOTHER,
 } from '../manifest.ts';
+import { type Environment, onAbort } from '../programs.ts';
 import type { Backup, Transfer } from '../store.ts';
-import { type Environment, type Repository, refuseSecret, repositoryOf } from './location.ts';
-import { checkRestic, onAbort, startRestic } from './process.ts';
+import { type Repository, refuseSecret, repositoryOf } from './location.ts';
+import { checkRestic, startRestic } from './process.ts';
 import { listBackups, type Part, pathOf, type SavedBackup, selectBackup, sourceOf } from './snapshots.ts';
 import { writeSparse } from './sparse.ts';
 import { readTar, type TarReader } from './tar.ts';
@@ -40,7 +41,7 @@ export async function openResticBackup(source: string, environment: Environment)
   );
 }
 
-export async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {
+async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {
   const source = sourceOf(repository, saved);
   const damaged = (cause: string): never => fail(`${source} is damaged: ${cause}. ${USE_ANOTHER}`);
   const contents = await readSmallFiles(

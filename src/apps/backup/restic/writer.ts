@@ -1,26 +1,21 @@
 /** Saves backups in a restic repository, in the layout that snapshots.ts describes. */
 import { createHash } from 'node:crypto';
 import { fail } from '#src/apps/storage/node.ts';
-import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { sha256Of } from '../directory/images.ts';
-import { checksumLine } from '../directory/layout.ts';
 import {
-  CHECKSUM_FILE,
+  closingFiles,
   FORMAT,
-  formatManifest,
-  MANIFEST_FILE,
   type Manifest,
-  requirePlainName,
   type StateFile,
   type StoredDisk,
+  stateFile,
 } from '../manifest.ts';
-import type { BackupStore, BackupSummary, BackupWriter, NbdDisk, Transfer } from '../store.ts';
-import { type Environment, type Repository, repositoryOf } from './location.ts';
-import { onAbort, queryRestic, startProgram } from './process.ts';
-import { readBackup } from './reader.ts';
-import { listBackups, snapshotOptions, sourceOf } from './snapshots.ts';
+import { type Environment, failureText, onAbort, startProgram } from '../programs.ts';
+import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import { type Repository, repositoryOf } from './location.ts';
+import { queryRestic } from './process.ts';
+import { snapshotOptions, sourceOf } from './snapshots.ts';
 import { END_OF_ARCHIVE, tarHeader, tarPadding } from './tar.ts';
 import { startUpload, type Upload } from './upload.ts';
 
@@ -40,15 +35,6 @@ export function openResticStore(name: string, environment: Environment): BackupS
       // This takes a lock, so it fails if the repository is read-only or is being pruned.
       await queryRestic(repository, ['cat', 'config']);
       return createWriter(repository, guest, cluster);
-    },
-    async list(guest) {
-      const summaries: BackupSummary[] = [];
-      for (const saved of (await listBackups(repository)).backups) {
-        if (saved.guest !== guest || saved.index === undefined) continue;
-        const { source, manifest } = await readBackup(repository, saved);
-        summaries.push({ source, manifest });
-      }
-      return summaries;
     },
   };
 }
@@ -82,9 +68,8 @@ function createWriter(repository: Repository, guest: string, cluster: string): B
 
   return {
     async addFile(role, name, data) {
-      requirePlainName(name);
+      files.push(stateFile(role, name, data));
       append(name, data);
-      files.push({ role, name, size: data.length, sha256: sha256Of(data) });
     },
     async addDisk(disk, transfer = {}) {
       const { target, virtualSize: size } = disk;
@@ -98,10 +83,7 @@ function createWriter(repository: Repository, guest: string, cluster: string): B
     },
     async commit(description, transfer = {}) {
       const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks };
-      const text = Buffer.from(formatManifest(manifest));
-      const listed = [...files, ...disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
-      append(CHECKSUM_FILE, Buffer.from(listed.map(checksumLine).join('')));
-      append(MANIFEST_FILE, text);
+      for (const [name, data] of closingFiles(manifest)) append(name, data);
       await uploading(await archive(), transfer, finish);
       upload = await startUpload(repository, snapshotOptions({ cluster, guest, time }, 'index'));
       await uploading(upload, transfer, finish);
@@ -152,10 +134,8 @@ async function uploadDisk(disk: NbdDisk, output: Upload, { onProgress, signal }:
       onProgress?.(remaining);
     }
     const { code, stderr } = await nbdcopy.exited;
-    if (code !== 0 || remaining > 0)
-      fail(
-        `cannot read the disk ${disk.target}: ${oneLine(stderr).trim() || `it ended ${remaining} bytes early`}`,
-      );
+    if (code !== 0) fail(`cannot read the disk ${disk.target}: ${failureText('nbdcopy', code, stderr)}`);
+    if (remaining > 0) fail(`cannot read the disk ${disk.target}: it ended ${remaining} bytes early`);
     return hash.digest('hex');
   } finally {
     await nbdcopy.kill();

@@ -91,15 +91,15 @@ export async function backUpGuests(
     for (const guest of selectGuests(config, names)) results.push(await backUp(guest));
     if (results.length === 0 && !json) print('The cluster has no guests');
     if (results.length > 1 && failed().length > 0 && !json) printError(failures());
-    if (after && !dryRun && failed().length === 0) await runAfterCommand(after, interrupted);
+    if (after && !dryRun) await runAfterCommand(after, results, interrupted);
   } else {
     const guests = selectGuests(config, []).filter((guest) => names.length === 0 || names.includes(guest));
     const { turn, message } = await reporter.scheduled({ ...period, guests }, async (due) => {
       for (const guest of due) results.push(await backUp(guest));
+      if (after) await runAfterCommand(after, results, interrupted);
       if (failed().length > 0) throw new CliError(failures());
       // The name of a removed guest is an error, but must not prevent the backups of the others.
       selectGuests(config, names);
-      if (after) await runAfterCommand(after, interrupted);
     });
     if (turn === 'taken' && !json) print(`No backup is due: ${message}`);
   }

@@ -26,7 +26,7 @@ export function declareBackup(program: Command, end: End): void {
       '--schedule <calendar>',
       'skip the guests that any node has backed up since this systemd calendar event',
     )
-    .option('--after <command>', 'run this shell command once all guests have been backed up')
+    .option('--after <command>', 'run this shell command after the backups, unless all of them failed')
     .option('--dry-run', 'show what would be backed up, and change nothing')
     .action(async (names: readonly string[], options: BackupOptions, command: Command) => {
       if (names.length > 0 === (options.all === true))
