@@ -33,12 +33,14 @@ export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]
 }
 
 export async function takeInventory(cluster: Cluster): Promise<Inventory> {
-  const nodes = await surveyNodes(cluster);
-  const guests = (await settled(nodes.map((node) => readGuests(node, cluster.config)))).flat();
+  const [nodes, lists, devices] = await Promise.all([
+    surveyNodes(cluster),
+    settled(cluster.nodes.map((node) => readGuests(node, cluster.config))),
+    resolveDevices(cluster),
+  ]);
   const local = nodes.find(({ id }) => id === cluster.local.id) ?? fail('this node is not a member');
-  const survey = { ...cluster, nodes, local, guests };
+  const survey = { ...cluster, nodes, local, guests: lists.flat() };
   const all = [clvmStorage(survey), await gfs2Storage(survey), await drbdStorage(survey)];
-  const devices = await resolveDevices(cluster);
   return {
     ...survey,
     devices,

@@ -93,10 +93,12 @@ export async function waitFor(
   obstacle: () => Promise<string | undefined>,
   isBusy?: () => Promise<boolean>,
 ): Promise<void> {
-  let end = clock.now() + timeout;
+  const began = clock.now();
+  let end = began + timeout;
   for (let found = await obstacle(); found !== undefined; found = await obstacle()) {
     if (await isBusy?.()) end = clock.now() + timeout;
     if (clock.now() >= end) fail(found);
-    await pause(clock, 1_000);
+    // Most waits end within a second.
+    await pause(clock, clock.now() - began < 1_000 ? 200 : 1_000);
   }
 }

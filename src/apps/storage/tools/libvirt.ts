@@ -26,20 +26,25 @@ interface GuestDisk {
   readonly paths: readonly string[];
 }
 
+/** libvirt has five workers when it is idle, and picketd's requests must not wait. */
+const CONCURRENT = 4;
+
 export async function readGuests(node: Node, config: ClusterConfig): Promise<readonly Guest[]> {
   const list = async (...options: readonly string[]): Promise<readonly string[]> =>
     guestNames((await node.runIfInstalled(['virsh', 'list', '--name', ...options])) ?? '');
   const names = await list('--all');
   const running = names.length === 0 ? [] : await list();
   const guests: Guest[] = [];
-  for (const name of names) {
+  async function read(name: string): Promise<Guest> {
     const isRunning = running.includes(name);
     const xml = await node.run(['virsh', 'dumpxml', '--inactive', '--domain', name]);
     const live = isRunning
       ? await disksOf(node, await node.run(['virsh', 'dumpxml', '--domain', name]), true)
       : [];
-    guests.push({ name, node, isRunning, xml, disks: [...live, ...(await disksOf(node, xml, false))] });
+    return { name, node, isRunning, xml, disks: [...live, ...(await disksOf(node, xml, false))] };
   }
+  for (let index = 0; index < names.length; index += CONCURRENT)
+    guests.push(...(await Promise.all(names.slice(index, index + CONCURRENT).map(read))));
   // libvirt does not list a stopped guest that is defined by a file.
   for (const [name, { resource }] of guestsOf(config)) {
     const { xmlfile, path } = resource.attributes;
