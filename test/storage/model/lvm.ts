@@ -151,6 +151,8 @@ export const LVM_CHANGES: Programs = {
   },
   'lvm lvchange'({ world, host, last, value, values }) {
     const volume = volumeAt(world, host, last);
+    if (value('--activate') === '' && volume.activeOn.some((name) => name !== host.name))
+      refuse('LV locked by other host');
     volume.tags = [...new Set([...volume.tags, ...values('--addtag')])]
       .filter((tag) => !values('--deltag').includes(tag))
       .sort();

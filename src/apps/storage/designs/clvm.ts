@@ -50,11 +50,12 @@ export function clvmStorage(survey: Survey): Storage {
   };
 }
 
-function handleOf(node: Node, { depend }: SharedGroup, id: string): DiskHandle {
+function handleOf({ nodes, local }: Survey, { depend }: SharedGroup, id: string): DiskHandle {
   return {
     path: `/dev/${id}`,
     service: { volumes: [id], attributes: { depend } },
-    setTag: (tag, isSet) => tagVolume(node, id, tag, isSet),
+    // Only the node that holds the volume's lock can change it.
+    setTag: async (tag, isSet) => tagVolume((await activeNow(nodes, id))[0] ?? local, id, tag, isSet),
   };
 }
 
@@ -62,7 +63,8 @@ function deactivation(nodes: readonly Node[], id: string): ReturnType<typeof onE
   return onEach(nodes, `Deactivate ${id}`, (node) => node.run(['lvm', 'lvchange', '--activate', 'n', id]));
 }
 
-function poolOf({ local, clock }: Survey, group: SharedGroup): Pool {
+function poolOf(survey: Survey, group: SharedGroup): Pool {
+  const { local, clock } = survey;
   return {
     name: group.name,
     design: 'clvm',
@@ -80,7 +82,7 @@ function poolOf({ local, clock }: Survey, group: SharedGroup): Pool {
         ...(fill?.(`/dev/${id}`) ?? []),
         ...deactivation([local], id),
       ];
-      return { ...handleOf(local, group, id), steps };
+      return { ...handleOf(survey, group, id), steps };
     },
   };
 }
@@ -115,10 +117,8 @@ function diskOf(survey: Survey, group: SharedGroup, volume: Volume): Disk {
   const volumeOn = (node: Node): Volume | undefined =>
     nodes.find((one) => one.id === node.id)?.volumes.find((one) => one.id === id);
   const active = nodes.filter((node) => volumeOn(node)?.isActive);
-  // Only the node that holds the volume's lock can change it.
-  const holder = active[0] ?? local;
   return {
-    ...handleOf(holder, group, id),
+    ...handleOf(survey, group, id),
     name,
     design: 'clvm',
     pool: group.name,
