@@ -51,10 +51,13 @@ test('a line of progress arrives while the program is still running', async () =
 test('the progress of qemu-img is reported', async () => {
   const [source, target] = [`${directory}/image`, `${directory}/converted`];
   writeFileSync(source, Buffer.alloc(8 << 20, 'data'));
+  writeFileSync(target, Buffer.alloc(8 << 20));
   let now = 0;
   const clock = { now: () => (now += 10_000) } as Clock;
   const lines: string[] = [];
-  await convertImage(clock, node, { source, target, options: [], size: 8 << 20 }, (line) => lines.push(line));
+  await convertImage(clock, node, { source, target, format: 'raw', size: 8 << 20 }, (line) =>
+    lines.push(line),
+  );
   expect(lines).toContainEqual(expect.stringMatching(/^50 % of 8 MiB, .* remaining$/));
   expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
 });

@@ -1,7 +1,7 @@
 /** The disks of `picket guest import`, with the real qemu-img. */
-import { readFile } from 'node:fs/promises';
-import { beforeAll, beforeEach, expect, test } from 'vitest';
-import { inspectOriginal } from '#src/apps/storage/copies/import-disks.ts';
+import { open, readFile } from 'node:fs/promises';
+import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { inspectOriginal, writeMarks } from '#src/apps/storage/copies/import-disks.ts';
 import type { Inventory } from '#src/apps/storage/inventory.ts';
 import { runAll, type Step } from '#src/apps/storage/plan.ts';
 import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
@@ -51,6 +51,24 @@ test.for([12_288, 3 << 20])('the comparison detects a difference at byte %i', as
   await runAll(steps.slice(0, 1));
   await shell(`qemu-io -f raw -c 'write -P 1 ${offset} 512' target`);
   await expect(runAll(steps.slice(1))).rejects.toThrow(`at byte ${offset}`);
+});
+
+test.for([
+  ['a file', 'printf x | dd of=target conv=notrunc status=none'],
+  ['a block device', 'printf x >$device'],
+  ['a block device', 'blkdiscard --force --length 4096 $device'],
+] as const)('a write to %s is detected, and a read is not: %s', async ([kind, write]) => {
+  const device = (await shell('touch -d yesterday target; losetup --find --show target')).trim();
+  onTestFinished(async () => void (await shell(`losetup --detach ${device}`)));
+  const path = kind === 'a file' ? `${directory}/target` : device;
+  const marks = (): Promise<string> => writeMarks(realNode('n1'), [{ chain: [`${directory}/base`, path] }]);
+  const before = await marks();
+  await shell(`cksum ${path}`);
+  expect(await marks()).toBe(before);
+  // The data stays in the page cache for as long as the device is open.
+  await using _holder = await open(device);
+  await shell(`device=${device}; ${write}`);
+  expect(await marks()).not.toBe(before);
 });
 
 test('a definition that overrides the backing file is refused, and so is a broken chain', async () => {

@@ -105,11 +105,10 @@ export async function imageCopy(
       `${image} holds a disk of ${sizeText(needed)}, which exceeds ${sizeText(size)}. Specify at least --disk ${Math.ceil(needed / MIB)}M`,
     );
   if (imageCheck && format !== 'raw') await requireComplete(file, format, needed);
-  const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
   return (target) => [
     {
       text: `Copy ${image} to ${target}`,
-      run: (report) => convertImage(clock, local, { source: image, target, options, size: needed }, report),
+      run: (report) => convertImage(clock, local, { source: image, target, format, size: needed }, report),
     },
   ];
 }

@@ -51,7 +51,10 @@ export const SYSTEM_QUERIES: Programs = {
   ping: ({ world, value }) =>
     Number(value('-s')) <= (world.longestPing ?? Infinity) || refuse('100% packet loss'),
   cksum: (call) => `${crc32(fileAt(call, call.last).content)} 0 ${call.last}\n`,
-  stat: (call) => call.operands.map((path) => crc32(fileAt(call, path).content)).join('\n'),
+  stat: (call) =>
+    call.operands
+      .map((path) => (path.startsWith('/dev/') ? 'fd 0 1' : `0 0 1 ${crc32(fileAt(call, path).content)}`))
+      .join('\n'),
   dmesg: ({ host }) => host.kernelLog.join('\n'),
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
   realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,

@@ -44,7 +44,7 @@ export function parseDefinition(data: Uint8Array, origin: string): XmlNode {
     invalid('each <disk> requires its own <target dev="...">');
   const domain = rewritten(root, ['devices', 'disk'], (disk) => ({
     ...disk,
-    attributes: { type: 'file', ...disk.attributes },
+    attributes: { ...disk.attributes, type: disk.attributes['type'] ?? 'file' },
   }));
   if (find(root, 'uuid').length === 0) return domain;
   const digits = textAt(root, 'uuid').toLowerCase().replaceAll(/[\s-]/g, '');

@@ -20,7 +20,7 @@ import {
   savedDefinition,
   withdrawGuest,
 } from './guest-copy.ts';
-import { inspectOriginal, isCopied, modificationTimes, type OriginalDisk } from './import-disks.ts';
+import { inspectOriginal, isCopied, type OriginalDisk, requireIdle, writeMarks } from './import-disks.ts';
 import { type Layout, layoutOf } from './layout.ts';
 
 export type ImportRequest = GuestSettings & Placement;
@@ -62,7 +62,7 @@ export async function planGuestImport(
   const stranger = defined.find(({ xml }) => parseDomain(xml)?.uuid !== uuid);
   if (stranger !== undefined)
     fail(
-      `another guest on ${stranger.node.name} is also named ${name}. Rename it there with: virsh domrename`,
+      `another guest on ${stranger.node.name} is also named ${name}. Rename it there with virsh domrename${file === undefined ? '' : `, or import that guest with: picket guest import ${name}`}`,
     );
   if (!drives.some(isCopied))
     fail(
@@ -76,7 +76,7 @@ export async function planGuestImport(
   if (service !== undefined && !isDefined) fail(`${name} is already in cluster.xml (${service})`);
   const stale = discardCopies(inventory, isDefined ? [] : layout.disks);
   const firmware = await readFirmwareFiles(local, domain);
-  const times = await modificationTimes(local, disks);
+  const marks = await writeMarks(local, disks);
 
   const hold: Step = {
     text: `Save the definition as ${saved}, and undefine ${name} so that it stays stopped`,
@@ -95,11 +95,12 @@ export async function planGuestImport(
     text: 'Verify that the originals have not changed',
     commits: true,
     async run() {
-      const { guests } = await takeInventory(cluster);
-      if (guests.some((guest) => guest.name === name))
+      const current = await takeInventory(cluster);
+      if (current.guests.some((guest) => guest.name === name))
         fail(`${name} was defined again during the copy, so the copies may be outdated. Leave it stopped`);
-      if ((await modificationTimes(local, disks)) !== times)
-        fail(`an image of ${name} was written during the copy. Stop the program that uses it`);
+      for (const disk of disks) requireIdle(current, disk);
+      if ((await writeMarks(local, disks)) !== marks)
+        fail(`a disk of ${name} was written during the copy. Stop the program that uses it`);
     },
   };
   const paths = disks.map(({ chain }) => chain[0]).join(', ');

@@ -5,7 +5,7 @@ import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
 import { compareImage, convertImage } from '../images/convert.ts';
 import type { Inventory } from '../inventory.ts';
-import { fail, fileSystemAt, type Node, namesOf } from '../node.ts';
+import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '../node.ts';
 import { pathOf } from '../tools/libvirt.ts';
 import { groupOn } from '../tools/lvm.ts';
 import type { SourceDisk } from './layout.ts';
@@ -72,10 +72,9 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
         `disk ${target}: the definition has the backing file ${path || 'none'}, but the header of ${chain[index - 1]} has ${chain[index] ?? 'none'}, or another format. Correct the header with qemu-img rebase -u, or remove <backingStore>`,
       );
   }
-  requireIdle(inventory, target, chain);
+  requireIdle(inventory, { target, chain });
   await requireUnshared(inventory, target, chain[0] ?? source);
   const backing = chain.length > 1 ? `, merged with ${chain.slice(1).join(', ')},` : '';
-  const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
   return {
     target,
     size,
@@ -83,17 +82,11 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
     fill: (path) => [
       {
         text: `Copy ${source}${backing} to ${path}`,
-        run: (report) => convertImage(clock, local, { source, target: path, options, size }, report),
+        run: (report) => convertImage(clock, local, { source, target: path, format, size }, report),
       },
       {
         text: `Compare ${path} with ${source}`,
-        run: (report) =>
-          compareImage(
-            clock,
-            local,
-            { source, target: path, options: ['-f', format, '-F', 'raw'], size },
-            report,
-          ),
+        run: (report) => compareImage(clock, local, { source, target: path, format, size }, report),
       },
     ],
   };
@@ -113,7 +106,10 @@ async function resolved(node: Node, paths: readonly string[]): Promise<readonly 
 }
 
 /** QEMU's locks do not protect a raw image from readers, or any image from other nodes. */
-function requireIdle({ guests, local }: Inventory, target: string, chain: readonly string[]): void {
+export function requireIdle(
+  { guests, local }: Inventory,
+  { target, chain }: Pick<OriginalDisk, 'target' | 'chain'>,
+): void {
   const writer = guests.find(({ disks }) =>
     disks.some(({ isAttached, image }) => isAttached && chain.includes(image)),
   );
@@ -145,8 +141,18 @@ async function requireUnshared(
     );
 }
 
-/** Returns a text that changes with every write to one of the image files. A block device has no such time. */
-export async function modificationTimes(node: Node, disks: readonly OriginalDisk[]): Promise<string> {
-  const files = disks.flatMap(({ chain }) => chain).filter((path) => !path.startsWith('/dev/'));
-  return files.length === 0 ? '' : node.run(['stat', '--format=%s %y', '--', ...files]);
+/** Returns a text that changes with every write to an original from this node, and with every write to a file. */
+export async function writeMarks(node: Node, disks: readonly Pick<OriginalDisk, 'chain'>[]): Promise<string> {
+  const paths = disks.flatMap(({ chain }) => chain);
+  // This flushes cached writes, and refreshes the attributes on NFS. It fails on some read-only file systems.
+  await node.attempt(['sync', '--', ...paths], UNLIMITED);
+  const marks: string[] = [];
+  for (const line of (await node.run(['stat', '--format=%t %T %i %s %y', '--', ...paths])).split('\n')) {
+    const [major = '', minor = '', inode] = line.split(' ');
+    const device = [major, minor].map((hex) => Number.parseInt(hex, 16)).join(':');
+    const counters = (await node.text(`/sys/dev/block/${device}/stat`))?.trim().split(/\s+/);
+    // These are the sectors written and discarded. A device that is activated again has a new inode, and counts from 0.
+    marks.push(counters === undefined ? line : [inode, counters[6], counters[13]].join(' '));
+  }
+  return marks.join('\n');
 }

@@ -8,18 +8,20 @@ import { progressMeter } from '../progress.ts';
 export interface Conversion {
   readonly source: string;
   readonly target: string;
-  /** The options of qemu-img, such as the formats. */
-  readonly options: readonly string[];
+  /** The format of the source. The target is raw. */
+  readonly format: string;
   /** The size of the disk in the source, in bytes. */
   readonly size: number;
 }
 
+/** The target must contain only zeros. */
 export async function convertImage(
   clock: Clock,
   node: Node,
-  { source, target, options, size }: Conversion,
+  { source, target, format, size }: Conversion,
   report: Report,
 ): Promise<void> {
+  const options = ['-n', '--target-is-zero', '-t', 'none', '-f', format, '-O', 'raw'];
   await node.run(
     ['qemu-img', 'convert', '-p', ...options, source, target],
     withProgress(clock, report, size),
@@ -30,10 +32,10 @@ export async function convertImage(
 export async function compareImage(
   clock: Clock,
   node: Node,
-  { source, target, options, size }: Conversion,
+  { source, target, format, size }: Conversion,
   report: Report,
 ): Promise<void> {
-  const argv = ['qemu-img', 'compare', '-p', ...options, source, target];
+  const argv = ['qemu-img', 'compare', '-p', '-f', format, '-F', 'raw', source, target];
   const { code, stdout, stderr } = await node.attempt(argv, withProgress(clock, report, size));
   if (code === 0) return;
   const offset = /mismatch at offset (\d+)/.exec(stdout)?.[1];
