@@ -17,12 +17,7 @@ export function addDisk(
   { elements, depend }: DiskStorage,
 ): EditedText | { readonly problem: string } {
   return editCluster(text, (body, places) => {
-    const vm = places.find((place) => {
-      if (place.name !== 'vm' || place.path[2] === 'resources') return false;
-      const { name, ref } = attributesOf(body, place);
-      return (ref ?? name) === guest;
-    });
-    const service = places.findLast(({ path, start }) => path.length === 3 && start <= (vm?.start ?? -1));
+    const { vm, service } = guestPlaces(body, places, guest) ?? {};
     if (vm === undefined || service === undefined) return { problem: `it has no <vm> element for ${guest}` };
     return [
       ...(depend === undefined ? [] : [dependency(body, service, depend)]),
@@ -32,7 +27,25 @@ export function addDisk(
   });
 }
 
-function attributesOf(text: string, { start, inside }: ElementPlace): Readonly<Record<string, string>> {
+/** Finds the element of a guest, and that of its service. They are the same for a standalone `<vm>`. */
+export function guestPlaces(
+  text: string,
+  places: readonly ElementPlace[],
+  guest: string,
+): { readonly vm: ElementPlace; readonly service: ElementPlace } | undefined {
+  const vm = places.find((place) => {
+    if (place.name !== 'vm' || place.path[2] === 'resources') return false;
+    const { name, ref } = attributesOf(text, place);
+    return (ref ?? name) === guest;
+  });
+  const service = places.findLast(({ path, start }) => path.length === 3 && start <= (vm?.start ?? -1));
+  return vm && service && { vm, service };
+}
+
+export function attributesOf(
+  text: string,
+  { start, inside }: ElementPlace,
+): Readonly<Record<string, string>> {
   return readTree(text.slice(start, inside).replace(/\/?>$/, '/>'))?.attributes ?? {};
 }
 

@@ -1,6 +1,7 @@
 /** `picket guest restore` as a rollback, a clone and a recovery. crashes.test.ts interrupts it. */
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestUuid } from '#test/lab/guest/guest.ts';
@@ -98,8 +99,66 @@ describe('a rollback', () => {
     const normalized = (text: string): string =>
       text.replace(/config_version="\d+"/, '').replaceAll('web-r2', 'web');
     expect(normalized(world.clusterXml)).toBe(normalized(before));
-    expect(warnings).toContainEqual(expect.stringMatching(/depend on service:web.*service:db/));
+    expect(warnings).toContainEqual(expect.stringMatching(/service:db may stop/));
     for (const { definitions } of world.hosts) expect(definitions.get('web')).toContain("passwd='secret'");
+  });
+
+  test('keeps the other resources of the service, and a disk that they may need', async () => {
+    const world = await populatedWorld();
+    const others = '<ip address="192.0.2.9"/><drbd name="spare" resource="spare"/>';
+    const vm = '<vm name="web"><!-- a note --></vm>';
+    world.clusterXml = world.clusterXml.replace(
+      /<drbd name="web".*?<vm name="web"\/>/s,
+      `<drbd name="web" resource="web">${vm}${others}</drbd>`,
+    );
+    await succeed(world, guestRestore());
+    expect(world.clusterXml).toMatch(`<drbd name="web-r2" resource="web-r2"/>\n      ${vm}${others}\n`);
+    expect(guestsOf(configOf(world.clusterXml)).get('web')?.drbd).toEqual(['web-r2', 'spare']);
+  });
+
+  test('of a standalone guest keeps its dependent services waiting during an interruption', async () => {
+    const world = await populatedWorld('gfs2');
+    world.clusterXml = world.clusterXml.replace(/(<vm name="db" depend="[^"]*)/, '$1,vm:web');
+    const before = world.clusterXml;
+    await run(world, guestRestore(), { crashAfter: await changesBefore(world, /virsh define/) });
+    expect(configOf(world.clusterXml).services.find(({ id }) => id === 'vm:db')?.depend).toContain(
+      'service:restoring-web',
+    );
+    await succeed(world, guestRestore());
+    expect(world.clusterXml.replace(/.*/, '')).toBe(before.replace(/.*/, ''));
+  });
+
+  test('on a shared volume finishes if the guest starts on the peer, which has the new definition', async () => {
+    const world = await populatedWorld('clvm');
+    const move = async () => Object.assign(copiesOf(world, 'web-r2')[0] ?? {}, { activeOn: ['node2'] });
+    const command: Planner = async (cluster) => {
+      const plan = await guestRestore()(cluster);
+      return { ...plan, steps: plan.steps.toSpliced(-1, 0, { text: 'Move', run: move }) };
+    };
+    expect((await succeed(world, command)).changes).toContainEqual(
+      expect.stringMatching(/^node2: virsh define/),
+    );
+  });
+
+  test('does not resume the guest from its saved memory', async () => {
+    const world = await populatedWorld();
+    world.clusterXml = world.clusterXml.replace('<vm name="web"', '<vm name="web" snapshot="/saved"');
+    const [{ files, running }] = world.hosts;
+    putFile(files, '/saved/web', 'memory');
+    await succeed(world, guestRestore());
+    expect([running.has('web'), files.has('/saved/web')]).toEqual([true, false]);
+  });
+
+  test('that is continued with another backup keeps the console password', async () => {
+    const world = await populatedWorld();
+    world.hosts[1].definitions.set(
+      'web',
+      definitionOf(world).replace('</devices>', "<graphics type='vnc' passwd='secret'/>$&"),
+    );
+    await run(world, guestRestore(), { crashAfter: await changesBefore(world, /virsh define/) });
+    const { message } = await succeed(world, guestRestore({}, { ...TWO, devices: "<graphics type='vnc'/>" }));
+    expect(message).toContain('kept: web.');
+    expect(definitionOf(world)).toContain("passwd='secret'");
   });
 
   test('to the same backup can be done again', async () => {
@@ -210,6 +269,11 @@ describe('a recovery', () => {
     await succeed(world, guestRestore({ attributes: { [name]: '' } }, { service }));
   });
 
+  test('accepts dependencies that are separated by commas', async () => {
+    const service = { attributes: { depend: 'service:db,service:web' } };
+    await succeed(await populatedWorld(), guestRestore({}, { guest: 'app', service }));
+  });
+
   test('leaves out a missing CD, a definition file, and every disk that is not in the backup', async () => {
     const world = await newCluster();
     putFile(world.hosts[0].files, '/srv/tools.iso', 'CD');
@@ -296,7 +360,15 @@ test.each<[string, RestoreRequest, Contents, ((world: World) => void)?]>([
   ['the guest db has the same UUID as gone', {}, { guest: 'gone' }, setUuid('db', guestUuid('gone'))],
   ['is not in cluster.xml', {}, { guest: 'old' }, (world) => withOriginal(world)],
   ['keeps its settings', { attributes: { priority: '1' } }, {}],
-  ['more than one guest', {}, {}, editConfig('<vm name="web"/>', '<vm name="web"/><vm name="second"/>')],
+  [
+    'Remove its snapshot',
+    {},
+    {},
+    editConfig(
+      '<vm name="web"/>',
+      '<fs name="m" device="/dev/sdc" mountpoint="/m"/><vm name="web" snapshot="/m"/>',
+    ),
+  ],
   ['lacks the disk vda', {}, { edit: (text) => text.replace("'vda'", "'vdz'") }],
   ['must have the name web', {}, { edit: (text) => text.replace('>web<', '>db<') }],
   ['is not a libvirt definition: line 1', {}, { edit: (text) => text.slice(0, 50) }],

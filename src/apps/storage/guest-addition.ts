@@ -1,6 +1,7 @@
 /** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
+import { splitWords } from '#src/config/attribute-values.ts';
 import { withoutAbsent } from './absent-nodes.ts';
 import type { GuestDisks } from './guest-disks.ts';
 import { type Cluster, fail, type Node } from './node.ts';
@@ -35,7 +36,7 @@ export function planAddition(
 ): Addition {
   const { client, who } = cluster;
   const { depend: storage, ...resources } = disks.service;
-  const depend = [...new Set([...storage, ...(given?.['depend']?.match(/\S+/g) ?? [])])];
+  const depend = [...new Set([...storage, ...splitWords(given?.['depend'])])];
   const attributes = { ...given, ...(depend.length > 0 && { depend: depend.join(' ') }) };
   const addition = {
     name,

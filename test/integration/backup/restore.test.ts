@@ -1,6 +1,7 @@
 /** `picket guest import`, `backup` and `restore` with real libvirt, swtpm, SSH and daemons. The tests share a cluster. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { assembleGuest, domainXml, guestDisk, guestUuid, readConsole } from '#test/lab/guest/guest.ts';
 import { addDisk, installLibvirt } from '#test/lab/libvirt.ts';
@@ -19,7 +20,8 @@ const SETTINGS = '--set migrate_transport=tcp shutdown_timeout=1s';
 let hosts: SystemdHosts;
 
 const shell = (lines: string, node = 'n1'): Promise<string> => hosts.shell(node, lines, { timeout: 120_000 });
-const picket = (command: string): Promise<string> => shell(`${PICKET_WITH_POOL} ${command} 2>&1`);
+const picket = (command: string): Promise<string> =>
+  shell(`RESTIC_PASSWORD=${PASSWORD} ${PICKET_WITH_POOL} ${command} 2>&1`);
 const shared = (name: string): string => `${hosts.lab.shared}/${name}`;
 const lines = async () => readConsole(await readFile(shared('console'), 'utf8').catch(() => ''));
 
@@ -31,8 +33,22 @@ async function nextTick(): Promise<number> {
   );
 }
 
+const ownerOf = async (service: string): Promise<string> =>
+  (await hosts.status('n1')).services.find(({ id }) => id === service)?.owner ?? '';
+
+async function editConfig(script: string, version: number, started: readonly string[]): Promise<void> {
+  await shell(`sed '${script}; s/config_version="[0-9]*"/config_version="${version}"/' /etc/picket/cluster.xml >/run/new.xml
+    picket config push /run/new.xml`);
+  await allStarted(started);
+}
+
+const allStarted = (ids: readonly string[]) =>
+  hosts.statusWhen('n1', `${ids} started`, ({ services }) =>
+    ids.every((id) => services.some((one) => one.id === id && one.state === 'started')),
+  );
+
 beforeAll(async () => {
-  installPackages(['ovmf', 'qemu-utils', 'swtpm', 'swtpm-tools']);
+  installPackages(['libnbd-bin', 'ovmf', 'qemu-utils', 'restic', 'swtpm', 'swtpm-tools']);
   hosts = await createSystemdHosts(async (lab) => {
     await installLibvirt(lab);
     for (const node of lab.nodes)
@@ -63,7 +79,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(() => hosts?.lab.destroy());
 
-test('an imported guest with two disks is rolled back, although another service depends on it', async () => {
+test('an imported guest with two disks is rolled back while it runs on the peer', async () => {
   await writeFile(shared('base'), guestDisk(await readFile(await assembleGuest(hosts.lab.directory)), {}));
   const second = `<disk type='file'><source file='${IMAGES}/data'/><target dev='vdb' bus='virtio'/></disk>`;
   const definition = domainXml('db', { disk: `${IMAGES}/top`, console: shared('console'), isFile: true }, {})
@@ -79,17 +95,15 @@ test('an imported guest with two disks is rolled back, although another service 
   expect(imported).toBeGreaterThan(original);
   expect(await shell(`cksum ${IMAGES}/{top,data}`)).toBe(sums);
 
-  const services = '<service name="db">&</service><service name="app" depend="service:db"/>';
-  await shell(`picket disable db; cp /etc/picket/cluster.xml /run/new.xml
-    sed -i 's|<vm name="db".*/>|${services}|; s/config_version="[0-9]*"/config_version="50"/' /run/new.xml
-    picket config push /run/new.xml`);
-  await hosts.statusWhen('n1', 'the services', ({ services: all }) =>
-    ['service:db', 'service:app'].every((id) => all.some((one) => one.id === id && one.state === 'started')),
-  );
+  await shell('picket disable db');
+  await editConfig('s|<vm name="db".*/>|<service name="db">&</service>|', 50, ['service:db']);
   await picket(`guest backup db --to ${shared('backups')}`);
   const backedUp = await nextTick();
+  if ((await ownerOf('service:db')) === 'n1') await shell('picket relocate service:db n2');
   await nextTick();
-  expect(await picket(`guest restore ${shared('backups/db')} --yes`)).toContain('kept: db and db-disk2');
+  expect(await picket(`guest restore ${shared('backups/db')} --yes`)).toMatch(
+    /running on n2.*kept: db and db-disk2/s,
+  );
   await nextTick();
   const boot = (await lines()).findLast(({ word }) => word === 'UP')?.count;
   expect(boot).toBeGreaterThanOrEqual(imported);
@@ -101,7 +115,7 @@ test('an imported guest with two disks is rolled back, although another service 
   await shell('picket disable service:db');
 });
 
-test('the restored UEFI variables and TPM state replace those that the cluster has stored, and a clone gets its own', async () => {
+test('the restored UEFI variables and TPM state replace those that the cluster has stored, and a clone from restic gets its own', async () => {
   const firmware = `<loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE.fd</loader><nvram template='/usr/share/OVMF/OVMF_VARS.fd'>${NVRAM}</nvram>`;
   const definition = domainXml('win', { disk: `${IMAGES}/win`, console: '', isFile: true }, { memory: 64 })
     .replace('<memory', '<genid/><memory')
@@ -116,26 +130,30 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
     `printf ${text} | dd of=${NVRAM} bs=1 seek=50000 conv=notrunc status=none; printf ${text} >${TPM}/marker`;
   const marks = (node: string, nvram = NVRAM, tpm = TPM): Promise<string> =>
     shell(`dd if=${nvram} bs=1 skip=50000 count=3 status=none; cat ${tpm}/marker`, node);
-  const ownerOf = async (name: string): Promise<string> =>
-    (await hosts.status('n1')).services.find(({ id }) => id === `vm:${name}`)?.owner ?? '';
   await shell(
     `truncate -s 1M ${IMAGES}/win; virsh define ${shared('win.xml')}; virsh start win; virsh destroy win; ${mark('old')}`,
   );
   await picket(`guest import win --yes ${SETTINGS}`);
   await picket(`guest backup win --to ${shared('backups')}`);
-  await shell(mark('new'), await ownerOf('win'));
+  await shell(mark('new'), await ownerOf('vm:win'));
   await shell('picket relocate win');
-  expect(await marks(await ownerOf('win'))).toBe('newnew');
+  expect(await marks(await ownerOf('vm:win'))).toBe('newnew');
 
+  await editConfig('s|</rm>|<service name="app" depend="vm:win" depend_mode="soft"/>&|', 100, [
+    'service:app',
+  ]);
   await picket(`guest restore ${shared('backups/win')} --yes`);
-  expect(await marks(await ownerOf('win'))).toBe('oldold');
+  await allStarted(['service:app']);
+  expect(await marks(await ownerOf('vm:win'))).toBe('oldold');
   await shell('picket relocate win');
-  expect(await marks(await ownerOf('win'))).toBe('oldold');
+  expect(await marks(await ownerOf('vm:win'))).toBe('oldold');
   for (const node of hosts.lab.nodes)
     expect(await shell('virsh dumpxml --security-info win', node)).toContain("passwd='secret'");
 
-  await picket(`guest restore ${shared('backups/win')} --as copy --yes`);
-  const node = await ownerOf('copy');
+  const repository = `restic:${createRepository(shared('repository'))}`;
+  await picket(`guest backup win --to ${repository}`);
+  await picket(`guest restore '${repository}#win' --as copy --yes`);
+  const node = await ownerOf('vm:copy');
   const uuid = await shell('virsh domuuid copy', node);
   expect(uuid).not.toBe(guestUuid('win'));
   expect(await marks(node, NVRAM.replace('win', 'copy'), TPM.replace(guestUuid('win'), uuid))).toBe('oldold');

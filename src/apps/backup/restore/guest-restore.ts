@@ -18,7 +18,7 @@ import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Backup } from '../store.ts';
 import { hostAccessOf, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
-import { findPresent, planRollback } from './rollback.ts';
+import { findPresent, planRollback, replacedDefinition } from './rollback.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
 export interface RestoreRequest extends GuestSettings, Placement {
@@ -61,8 +61,11 @@ export async function planGuestRestore(
   const defined = inventory.guests.filter((guest) => guest.name === name).map(({ xml }) => xml);
   if (!isDefined) requireReplaceable(renamed, [...defined, present?.stored], present !== undefined, isClone);
   const isFinishing = isDefined && present?.isHeld === false;
-  const saved = present === undefined ? undefined : await inventory.local.text(savedDefinition(archive));
-  const previous = (isFinishing || present?.isHeld ? saved : (present?.stored ?? defined[0])) ?? '';
+  const archived = isFinishing ? savedDefinition(archive) : replacedDefinition(name);
+  const previous =
+    (isFinishing || present?.isHeld
+      ? await inventory.local.text(archived)
+      : present && (present.stored ?? defined[0])) ?? '';
   if (
     present !== undefined &&
     !isFinishing &&
@@ -103,7 +106,7 @@ export async function planGuestRestore(
   const rollback =
     present === undefined || isFinishing
       ? undefined
-      : planRollback(inventory, present, archive, { force, remedy: REMEDY });
+      : planRollback(inventory, present, archive, { force, remedy: REMEDY, kept });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
   const plan = await planGuestCopy(inventory, {
     verb: 'restore',

@@ -1,10 +1,14 @@
 /**
  * Takes a guest out of cluster.xml for a rollback, and puts it back. Its element becomes a comment, so its settings
- * survive an interruption, and its `<service>` remains for the services that depend on it.
+ * survive an interruption. Its `<service>` remains, for the status and for the services that depend on it. A standalone
+ * `<vm>` gets an empty service as a placeholder.
  */
-import type { ServiceConfig } from '#src/config/model.ts';
-import { type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
-import { descendants, find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { attributesOf, guestPlaces } from '#src/config/add-disk.ts';
+import { escaped } from '#src/config/add-guest.ts';
+import { splitWords } from '#src/config/attribute-values.ts';
+import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import { type Edit, type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
+import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
 
 type Result = EditedText | { readonly problem: string };
 
@@ -15,61 +19,88 @@ const HELD = new RegExp(`<!-- ${LABEL} (.*?) -->`, 'gs');
 /** A comment cannot contain two hyphens in a row. */
 const HYPHENS = '-&#45;';
 
-export const DISK_RESOURCES: readonly string[] = ['drbd', 'clvm', 'lvm'];
+const placeholderOf = (guest: string): string => `restoring-${guest}`.slice(0, 64);
 
-function isGuest(vm: XmlNode | undefined, guest: string): boolean {
-  return vm?.name === 'vm' && (vm.attributes['ref'] ?? vm.attributes['name']) === guest;
+function nameAt(text: string, place: ElementPlace): string | undefined {
+  const { ref, name } = attributesOf(text, place);
+  return ref ?? name;
 }
 
 /** Returns undefined unless the guest is held. */
 export function heldService(text: string, guest: string): GuestService | undefined {
   const released = releaseGuest(text, guest);
   if ('problem' in released) return undefined;
-  const [rm] = find(readTree(released.text.replace(/^\uFEFF/, '')), 'rm');
-  const service =
-    find(rm, 'vm').find((vm) => isGuest(vm, guest)) ??
-    find(rm, 'service').find((one) => descendants(one, 'vm').some((vm) => isGuest(vm, guest)));
+  const body = released.text.replace(/^\uFEFF/, '');
+  const { service } = guestPlaces(body, elementPlaces(body), guest) ?? {};
   if (service === undefined) return undefined;
-  const { name, ref, domain, depend = '' } = service.attributes;
+  const { domain, depend } = attributesOf(body, service);
   const kind = service.name === 'vm' ? 'vm' : 'service';
   return {
-    id: `${kind}:${ref ?? name}`,
+    id: `${kind}:${nameAt(body, service)}`,
     kind,
     domain: domain || undefined,
-    depend: depend.match(/\S+/g) ?? [],
+    depend: splitWords(depend),
   };
 }
 
-/** Also removes the disks of the guest's service. */
-export function holdGuest(text: string, guest: string): Result {
+/** Also removes these resources from the guest's service, and keeps their children. */
+export function holdGuest(text: string, guest: string, disks: readonly ResourceConfig[]): Result {
   return editCluster(text, (body, places) => {
-    const vm = places.find(
-      ({ name, path, start, after }) =>
-        name === 'vm' && path[2] !== 'resources' && isGuest(readTree(body.slice(start, after)), guest),
-    );
-    const service = places.findLast(({ path, start }) => path.length === 3 && start <= (vm?.start ?? -1));
+    const { vm, service } = guestPlaces(body, places, guest) ?? {};
     if (vm === undefined || service === undefined) return { problem: `it has no <vm> element for ${guest}` };
-    const children = places.filter(
-      ({ path, start }) =>
-        service !== vm && path.length === 4 && start > service.start && start < service.after,
-    );
-    const outer = children.find(({ start, after }) => start <= vm.start && vm.after <= after) ?? vm;
     const comment = `<!-- ${LABEL} ${body.slice(vm.start, vm.after).replaceAll('--', HYPHENS)} -->`;
+    const replacement = { at: vm.start, remove: vm.after - vm.start, insert: comment };
+    const others = places.filter(({ start }) => start < vm.start || start >= vm.after);
+    if (service === vm) {
+      const name = placeholderOf(guest);
+      return [
+        { ...replacement, insert: `${comment}<service name="${escaped(name)}" autostart="0"/>` },
+        ...redirections(body, others, `vm:${guest}`, `service:${name}`),
+      ];
+    }
+    const removed = others.filter(
+      (place) =>
+        place.start > service.start &&
+        place.start < service.after &&
+        disks.some(({ type, name }) => type === place.name && name === nameAt(body, place)),
+    );
     return [
-      { at: outer.start, remove: outer.after - outer.start, insert: comment },
-      ...children
-        .filter((one) => one !== outer && DISK_RESOURCES.includes(one.name))
-        .map((one) => removal(body, one)),
+      replacement,
+      ...removed.flatMap((place) =>
+        place.empty
+          ? removal(body, place)
+          : [removal(body, { ...place, after: place.inside }), removal(body, { ...place, start: place.end })],
+      ),
     ];
   });
 }
 
 export function releaseGuest(text: string, guest: string): Result {
-  return editCluster(text, (body) => {
+  return editCluster(text, (body, places) => {
     for (const { 0: comment, 1: content = '', index } of body.matchAll(HELD)) {
       const element = content.replaceAll(HYPHENS, '--');
-      if (isGuest(readTree(element), guest)) return [{ at: index, remove: comment.length, insert: element }];
+      const [vm] = elementPlaces(element);
+      if (vm === undefined || nameAt(element, vm) !== guest) continue;
+      const name = placeholderOf(guest);
+      return [
+        { at: index, remove: comment.length, insert: element },
+        ...places.flatMap((place) =>
+          place.name === 'service' && nameAt(body, place) === name ? removal(body, place) : [],
+        ),
+        ...redirections(body, places, `service:${name}`, `vm:${guest}`),
+      ];
     }
     return { problem: `the comment with the <vm> element of ${guest} has been removed` };
+  });
+}
+
+/** Replaces a service in every `depend`. */
+function redirections(text: string, places: readonly ElementPlace[], from: string, to: string): Edit[] {
+  return places.flatMap(({ start, inside }) => {
+    const found = /\sdepend\s*=\s*(["'])(.*?)\1/ds.exec(text.slice(start, inside));
+    const [offset = 0] = found?.indices?.[2] ?? [];
+    return [...(found?.[2] ?? '').matchAll(/[^\s,]+/g)]
+      .filter(([id]) => id === from)
+      .map(({ index }) => ({ at: start + offset + index, remove: from.length, insert: to }));
   });
 }

@@ -1,4 +1,5 @@
 /** The part of a restore that replaces an existing guest. The guest keeps running until the new disks are verified. */
+import { moveSavedMemory } from '#src/apps/storage/copies/firmware-files.ts';
 import {
   definitionWithPasswords,
   type ExistingService,
@@ -7,15 +8,24 @@ import {
   savedDefinition,
 } from '#src/apps/storage/copies/guest-copy.ts';
 import type { GuestDisks } from '#src/apps/storage/guest-disks.ts';
-import type { Inventory } from '#src/apps/storage/inventory.ts';
+import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
+import { type Inventory, usersOf } from '#src/apps/storage/inventory.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
 import { applyEdit, checkEdit, type Edit, shutdownStep } from '#src/apps/storage/services.ts';
+import { listed } from '#src/conditions/format.ts';
 import { addDisk } from '#src/config/add-disk.ts';
 import { diskElements } from '#src/config/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/order.ts';
-import { DISK_RESOURCES, type GuestService, heldService, holdGuest, releaseGuest } from './held-guest.ts';
+import { type GuestService, heldService, holdGuest, releaseGuest } from './held-guest.ts';
+
+const DISK_RESOURCES: readonly string[] = ['drbd', 'clvm', 'lvm'];
+
+/** An interrupted rollback may be continued with another backup, so this copy is outside the backup's archive. */
+export function replacedDefinition(guest: string): string {
+  return `${mediaDirectory(guest)}/before-restore.xml`;
+}
 
 export interface PresentGuest {
   readonly name: string;
@@ -43,29 +53,41 @@ export async function findPresent(
   return { name, service, isHeld: false, stored: ok ? definition : undefined };
 }
 
+/** `kept` has the names of the present disks. */
 export function planRollback(
   inventory: Inventory,
   { name, service, isHeld, stored }: PresentGuest,
   archive: string,
-  { force, remedy }: { readonly force: boolean; readonly remedy: string },
+  {
+    force,
+    remedy,
+    kept,
+  }: { readonly force: boolean; readonly remedy: string; readonly kept: readonly string[] },
 ): {
   readonly steps: readonly Step[];
   readonly service: ExistingService;
   readonly warnings: readonly string[];
 } {
-  const { client, config, nodes, who } = inventory;
+  const { client, config, nodes, local, who } = inventory;
   const { id } = service;
   const resources = config.services.filter((one) => one.id === id).flatMap(startOrder);
-  if (resources.filter(({ type }) => !DISK_RESOURCES.includes(type)).length > 1)
+  const guest = guestsOf(config).get(name)?.resource;
+  const others = resources.filter(({ id: one, type }) => one !== guest?.id && !DISK_RESOURCES.includes(type));
+  if (guest?.attributes['snapshot'] && others.some(({ attributes }) => 'mountpoint' in attributes))
     fail(
-      `${id} contains more than one guest and its disks. Take the guest out of it with picket config edit, or specify --as`,
+      `${name} could resume from memory that is saved on a file system of ${id}. Remove its snapshot attribute with picket config edit, and delete any saved memory`,
     );
-  const dependents = config.services.filter(({ depend }) => depend.includes(id)).map((one) => one.id);
-  if (service.kind === 'vm' && dependents.length > 0)
-    fail(
-      `${dependents.join(', ')} depends on ${id}. Remove the dependency with picket config edit until the restore has finished`,
-    );
-  const hold: Edit = (text) => holdGuest(text, name);
+  const own = inventory.disks.filter(
+    (disk) => kept.includes(disk.name) && usersOf(inventory, disk).guests.every((user) => user === name),
+  );
+  // The other resources may need a disk, for example for a file system.
+  const replaced = resources.filter(
+    (resource) =>
+      DISK_RESOURCES.includes(resource.type) &&
+      (others.length === 0 || own.some((disk) => disk.isUsedBy(resource))),
+  );
+  const affected = [...others, ...config.services.filter(({ depend }) => depend.includes(id))];
+  const hold: Edit = (text) => holdGuest(text, name, replaced);
 
   function release({ service: { drbd, volumes, depend: storage } }: GuestDisks): Edit {
     const elements = diskElements(drbd, volumes);
@@ -74,7 +96,7 @@ export function planRollback(
         `${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or specify --as`,
       );
     const depend = storage.find(
-      (one) => !service.depend.some((own) => own === one || own.startsWith(`${one}@`)),
+      (one) => !service.depend.some((had) => had === one || had.startsWith(`${one}@`)),
     );
     return (text) => {
       const released = releaseGuest(text, name);
@@ -84,6 +106,7 @@ export function planRollback(
 
   async function check(definition: string, disks: GuestDisks): Promise<readonly string[]> {
     const edit = release(disks);
+    if (!isHeld) await checkEdit(inventory, hold);
     await checkEdit(inventory, (text) => {
       const held = isHeld ? { text } : hold(text);
       return 'problem' in held ? held : edit(held.text);
@@ -98,16 +121,24 @@ export function planRollback(
     return fail(`${lines}\n${remedy}${ok ? '. To restore the guest anyway, specify --force' : ''}`);
   }
 
-  async function save(): Promise<void> {
-    const holders = inventory.guests.filter((guest) => guest.name === name);
-    const texts = await settled(holders.map(({ node }) => definitionWithPasswords(node, name)));
-    const text = texts.find((one) => one.includes(' passwd=')) ?? stored ?? texts[0] ?? '';
-    await settled(nodes.map((node) => node.write(savedDefinition(archive), text, 0o600)));
+  /** The guest may have been edited or moved during the copy. */
+  async function current(): Promise<string | undefined> {
+    const texts = await Promise.all(nodes.map((node) => definitionWithPasswords(node, name).catch(() => '')));
+    const { ok, definition } = await client.guests.definition(name);
+    return texts.find((text) => text.includes(' passwd=')) ?? (ok ? definition : texts.find(Boolean));
   }
 
+  const save: Step = {
+    text: `Save the present definition as ${savedDefinition(archive)}`,
+    commits: true,
+    async run() {
+      const text = (await (isHeld ? local.text(replacedDefinition(name)) : current())) ?? '';
+      for (const path of [replacedDefinition(name), savedDefinition(archive)])
+        await settled(nodes.map((node) => node.write(path, text, 0o600)));
+    },
+  };
   const shutdown = shutdownStep(inventory, id);
   const steps: readonly Step[] = [
-    { text: `Save the present definition as ${savedDefinition(archive)}`, run: save, commits: true },
     {
       ...shutdown,
       async run(report) {
@@ -119,16 +150,19 @@ export function planRollback(
       text: `Take ${name} and its present disks out of cluster.xml`,
       async run() {
         await requireStopped(nodes, name);
+        await moveSavedMemory(nodes, name, guest?.attributes);
         await applyEdit(inventory, `${name} is being restored`, hold);
       },
     },
   ];
   return {
-    steps: isHeld ? [] : steps,
+    steps: [save, ...(isHeld ? [] : steps)],
     service: { id, check, add: (disks) => applyEdit(inventory, `${name} was restored`, release(disks)) },
     warnings:
-      dependents.length === 0
+      affected.length === 0
         ? []
-        : [`These services depend on ${id}, and may stop with it: ${dependents.join(', ')}`],
+        : [
+            `${listed(affected.map((one) => one.id))} may stop while ${id} is down, and will not be restored.`,
+          ],
   };
 }

@@ -1,6 +1,7 @@
 /** Adapts the service settings in a backup to this cluster. */
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { fail } from '#src/apps/storage/node.ts';
+import { splitWords } from '#src/config/attribute-values.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { ServiceSettings } from '../manifest.ts';
 
@@ -8,8 +9,9 @@ import type { ServiceSettings } from '../manifest.ts';
 const NEVER = ['name', 'domain', 'ref', 'xmlfile', 'path'];
 /** These would probe the original, or constrain its placement. */
 const NOT_IN_CLONES = ['alive', 'status_program', 'keep_apart', 'keep_together'];
-/** These make picketd run a program or connect to a host. */
+/** These make picketd run a program, use a directory or connect to a host. */
 const HOST_ACCESS = [
+  'snapshot',
   'status_program',
   'hypervisor_uri',
   'migration_uri',
@@ -68,7 +70,7 @@ export function restoredSettings(
 
 /** Returns the words that pass the test, and the others. */
 function split(text: string | undefined, passes: (word: string) => boolean): readonly [string, string] {
-  const words: readonly string[] = text?.match(/\S+/g) ?? [];
+  const words = splitWords(text);
   return [words.filter(passes).join(' '), words.filter((word) => !passes(word)).join(' ')];
 }
 

@@ -1,5 +1,5 @@
-/** The UEFI variables and the TPM state of a guest that is copied. */
-import { basename, dirname } from 'node:path';
+/** The state of a copied guest apart from its disks: the UEFI variables, the TPM state, and any saved memory. */
+import { basename, dirname, join } from 'node:path';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { CHUNK_BYTES } from '#src/host/remote-port.ts';
 import { filesAt, type Node } from '../node.ts';
@@ -131,4 +131,15 @@ export async function installFirmware(
     // libvirt corrects the owner of the NVRAM file only with `dynamic_ownership`.
     await node.run(['chown', `--reference=${dirname(path)}`, path]);
   }
+}
+
+/** With the attribute `snapshot`, the next start would resume the guest from that file, on its previous disks (S6). */
+export async function moveSavedMemory(
+  nodes: readonly Node[],
+  guest: string,
+  { snapshot = '' }: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const image = join(snapshot, guest);
+  for (const node of snapshot === '' ? [] : nodes)
+    if ((await filesAt(node, image)).length > 0) await node.run(['mv', '-T', image, `${image}.replaced`]);
 }

@@ -8,6 +8,7 @@
  */
 import { guestsOf } from '#src/config/guests.ts';
 import { readTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
 import { withAbsentNodes } from '../absent-nodes.ts';
 import type { Placement } from '../disk-create.ts';
@@ -21,6 +22,7 @@ import {
   type FirmwareFiles,
   firmwarePathsOf,
   installFirmware,
+  moveSavedMemory,
   placedFiles,
   withOwnFirmware,
 } from './firmware-files.ts';
@@ -97,12 +99,11 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
       commits: true,
       async run() {
         await requireStillAbsent(inventory);
-        await requireStopped(inventory.nodes, name);
         const outdated = inventory.nodes.filter(
           ({ id }) => !layout.finished.some(({ node }) => node.id === id),
         );
-        // Saved memory would not match the new disks.
-        await withdrawGuest(outdated, name, '--managed-save');
+        await withdrawGuest(inventory.nodes, name, outdated);
+        await moveSavedMemory(nodes, name, settings.attributes);
       },
     },
     ...onEach(hasFirmware ? inventory.nodes : [], 'Install the UEFI variables and the TPM state', (node) =>
@@ -110,9 +111,19 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
     ),
     {
       text: `Define the guest ${name} with the new disks`,
-      run() {
+      async run(report) {
+        const { local } = inventory;
         const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
-        return define(inventory.local, nodes, withDisks(domain, paths), copy.archive);
+        const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
+        const text = withPasswordsOf(saved, renderTree(withDisks(domain, paths)));
+        await defineGuest(local, text);
+        // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
+        if (service === undefined && !text.includes(' passwd=')) return;
+        const completed = await definitionWithPasswords(local, name);
+        for (const node of nodes.filter(({ id }) => id !== local.id))
+          await defineGuest(node, completed).catch((error: unknown) =>
+            (settings.force === true ? report : fail)(errorMessage(error)),
+          );
       },
     },
     {
@@ -180,31 +191,19 @@ export async function requireStillAbsent({ absent = [], client }: Cluster): Prom
 }
 
 export async function requireStopped(nodes: readonly Node[], name: string): Promise<void> {
-  for (const node of nodes)
-    if ((await node.runIfInstalled(['virsh', 'list', '--name']))?.split('\n').includes(name))
-      fail(`${name} is running on ${node.name}. Shut it down first`);
+  const lists = await settled(nodes.map((node) => node.runIfInstalled(['virsh', 'list', '--name'])));
+  const node = nodes.find((_, index) => lists[index]?.split('\n').includes(name));
+  if (node !== undefined) fail(`${name} is running on ${node.name}. Shut it down first`);
 }
 
-/** Undefines a stopped guest everywhere. libvirt would let a guest that has just been started keep running. */
-export async function withdrawGuest(
-  nodes: readonly Node[],
-  name: string,
-  ...options: readonly string[]
-): Promise<void> {
+/** Undefines a stopped guest on `holders`. libvirt would let a guest that has just been started keep running. */
+export async function withdrawGuest(nodes: readonly Node[], name: string, holders = nodes): Promise<void> {
   await requireStopped(nodes, name);
-  await settled(nodes.map((node) => undefineGuest(node, name, ...options)));
+  // Saved memory would not match the new disks.
+  await settled(holders.map((node) => undefineGuest(node, name, '--managed-save')));
   await requireStopped(nodes, name);
 }
 
 export function definitionWithPasswords(node: Node, name: string): Promise<string> {
   return node.run(['virsh', 'dumpxml', '--inactive', '--security-info', '--domain', name]);
-}
-
-/** picketd copies a definition without its console passwords, which would leave the console open on the other nodes. */
-async function define(local: Node, nodes: readonly Node[], domain: XmlNode, archive: string): Promise<void> {
-  const text = withPasswordsOf((await local.text(savedDefinition(archive))) ?? '', renderTree(domain));
-  await defineGuest(local, text);
-  if (!text.includes(' passwd=')) return;
-  const completed = await definitionWithPasswords(local, textAt(domain, 'name'));
-  await settled(nodes.filter(({ id }) => id !== local.id).map((node) => defineGuest(node, completed)));
 }
