@@ -361,7 +361,9 @@ export const WARNINGS = {
           advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
         ],
         resyncing: [],
-        missing: [advise`create the copy: ${picket('node', 'rebuild', node)}`],
+        missing: [
+          advise`picket-rebuild@${node}.service creates the copy when ${node} has rejoined. If it does not, run: ${whenRepaired(`${node} has rejoined`, picket('node', 'rebuild', node))}`,
+        ],
       };
       // The agent's reason for a missing disk already ends with a remedy.
       const reason = fault === 'diskless' ? `DRBD ${resource} is Diskless` : cause;

@@ -116,8 +116,10 @@ async function planJob(
   const isWhole = copyProblem(target.status) === undefined && !target.parts.some(isUnfinished);
   if (copyTagged(peers, PENDING) === undefined && (isWhole || request.pending === true)) return [];
   const single = copyTagged(peers, SINGLE);
-  if (single !== undefined && !isWhole) await requireCompatible(name, single, target);
-  const source = await findSource(cluster, resource, target);
+  const isCurrent = await currentCopies(cluster, name);
+  if (single !== undefined && !isWhole)
+    await requireCompatible(name, single, target, isManaged && isCurrent(target));
+  const source = findSource(peers.copies, isCurrent);
   const volumes = await planVolumes(cluster.clock, resource, source, target, request.device ?? []);
   // DRBD itself compares two existing copies.
   const isDoubtful = source.isDoubtful && volumes.steps.length > 0;
@@ -137,17 +139,19 @@ function priorityOf(cluster: Cluster, { name }: Replicated): number {
   return Math.max(Number.MIN_SAFE_INTEGER, ...[...own, ...dependents].map(({ priority }) => priority));
 }
 
-async function findSource(cluster: Cluster, { name, copies }: Replicated, target: Copy): Promise<Source> {
-  const peers = copies.filter((copy) => copy !== target);
+/** Returns a test for the copies from which picketd would start the resource's service. */
+async function currentCopies(cluster: Cluster, name: string): Promise<(copy: Copy) => boolean> {
   const [service] = servicesOf(cluster, name);
   const verdicts =
     service && (await cluster.client.explain(service.instanceOf ?? service.id)).flatMap(({ nodes }) => nodes);
-  const current = peers.find(
-    ({ status, name: peer }) =>
-      isUpToDate(status) &&
-      (status?.role === 'Primary' ||
-        (verdicts?.some(({ node, storageReady }) => node === peer && storageReady) ?? true)),
-  );
+  return ({ status, name: holder }) =>
+    isUpToDate(status) &&
+    (status?.role === 'Primary' ||
+      (verdicts?.some(({ node, storageReady }) => node === holder && storageReady) ?? true));
+}
+
+function findSource(peers: readonly Copy[], isCurrent: (copy: Copy) => boolean): Source {
+  const current = peers.find(isCurrent);
   if (current !== undefined) return { ...current, isDoubtful: false };
   const intact = peers.find(({ status, parts }) =>
     status === undefined

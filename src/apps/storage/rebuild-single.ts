@@ -1,16 +1,26 @@
 /** Checks that a node can receive the second copy of a disk that was created while the node was absent. */
+import { rebuildCommand } from './absent-nodes.ts';
 import { hostnameOf, resourceFile } from './designs/drbd-file.ts';
 import type { Copy } from './designs/replicas.ts';
 import { fail } from './node.ts';
 import { hostOf } from './tools/drbd.ts';
 
-/** Throws if the definition conflicts with something that only the target knew about. */
-export async function requireCompatible(name: string, source: Copy, target: Copy): Promise<void> {
+/** Throws if the definition conflicts with something that only the target knew about. `isUsed` refers to the target's disk. */
+export async function requireCompatible(
+  name: string,
+  source: Copy,
+  target: Copy,
+  isUsed: boolean,
+): Promise<void> {
   const file = resourceFile(name);
   const own = target.definitions.find((one) => one.name === name);
   const volume = target.parts[0]?.volume;
   const isOther =
     own === undefined ? volume !== undefined : (await target.text(file)) !== (await source.text(file));
+  if (isOther && isUsed)
+    fail(
+      `${source.name} has another disk of this name, but the cluster uses the one on ${target.name}. Run: ${rebuildCommand(source.name)}`,
+    );
   if (isOther) {
     const commands = [
       ...(target.status === undefined ? [] : [`drbdsetup down ${name}`]),
@@ -36,6 +46,6 @@ export async function requireCompatible(name: string, source: Copy, target: Copy
   );
   if (rival !== undefined)
     fail(
-      `DRBD ${rival.name} on ${target.name} also uses /dev/drbd${minor} or TCP port ${port}. Remove that resource, or change its numbers in ${rival.file} there`,
+      `DRBD ${rival.name} on ${target.name} also uses /dev/drbd${minor} or TCP port ${port}. Remove that resource, or change its numbers in ${rival.file} there and in any guest that uses it`,
     );
 }

@@ -50,6 +50,7 @@ export function observe(
     state.upToDate &&
     !state.synchronized &&
     !needsComparison &&
+    !isMissing(copies, own) &&
     (state.writable || isOnlyCopy || !wasVerified);
   const kept = state.inconsistent ? undefined : confirmed(divergenceOf(copies, own), state);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
@@ -142,10 +143,16 @@ export function created({ boot, peers }: Copies, who: string, now: Millis, missi
   return { boot, verified: true, diverged, supersedes: marksOf(peers, () => true) };
 }
 
-/** The node that has not received a copy since the resource was created without it. */
-export function missingCopy(copies: Copies): Copy | undefined {
-  const all = [copies.own, ...copies.peers];
-  return all.find(({ node }) => all.some((copy) => divergenceOf(copies, copy)?.missingOn === node));
+/**
+ * Whether the resource was created without this copy's node, and has not been replicated there. If the node has a disk of
+ * that name, it holds other data.
+ */
+export function isMissing(copies: Copies, { node }: Copy): boolean {
+  return [copies.own, ...copies.peers].some((copy) => divergenceOf(copies, copy)?.missingOn === node);
+}
+
+export function neverCopied(resource: string, node: string): string {
+  return `DRBD ${resource} has only one copy, because it was created while ${node} was offline`;
 }
 
 /**
@@ -154,7 +161,7 @@ export function missingCopy(copies: Copies): Copy | undefined {
  */
 export function observeDown(copies: Copies): CopyRecord | undefined {
   const { boot, own } = copies;
-  if (missingCopy(copies) !== own || divergenceOf(copies, own) !== undefined) return undefined;
+  if (!isMissing(copies, own) || divergenceOf(copies, own) !== undefined) return undefined;
   return { boot, verified: false, supersedes: own.record?.supersedes };
 }
 
@@ -170,10 +177,11 @@ export function isPeerMissing({ peers }: Copies): boolean {
 /** Why no service may start on this node's copy, or move to it from a running peer; undefined if the records permit it. */
 export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): string | undefined {
   const { resource, own, peers } = copies;
+  if (isMissing(copies, own)) return neverCopied(resource, own.node);
   const mayChoose = action === 'start' && isPeerMissing(copies);
   const useData = `run: picket drbd use-data ${resource} ${own.node}`;
-  const remedy = (peer: string, isMissing = true): string =>
-    mayChoose && isMissing ? `if ${peer} does not come back, ${useData}` : 'DRBD must connect first';
+  const remedy = (peer: string, isOffline = true): string =>
+    mayChoose && isOffline ? `if ${peer} does not come back, ${useData}` : 'DRBD must connect first';
   if (own.record?.needsComparison) {
     const [only, second] = peers.filter(({ record }) => record !== undefined || peers.length === 1);
     const peer = second === undefined ? only?.node : undefined;
@@ -204,6 +212,7 @@ export function splitBrain(copies: Copies): Condition | undefined {
   const { resource, own, peers } = copies;
   const [first, second] = [own, ...peers]
     .filter((copy) => copy.memberBoot !== undefined && divergenceOf(copies, copy) !== undefined)
+    .filter((copy) => !isMissing(copies, copy))
     .toSorted((a, b) => (a.node < b.node ? -1 : 1));
   if (first === undefined || second === undefined) return undefined;
   const history = (copy: Copy): string => {

@@ -28,8 +28,9 @@ import {
   choose,
   created,
   isAhead,
+  isMissing,
   isPeerMissing,
-  missingCopy,
+  neverCopied,
   observe,
   observeDown,
   pendingMark,
@@ -173,17 +174,20 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const restricted = new Map(deps.unready());
       for (const { service, name, replica } of known()) {
         const found = restricted.get(service);
-        if (found?.down === true && missingCopy(copiesOf(name))?.node === self.name) {
-          const why = `${neverCopied(name, self.name)}; run: picket node rebuild ${self.name}`;
+        // The agent would recommend remedies for a disk that is not a copy of this resource.
+        const copies = copiesOf(name);
+        if (found !== undefined && isMissing(copies, copies.own)) {
+          const why = neverCopied(name, self.name);
           restricted.set(service, { ...found, start: why, move: why });
+          continue;
         }
         // For a Consistent copy, the agent's reason against a start suggests `use-data`, and the one against a move does not.
         const isConsistent = replica && !replica.upToDate && !replica.outdated && !replica.inconsistent;
-        if (isConsistent && found?.start && found.move && !isPeerMissing(copiesOf(name)))
+        if (isConsistent && found?.start && found.move && !isPeerMissing(copies))
           restricted.set(service, { ...found, start: found.move });
-        const start = whyStale(copiesOf(name));
+        const start = whyStale(copies);
         if (found === undefined || found.start !== undefined || start === undefined) continue;
-        restricted.set(service, { ...found, start, move: whyStale(copiesOf(name), 'move') ?? start });
+        restricted.set(service, { ...found, start, move: whyStale(copies, 'move') ?? start });
       }
       return restricted;
     },
@@ -243,24 +247,22 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     isAhead: (resource) => isAhead(copiesOf(resource)),
     warnings() {
       const splits = known().flatMap(({ name }) => splitBrain(copiesOf(name)) ?? []);
-      // Only the remedy for the split brain reconnects such a resource.
+      const missing = known().flatMap(({ name: resource, service }) => {
+        const copies = copiesOf(resource);
+        return [copies.own, ...copies.peers]
+          .filter((copy) => isMissing(copies, copy))
+          .map(({ node }) => {
+            const cause = neverCopied(resource, node);
+            return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });
+          });
+      });
+      // Only the remedies of these conditions connect such a resource.
+      const causes = [...splits, ...missing];
       const others = unusable
         .warnings()
-        .filter(({ resource }) => !splits.some((one) => one.resource === resource));
-      const missing = known().flatMap(({ name: resource, service }) => {
-        const { node = '', memberBoot } = missingCopy(copiesOf(resource)) ?? {};
-        if (memberBoot === undefined || splits.some((one) => one.resource === resource)) return [];
-        const cause = neverCopied(resource, node);
-        return condition('drbd.copy-unusable', { service, node, resource, cause, fault: 'missing' });
-      });
-      // The other faults of such a copy are stages of its rebuild.
-      const rest = others.filter(({ resource }) => !missing.some((one) => one.resource === resource));
-      return [...splits, ...missing, ...rest];
+        .filter(({ resource }) => !causes.some((one) => one.resource === resource));
+      return [...causes, ...others];
     },
     stop: () => publisher.stop(),
   };
-}
-
-function neverCopied(resource: string, node: string): string {
-  return `DRBD ${resource} was created while ${node} was offline, and has not been replicated yet`;
 }

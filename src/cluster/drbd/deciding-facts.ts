@@ -1,7 +1,7 @@
 /** Describes what an operator needs to know before choosing this node's copies of DRBD resources. */
 import { firstOf, listed } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type Copies, isAhead, rivalOf, timeText } from './copy-rules.ts';
+import { type Copies, isAhead, isMissing, rivalOf, timeText } from './copy-rules.ts';
 
 export interface CopyHistory {
   readonly copies: Copies;
@@ -24,6 +24,8 @@ export function decidingFacts(histories: readonly CopyHistory[]): string {
 
 function historyText({ copies, ranOn, lastInSync }: CopyHistory): string {
   const { own, peers } = copies;
+  if (isMissing(copies, own))
+    return `created while ${own.node} was offline, so its disk of that name probably holds other data`;
   const missing = listed(peers.flatMap(({ node, memberBoot }) => (memberBoot === undefined ? node : [])));
   const peer = missing === '' ? 'the peer' : missing;
   const rival = rivalOf(copies)?.node;

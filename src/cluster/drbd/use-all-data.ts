@@ -25,7 +25,7 @@ import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
-import { isPeerMissing } from './copy-rules.ts';
+import { isMissing, isPeerMissing } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { type CopyHistory, decidingFacts } from './deciding-facts.ts';
 import type { UseData } from './use-data.ts';
@@ -57,7 +57,9 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function undecided(): readonly string[] {
     const found = deps.known().filter(({ name, replica }) => {
       if (replica === undefined || replica.connected || replica.writable) return false;
-      if (replica.inconsistent || replica.outdated || !isPeerMissing(copies.copiesOf(name))) return false;
+      const all = copies.copiesOf(name);
+      if (replica.inconsistent || replica.outdated || isMissing(all, all.own) || !isPeerMissing(all))
+        return false;
       return !replica.upToDate || copies.whyStale(name) !== undefined;
     });
     return [...new Set(found.map(({ name }) => name))];

@@ -15,6 +15,13 @@ import { nextVersion, push } from '#test/cluster/support/configs.ts';
 const WEB = 'service:web';
 const MAIL = 'service:mail';
 
+const MISSING = {
+  code: 'drbd.copy-unusable',
+  node: 'node1',
+  service: WEB,
+  steps: [{ command: ['picket', 'node', 'rebuild', 'node1'] }],
+};
+
 type Absence = 'is fenced' | 'has left';
 
 async function simulate(world: World, ...actions: readonly Action[]): Promise<void> {
@@ -115,6 +122,7 @@ describe.each<[Absence, boolean]>([
 ])('the peer %s (the name was used before: %s)', (absence, existed) => {
   test('the returning node runs its other services, and gets this one only after the rebuild', async () => {
     const world = await created(absence, existed);
+    expect(copyWarnings(world, 2)).toMatchObject([MISSING]);
     await rejoin(world, absence);
     const losses = world.hosts.map((host) => host.losses);
     await simulate(
@@ -125,10 +133,7 @@ describe.each<[Absence, boolean]>([
       { kind: 'restart-daemon', node: 2 },
     );
     expect([world.where(MAIL), world.where(WEB)]).toEqual([[1], [2]]);
-    for (const node of [1, 2])
-      expect(copyWarnings(world, node)).toMatchObject([
-        { node: 'node1', service: WEB, steps: [{ command: ['picket', 'node', 'rebuild', 'node1'] }] },
-      ]);
+    for (const node of [1, 2]) expect(copyWarnings(world, node)).toMatchObject([MISSING]);
     await rebuild(world);
     expect(world.where(WEB)).toEqual([1]);
     expect([...copyWarnings(world, 1), ...copyWarnings(world, 2)]).toEqual([]);
@@ -167,14 +172,23 @@ test('if the node with the only copy fails, the service waits for it, and starts
   expect(world.host(1).losses).toBe(0);
 });
 
-test('another disk of the same name on the returning node is never used', async () => {
-  const world = await created('has left');
-  const other = { isDefined: true, disk: 'UpToDate', peerOutdated: true, diverged: true, data: 0 };
-  Object.assign(world.drbd.side(deviceOf(world), 1), other);
-  // The shared secrets differ, so the two disks never connect.
-  deviceOf(world).decided = true;
-  await rejoin(world, 'has left');
-  expect(world.where(WEB)).toEqual([2]);
-  await simulate(world, { kind: 'power-off', node: 2 });
-  expect(world.events.filter(({ text }) => text === `${WEB} is active on node1`)).toEqual([]);
-});
+test.each(['UpToDate', 'Consistent'])(
+  'another disk of the same name on the returning node (%s) is neither used nor offered, and does not block the service',
+  async (disk) => {
+    const world = await created('has left');
+    const other = { isDefined: true, disk, peerOutdated: disk === 'UpToDate', diverged: true, data: 0 };
+    Object.assign(world.drbd.side(deviceOf(world), 1), other);
+    // The shared secrets differ, so the two disks never connect.
+    deviceOf(world).decided = true;
+    await rejoin(world, 'has left');
+    await simulate(world, { kind: 'operator', node: 1, verb: 'restart', service: WEB });
+    expect(world.where(WEB)).toEqual([2]);
+    expect(copyWarnings(world, 1)).toMatchObject([MISSING]);
+
+    await simulate(world, { kind: 'fence', node: 1, target: 2, action: 'off' });
+    expect(JSON.stringify(statusOf(world, 1))).not.toContain('use-data');
+    const choice = world.host(1).daemon?.drbd.useAllData({ node: 'node1', who: 'root' });
+    expect(await asked(world, choice)).toMatchObject({ code: 'FAIL' });
+    expect(world.events.filter(({ text }) => text === `${WEB} is active on node1`)).toEqual([]);
+  },
+);
