@@ -54,7 +54,7 @@ test('the tree contains the required files at the expected paths', () => {
         'usr/lib/systemd/system/poweroff.target.d/picket.conf',
         'usr/lib/systemd/system/reboot.target.d/picket.conf',
       ],
-      ...['picket', 'picket-backup', 'picket-shutdown', 'picket-witness'].map(
+      ...['picket', 'picket-backup', 'picket-rebuild@', 'picket-shutdown', 'picket-witness'].map(
         (name) => `usr/lib/systemd/system/${name}.service`,
       ),
       ...['usr/lib/sysusers.d/picket.conf', 'usr/share/bash-completion/completions/picket'],

@@ -33,6 +33,7 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
 /** Tests that only `npm run test:lab` runs. */
 export const LAB_ONLY_TESTS: readonly string[] = [
   'alerts/ntfy',
+  'backup/alone',
   'backup/freeze',
   'backup/timer',
   'backup/restore',

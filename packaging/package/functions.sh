@@ -177,7 +177,8 @@ leave() {
   fi
   ! has_systemd || systemctl --quiet disable --now picket picket-witness 2>/dev/null || :
   ! has_systemd || systemctl --quiet disable --now picket-backup.timer 2>/dev/null || :
-  ! has_systemd || systemctl stop picket-backup picket-shutdown picket-web 2>/dev/null || :
+  ! has_systemd || systemctl --quiet disable picket-rebuild@.service 2>/dev/null || :
+  ! has_systemd || systemctl stop 'picket-rebuild@*' picket-backup picket-shutdown picket-web 2>/dev/null || :
   # Login links are useless without the web page.
   rm -rf /var/lib/picket-web /var/lib/private/picket-web
   remove_hook

@@ -58,7 +58,6 @@ function advisedRebuild(message: string): Planner {
 test.each<[Access, readonly string[]]>([
   ['read', []],
   ['change', []],
-  ['read-degraded', ['fenced', 'left']],
   ['change-degraded', ['fenced', 'left']],
   ['list', ['fenced', 'left', 'lost', 'held', 'never']],
 ])('the access %s works without a node that is %j', (access, accepted) => {
@@ -81,16 +80,16 @@ describe.each(DESIGNS)('%s', (design) => {
       'node2 is offline. On DRBD, the guest new has only one copy until it has been replicated there.',
       expect.stringContaining('The CPU model was selected without node2'),
     ]);
-    expect(message).toMatch(/^Guest new is running on node1\nIt will be replicated when node2 has rejoined/);
+    expect(message).toMatch(
+      /^Guest new is running on node1\nIt will be replicated automatically when node2 has rejoined/,
+    );
     for (const command of [diskCreate('data'), diskAttach('extra', 'web', '1G')])
       expect(await succeed(world, command)).toMatchObject({
         warnings: [expect.stringContaining('has only one copy')],
         message: expect.stringContaining('It will be replicated'),
       });
     expect(peer).toEqual(before);
-    expect([...(local.transientUnits ?? [])]).toEqual([
-      ['picket-rebuild-node2.service', ['picket', 'node', 'rebuild', 'node2', '--pending', '--yes']],
-    ]);
+    expect(local.enabledUnits).toContain('picket-rebuild@node2.service');
 
     peerReturns(world);
     await succeed(world, pendingRebuild());
@@ -105,14 +104,11 @@ describe.each(DESIGNS)('%s', (design) => {
   });
 });
 
-test.each([
-  ['the host has no systemd', (world: World) => Object.assign(world.hosts[0], { transientUnits: undefined })],
-  ['a reboot has removed the unit', () => {}],
-])('the command in the result replicates the guest if %s', async (_case, prepare) => {
+test('the command in the result replicates the guest if the host has no systemd', async () => {
   const world = await alone();
-  prepare(world);
+  world.hosts[0].lacksSystemd = true;
   const { message } = await succeed(world, guestCreate('new'));
-  expect(message.includes('It will be replicated')).toBe(world.hosts[0].transientUnits !== undefined);
+  expect(message).not.toContain('automatically');
   reboot(world);
   peerReturns(world);
   await succeed(world, advisedRebuild(message));
@@ -258,6 +254,7 @@ describe('the returning node has', () => {
     peerAway(world);
     await succeed(world, guestCreate('new'));
     peerReturns(world);
+    world.stale = ['node2'];
     return world;
   }
 
@@ -275,6 +272,14 @@ describe('the returning node has', () => {
     },
   );
 
+  test('another disk of the same name, for which the disk of the guest is never set aside', async () => {
+    const world = await withOtherDisk('disk');
+    expect(await run(world, pendingRebuild('node1'))).toMatchObject({
+      message: expect.stringMatching(/the cluster uses the one on node1\. Run: picket node rebuild node2$/),
+      changes: [],
+    });
+  });
+
   test('a leftover of the same name, which does not get the new disk replaced', async () => {
     const world = await alone();
     await succeed(world, diskCreate('new'));
@@ -289,7 +294,7 @@ describe('the returning node has', () => {
     const [local, peer] = world.hosts;
     putFile(peer.files, '/etc/drbd.d/old.res', textOf(local).replaceAll('new', 'old'));
     peerReturns(world);
-    const [, path = ''] = /change its numbers in (\S+) there$/.exec(await refusal(world)) ?? [];
+    const [, path = ''] = /change its numbers in (\S+) there/.exec(await refusal(world)) ?? [];
     putFile(
       peer.files,
       path,

@@ -21,7 +21,7 @@ export const ROOT: string = resolve(import.meta.dirname, '../..');
 const HOME = 'usr/lib/picket';
 const DOC = 'usr/share/doc/picket';
 const UNITS = [
-  ...['picket', 'picket-backup', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`),
+  ...['picket', 'picket-backup', 'picket-rebuild@', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`),
   'picket-backup.timer',
 ];
 /** Maps source paths to installed paths. */

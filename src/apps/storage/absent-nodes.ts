@@ -1,8 +1,12 @@
 /** What a command that creates a disk or a guest adds to its plan while a node is fenced or has left. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { type Cluster, type Node, namesOf } from './node.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { type Cluster, namesOf } from './node.ts';
 import type { Plan, Step } from './plan.ts';
+
+/** systemd would escape any other name, which the unit then could not find. */
+const INSTANCE = /^[\w.-]+$/;
 
 /** The absent nodes that a failover domain allows. */
 export function absentNodes(
@@ -34,18 +38,30 @@ export function withAbsentNodes(
   const absent = absentNodes(cluster, domain);
   if (absent.length === 0 || plan.steps.length === 0) return plan;
   const names = namesOf(absent);
-  const scheduled = new Set<string>();
-  // These steps come first, so that a disk of an interrupted command is replicated too.
-  const steps = absent.map(
-    ({ name }): Step => ({
-      text: `Schedule the replication to ${name} for its return`,
-      async run(report) {
-        const problem = await schedule(cluster.local, name);
-        if (problem === undefined) scheduled.add(name);
-        else report(`Cannot schedule it: ${problem}`);
-      },
-    }),
+  const next = new Map(
+    absent.map(({ name }) => [name, `When ${name} has rejoined, run: ${rebuildCommand(name)}`]),
   );
+  // These steps come first, so that a disk of an interrupted command is replicated too.
+  const steps = absent
+    .filter(({ name }) => INSTANCE.test(name))
+    .map(
+      ({ name }): Step => ({
+        text: `Schedule the replication to ${name} for its return`,
+        async run(report) {
+          const unit = `picket-rebuild@${name}.service`;
+          const { code, stderr } = await cluster.local.attempt([
+            'systemctl',
+            'enable',
+            '--now',
+            '--no-block',
+            unit,
+          ]);
+          // A failure must not prevent a recovery.
+          if (code !== 0) report(`Cannot enable ${unit}: ${oneLine(stderr.trim())}`);
+          else next.set(name, `It will be replicated automatically when ${name} has rejoined`);
+        },
+      }),
+    );
   const warning = `${names} ${absent.length === 1 ? 'is' : 'are'} offline. On DRBD, ${subject} has only one copy until it has been replicated there.`;
   return {
     ...plan,
@@ -53,34 +69,11 @@ export function withAbsentNodes(
     warnings: [warning, ...(plan.warnings ?? [])],
     result() {
       const result = plan.result();
-      const next = absent.map(({ name }) =>
-        scheduled.has(name)
-          ? `It will be replicated when ${name} has rejoined. If ${cluster.local.name} reboots before that, run: ${rebuildCommand(name)}`
-          : `When ${name} has rejoined, run: ${rebuildCommand(name)}`,
-      );
       return {
         ...result,
-        message: [result.message, ...next].join('\n'),
+        message: [result.message, ...next.values()].join('\n'),
         missingOn: absent.map(({ name }) => name),
       };
     },
   };
-}
-
-/** Returns the reason if that has failed, which must not prevent a recovery. */
-async function schedule(local: Node, node: string): Promise<string | undefined> {
-  const { code, stderr } = await local.attempt([
-    'systemd-run',
-    `--unit=picket-rebuild-${node.replaceAll(/[^\w.-]/g, '_')}.service`,
-    `--description=Replicate new disks to ${node} when it has rejoined`,
-    '--collect',
-    '--property=Restart=on-failure',
-    '--property=RestartSec=300',
-    // The command exits with 2 if the node has been removed from the cluster.
-    '--property=RestartPreventExitStatus=2',
-    ...['picket', 'node', 'rebuild', node, '--pending', '--yes'],
-  ]);
-  // The unit of an earlier command covers this disk too.
-  if (code === 0 || /already (exists|loaded)/.test(stderr)) return undefined;
-  return stderr.trim().split('\n')[0] || `systemd-run exited with ${code}`;
 }

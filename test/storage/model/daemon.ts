@@ -73,8 +73,7 @@ export function reconcile(world: World): void {
 }
 
 export function reboot(world: World): void {
-  for (const { resources, running, live, files, transientUnits } of world.hosts) {
-    transientUnits?.clear();
+  for (const { resources, running, live, files } of world.hosts) {
     resources.clear();
     running.clear();
     live.clear();

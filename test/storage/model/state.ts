@@ -82,8 +82,7 @@ export interface Host {
   /** Devices that are open in a program other than a guest. */
   open: string[];
   enabledUnits: string[];
-  /** The command of each transient unit. The host has no systemd if this is undefined. */
-  transientUnits: Map<string, readonly string[]> | undefined;
+  lacksSystemd?: boolean;
   ports: number[];
   kernelLog: string[];
   hypervisor: { type: string; machine: string; features: string[] };
@@ -128,7 +127,6 @@ export function bareHost(name: string): Host {
     running: new Map(),
     open: [],
     enabledUnits: ['libvirt-guests.service'],
-    transientUnits: new Map(),
     ports: [22],
     kernelLog: [],
     hypervisor: { type: 'kvm', machine: 'pc-q35-10.0', features: ['aes'] },

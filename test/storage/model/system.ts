@@ -119,11 +119,9 @@ export const SYSTEM_CHANGES: Programs = {
         .sort()
         .join(''),
     ),
-  'systemd-run'({ host, args, value }) {
-    const units = host.transientUnits ?? refuse('System has not been booted with systemd as init system');
-    if (units.has(value('--unit')))
-      refuse(`Unit ${value('--unit')} was already loaded or has a fragment file.`);
-    units.set(value('--unit'), args.slice(args.findIndex((one) => !one.startsWith('-'))));
+  'systemctl enable'({ host, last }) {
+    if (host.lacksSystemd) refuse('System has not been booted with systemd as init system');
+    if (!host.enabledUnits.includes(last)) host.enabledUnits.push(last);
   },
   'systemctl disable'({ host, last }) {
     host.enabledUnits = host.enabledUnits.filter((unit) => unit !== last);

@@ -3,18 +3,13 @@ import type { NodeStatus } from '#src/api/types/status.ts';
 import { CliError } from '../run.ts';
 
 /**
- * `list` skips offline nodes. `change` excludes other storage commands on all nodes. The `-degraded` variants also work
- * without the nodes that are fenced or have left; see `Cluster.absent`.
+ * `list` skips offline nodes. `change` excludes other storage commands on all nodes. `change-degraded` also works without
+ * the nodes that are fenced or have left; see `Cluster.absent`.
  */
-export type Access = 'list' | 'read' | 'read-degraded' | 'change' | 'change-degraded';
+export type Access = 'list' | 'read' | 'change' | 'change-degraded';
 
 export function isChange(access: Access): boolean {
   return access === 'change' || access === 'change-degraded';
-}
-
-export function withoutChange(access: Access): Access {
-  if (!isChange(access)) return access;
-  return access === 'change' ? 'read' : 'read-degraded';
 }
 
 /** Throws unless the command may run while this node is offline. */

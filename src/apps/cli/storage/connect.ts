@@ -11,18 +11,22 @@ import { good } from '../setup/change.ts';
 import { asRoot } from '../setup/ports.ts';
 import { printError } from '../terminal.ts';
 import { user } from '../user.ts';
-import { type Access, isChange, requireDispensable } from './access.ts';
+import { type Access, requireDispensable } from './access.ts';
 import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
 
 const BUSY = '75';
 /** The operation record ends with a killed command, but this lock remains until its last program has finished. */
 const LOCK = ['flock', '--wait', '20', '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
 
-/** `current` returns the cluster with its active configuration, and throws if a required node is offline. */
+/**
+ * `current` returns the cluster with its active configuration, and throws if a required node is offline. `locks` excludes
+ * other storage commands.
+ */
 export async function withCluster<T>(
   client: ControlClient,
   access: Access,
   work: (current: () => Promise<Cluster>) => Promise<T>,
+  locks = false,
 ): Promise<T> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
   const connections = new Map<string, RemoteConnection>();
@@ -45,7 +49,7 @@ export async function withCluster<T>(
     for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
       const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
       const logins = node.name === status.node ? undefined : loginsTo(node, links);
-      const connection = connections.get(node.name) ?? (await connect(node.name, logins, isChange(access)));
+      const connection = connections.get(node.name) ?? (await connect(node.name, logins, locks));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
     }

@@ -9,7 +9,7 @@ import { withOperation } from '../rolling/operation.ts';
 import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
 import { print, printError } from '../terminal.ts';
-import { type Access, isChange, withoutChange } from './access.ts';
+import { type Access, isChange } from './access.ts';
 import { withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;
@@ -34,8 +34,11 @@ export function withStorage(
   return withOperation(client, { kind: 'storage', command }, options, async ({ enter }) => {
     // The record is taken only with the first step, so that an open prompt does not block the cluster.
     await enter(true);
-    return withCluster(client, options.dryRun === true ? withoutChange(access) : access, (current) =>
-      work({ current, beforeStep: enter }),
+    return withCluster(
+      client,
+      access,
+      (current) => work({ current, beforeStep: enter }),
+      options.dryRun !== true,
     );
   });
 }
