@@ -1,12 +1,12 @@
 /** A guest's way into a cluster, into a backup, and onto new hosts. Each Picket command takes minutes here. */
 import { readFile, writeFile } from 'node:fs/promises';
-import { expect, onTestFailed, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { assembleGuest, domainXml, guestUuid } from '#test/lab/guest/guest.ts';
 import {
   asOperator,
   createBareHosts,
   DEVICE,
-  initCluster,
+  initSlowCluster,
   nextTick,
   shell,
   wipeHosts,
@@ -37,10 +37,12 @@ test('a guest with two disks is imported, backed up while it writes, and restore
   timeout: 120 * 60_000,
 }, async () => {
   const lab = await createBareHosts();
-  onTestFinished(() => lab.destroy());
-  onTestFailed(async () => console.error(await lastConsoles(lab)));
+  onTestFinished(async ({ task }) => {
+    if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
+    await lab.destroy();
+  });
   async function setUpCluster(): Promise<void> {
-    await initCluster(lab);
+    await initSlowCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --yes`);
   }
 

@@ -97,12 +97,26 @@ export function asOperator(lab: VmLab, command: string): Promise<string> {
   });
 }
 
-export async function initCluster(lab: VmLab, options = ''): Promise<void> {
+function init(lab: VmLab, options: string): Promise<string> {
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
-  await asOperator(
+  return asOperator(
     lab,
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --start --yes`,
+    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --yes`,
   );
+}
+
+export async function initCluster(lab: VmLab, options = ''): Promise<void> {
+  await init(lab, `${options} --start`);
+  await together(lab);
+}
+
+/** Like `initCluster`, with a deadtime that an emulated host also meets on a busy machine. */
+export async function initSlowCluster(lab: VmLab): Promise<void> {
+  await init(lab, '--no-start');
+  const timing = 'keepalive="2s" warntime="15s" deadtime="45s" initdead="600s"';
+  const script = `sed -Ei '/<heartbeat/ { s/ (keepalive|warntime|deadtime|initdead)="[^"]*"//g; s/<heartbeat/& ${timing}/ }' /etc/picket/cluster.xml
+    systemctl enable --now picket`;
+  await Promise.all(lab.nodes.map((node) => shell(lab, node, script)));
   await together(lab);
 }
 
