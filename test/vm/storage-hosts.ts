@@ -16,7 +16,9 @@ export function clusterOf(lab: VmLab): Cluster {
   const config = { ...read(clusterXml().replaceAll('name="node', 'name="n')), replicationLink: 'sn' };
   const nodes = config.nodes.map(({ name, ...node }) => {
     const put = (operator: string) => async (path: string, data: Uint8Array) =>
-      void (await lab.must(name, ['sh', '-c', `cat ${operator}"$0"`, path], { input: String(data) }));
+      void (await lab.must(name, ['sh', '-c', `cat ${operator}"$0" && sync "$0"`, path], {
+        input: String(data),
+      }));
     const addresses = [{ link: config.replicationLink, ip: lab.address(name, 'lan1'), port: 694 }];
     return createNode(
       { ...node, name, addresses },
