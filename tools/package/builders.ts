@@ -1,6 +1,6 @@
 /** Builds one package of each kind from the tree. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, globSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Release } from './release.ts';
@@ -96,12 +96,14 @@ function within<T>(options: BuildOptions, work: (directory: string) => T): T {
 function buildDeb(options: BuildOptions): string {
   const [arch] = architecture(options);
   const { tree, version, epoch, output, quick } = options;
+  // du would include the directories, whose sizes depend on the order in which their files were written.
+  const bytes = filesOf(tree).reduce((sum, path) => sum + lstatSync(join(tree, path)).size, 0);
   const control = [
     'Package: picket',
     `Version: ${version}`,
     `Architecture: ${arch}`,
     'Maintainer: Picket <root@localhost>',
-    `Installed-Size: ${run(options, ['du', '-sk', '--apparent-size', tree]).split('\t')[0]}`,
+    `Installed-Size: ${Math.ceil(bytes / 1024)}`,
     'Depends: libc6 (>= 2.28), libstdc++6 (>= 8), libgcc-s1 | libgcc1, systemd (>= 240)',
     'Recommends: iputils-ping, iputils-arping',
     `Suggests: ${SUGGESTED.join(', ')}`,
