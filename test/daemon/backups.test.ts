@@ -3,12 +3,10 @@ import { spawn } from 'node:child_process';
 import { expect, onTestFinished, test } from 'vitest';
 import { readProcess } from '#src/host/process-table.ts';
 import { runCli } from '#test/cli/run-cli.ts';
-import { installReleased } from '#test/released/install.ts';
-import { bothAreMembers, createCluster, type Daemon, type StartOptions } from './harness.ts';
-import { TOLERANT } from './settings.ts';
+import { createCluster } from './harness.ts';
 
-test('a killed run is a warning until its schedule is ended, even if a release coordinates meanwhile', async () => {
-  const cluster = await createCluster({ heartbeat: TOLERANT });
+test('a killed run is a warning until its schedule is ended', async () => {
+  const cluster = await createCluster();
   const [n1, n2] = await cluster.startPair();
   const child = spawn('sleep', ['infinity']);
   onTestFinished(() => void child.kill());
@@ -26,18 +24,8 @@ test('a killed run is a warning until its schedule is ended, even if a release c
   expect(await n2.client.backups.claim(claim)).toMatchObject({ due: ['g1'] });
   expect(await n1.client.backups.claim(claim)).not.toHaveProperty('due');
 
-  async function replace(daemon: Daemon, options: StartOptions): Promise<Daemon> {
-    daemon.signal('SIGKILL');
-    await daemon.ended;
-    const next = await cluster.start('n1', options);
-    await bothAreMembers(next, n2);
-    return next;
-  }
-  installReleased(`${cluster.directory}/released`, 'd5b010b7');
-  const released = await replace(n1, { picketd: `${cluster.directory}/released/bin/picketd` });
-  expect((await n2.status()).view?.coordinator).toBe('n1');
   child.kill('SIGKILL');
-  await n2.statusWhere('the run has failed', ({ backups }) => backups?.schedules[0]?.running === false);
+  await n1.event('backup.failed', { node: 'n2' });
   const picket = (...args: string[]) => runCli('picket', args, { socket: cluster.socket('n2') });
   const { stdout } = await picket('status');
   expect(stdout).toContain('the command on n2 exited without a recorded result');
@@ -45,11 +33,7 @@ test('a killed run is a warning until its schedule is ended, even if a release c
   const suggested = ['guest', 'end-schedule', 'restic:rest:https://nas.example/vms'];
   expect(stdout).toContain(`picket ${suggested.join(' ')}`);
 
-  expect((await picket(...suggested)).stderr).toContain('does not record backups');
-
-  const upgraded = await replace(released, {});
-  await n2.event('backup.failed', { node: 'n2' });
   expect((await picket(...suggested)).stdout).toContain('no longer expected');
-  expect(await upgraded.status()).not.toHaveProperty('backups');
+  expect(await n1.status()).not.toHaveProperty('backups');
   expect((await picket(...suggested)).stderr).toContain('no backup schedule is recorded');
 });

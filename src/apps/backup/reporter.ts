@@ -35,7 +35,7 @@ type Report = Omit<BackupReport, 'target' | 'pid' | 'startTicks'>;
 
 const RETRY_MS: Millis = 500;
 /** A claim or a result is repeated for the duration of a daemon restart or a failover. */
-const PATIENCE_MS: Millis = 30_000;
+const RETRY_LIMIT_MS: Millis = 30_000;
 /** The interval of picket-backup.timer. */
 const HOUR: Millis = 3_600_000;
 const LONGEST_ERROR = 4_000;
@@ -48,8 +48,8 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
   let last = Promise.resolve();
   let hasWarned = false;
 
-  async function repeated<T>(request: () => Promise<T>, patience: Millis): Promise<T> {
-    for (const deadline = clock.now() + patience; ; await pause(clock, RETRY_MS)) {
+  async function repeated<T>(request: () => Promise<T>, limit: Millis): Promise<T> {
+    for (const deadline = clock.now() + limit; ; await pause(clock, RETRY_MS)) {
       try {
         return await request();
       } catch (error) {
@@ -61,7 +61,7 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
   async function deliver(report: Report): Promise<void> {
     const isQuiet = report.state === 'running' || hasWarned;
     try {
-      await repeated(() => client.backups.report({ ...report, ...command }), isQuiet ? 0 : PATIENCE_MS);
+      await repeated(() => client.backups.report({ ...report, ...command }), isQuiet ? 0 : RETRY_LIMIT_MS);
     } catch (error) {
       if (isQuiet) return;
       hasWarned = true;
@@ -112,7 +112,7 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
     async scheduled({ start, next, guests }, work) {
       const since = Math.floor(clock.wall());
       const claim = () => client.backups.claim({ start, next, guests, since, ...command });
-      const { due, message } = await repeated(claim, PATIENCE_MS).catch((error: unknown) => {
+      const { due, message } = await repeated(claim, RETRY_LIMIT_MS).catch((error: unknown) => {
         const cause = errorMessage(error);
         // Without a record, every hourly run would make new backups, which would displace the older ones.
         if (since - start >= HOUR)
