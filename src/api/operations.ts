@@ -413,13 +413,13 @@ const TABLE = {
       reply: json(guests.GuestDefinition),
       timeout: () => 60_000,
     }),
-    firmware: operation({
-      route: 'GET /v1/guests/{name}/firmware',
+    storedState: operation({
+      route: 'GET /v1/guests/{name}/stored-state',
       access: 'operators',
-      summary: 'Return the stored UEFI variables and TPM state of a guest, for a backup',
+      summary: 'Return the definition, UEFI variables and TPM state of a stopped guest, for a backup',
       request: { name: guests.guestName },
       args: ['name'],
-      reply: json(guests.GuestFirmware),
+      reply: json(guests.StoredState),
       timeout: () => 60_000,
     }),
     edit: operation({

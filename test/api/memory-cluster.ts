@@ -94,7 +94,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },
     guests: {
       devices: () => Promise.resolve({ nodes: [] }),
-      firmware: async () => ({ ok: true, message: '' }),
+      storedState: async () => ({ ok: true, message: '', definition: '', firmware: '' }),
       definition: async (name) => ({ ok: true, code: 'SUCCESS', message: '', definition: name, digest: '' }),
       edit: async ({ text, dryRun }) => {
         return { ok: true, code: 'SUCCESS', message: '', problems: [], definition: text, changed: !dryRun };

@@ -1,12 +1,11 @@
 /** Reading an inactive volume or a DRBD Secondary with the real QEMU, on a loop device. LVM's and DRBD's output is prepared. */
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { drbdCopy, type IdleCopy, inactiveVolume } from '#src/apps/backup/source/idle-copy.ts';
 import { must } from '#test/lab/run.ts';
 
 const MIB = 1 << 20;
-const HOST = { name: 'n1', addresses: [] };
 const directory = await mkdtemp(`${tmpdir()}/picket-idle-`);
 const descriptor = `${directory}/extents.vmdk`;
 const it = test.skipIf(process.getuid?.() !== 0);
@@ -35,34 +34,38 @@ afterAll(async () => {
   await rm(directory, { recursive: true });
 });
 
-const segments = (
-  type = 'linear',
-): string => `  /dev/vg/db|/dev/mapper/vg-db|linear|${device}|2048|2048|2048|0|2|6144
-  /dev/vg/db2|/dev/mapper/vg-db2|linear|${device}|0|2048|2048|2|1|2048
-  /dev/vg/db|/dev/mapper/vg-db|${type}|${device}|0|2048|2048|3|1|6144
-  ||free|${device}|0|2048|2048|4|1|0
+const segments = (type = 'linear', attributes = '-wi-------'): string =>
+  `  /dev/vg/db|/dev/mapper/vg-db|id1|${attributes}|linear|${device}|2048|2048|2048|0|2|6144
+  /dev/vg/db2|/dev/mapper/vg-db2|id2|-wi-------|linear|${device}|0|2048|2048|2|1|2048
+  /dev/vg/db|/dev/mapper/vg-db|id1|${attributes}|${type}|${device}|0|2048|2048|3|1|6144
+  ||||free|${device}|0|2048|2048|4|1|0
 `;
+const volume = (output: () => string): Promise<IdleCopy> =>
+  inactiveVolume(printing(output), '/dev/vg/db', descriptor);
 
-it('reads the extents of an inactive volume in their logical order', async () => {
-  await expectContent(
-    await inactiveVolume(
-      printing(() => segments()),
-      '/dev/vg/db',
-      descriptor,
-    ),
-    'EBC',
-  );
+it('reads the extents of an inactive volume in their logical order, and not from the page cache', async () => {
+  await using cached = await open(device);
+  await cached.read(Buffer.alloc(6 * MIB), 0, 6 * MIB, 0);
+  await writeFile(`${directory}/disk`, blocks('ABCDXF'), { flag: 'r+' });
+  await expectContent(await volume(segments), 'XBC');
 });
 
-it('refuses a volume that is unknown, incomplete or not linear', async () => {
-  for (const text of ['', segments().replace(/.*\n/, ''), segments('striped')])
-    await expect(
-      inactiveVolume(
-        printing(() => text),
-        '/dev/vg/db',
-        descriptor,
-      ),
-    ).rejects.toThrow('not accessible');
+it('detects that a volume was replaced by another with the same extents', async () => {
+  let text = segments();
+  const copy = await volume(() => text);
+  const before = await copy.version();
+  text = text.replaceAll('id1', 'id3');
+  expect(await copy.version()).not.toBe(before);
+});
+
+it('refuses a volume that is unknown, incomplete, striped or a snapshot', async () => {
+  for (const text of [
+    '',
+    segments().replace(/.*\n/, ''),
+    segments('striped'),
+    segments('linear', 'swi---s---'),
+  ])
+    await expect(volume(() => text)).rejects.toThrow('not accessible');
 });
 
 it("reads DRBD's backing disk without the metadata, and detects writes and a stale copy", async () => {
@@ -70,9 +73,11 @@ it("reads DRBD's backing disk without the metadata, and detects writes and a sta
   const runner = printing((line) => {
     if (line.endsWith('--statistics')) return `size:4096 read:0 written:${state.written} al-writes:0`;
     if (line === 'drbdsetup status') return `db role:Secondary\n  disk:${state.disk}\n`;
-    return `<config><resource name="db"><host name="n1"><volume><device minor="3"/><disk>${device}</disk></volume></host></resource></config>`;
+    const resource = (name: string, minor: number, disk: string): string =>
+      `resource "${name}" {\n _this_host {\n  volume 0 {\n   device\t\t\tminor ${minor};\n   disk\t\t\t"${disk}";\n  }\n }\n}\n`;
+    return resource('web', 30, '/dev/vg/web') + resource('db', 3, device);
   });
-  const copy = await drbdCopy(runner, HOST, 3, 4 * MIB);
+  const copy = await drbdCopy(runner, '3', 4 * MIB);
   await expectContent(copy, 'ABCD');
   const before = await copy.version();
   state.written += 4;

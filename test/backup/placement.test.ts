@@ -60,6 +60,8 @@ it('discards the backup of a stopped guest that has run in the meantime', () => 
   expect(objection(placement, status())).toBeUndefined();
   expect(objection(placement, status({ since: 2 }))).toContain('was started');
   expect(objection(placement, status({}, 'lost'))).toContain('n2 has failed');
+  const ranks = [{ node: 'n2', storageReady: false }] as unknown as Explanation['nodes'];
+  expect(objection(placement, status(), ranks)).toContain('no longer current');
 });
 
 it('records the attributes of the service and of the guest', () => {

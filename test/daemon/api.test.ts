@@ -102,7 +102,7 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/guests/g1/claim', { disks: [{ source: 'rbd:pool/g1', access: 'exclusive' }] });
   await check(200, '/v1/guests/g1/add', { who, dryRun: true });
   await check(200, '/v1/guests/g1/definition');
-  await check(200, '/v1/guests/g1/firmware');
+  await check(200, '/v1/guests/g1/stored-state');
   await check(200, '/v1/guests/g1/edit', { who, text: '<domain/>' });
   await check(200, '/v1/nodes/n1/report', { part: 1, piece: 0 });
   await check(200, '/v1/drbd/r0/fence-peer', { patience: 0 });

@@ -1,4 +1,5 @@
 /** The storage commands on real LVM, DRBD and libvirt. Each test continues from the state that the previous one left. */
+import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
@@ -18,6 +19,8 @@ import type { VmLab } from './lab.ts';
 import { peerOf } from './scenarios.ts';
 
 const MIB = 2 ** 20;
+/** Where tick.S stores its count. */
+const COUNT_OFFSET = 512;
 
 export interface StorageLab {
   readonly lab: VmLab;
@@ -142,6 +145,23 @@ export function defineStorageScenarios(
     expect(await boots('web0')).toBe(1);
   });
 
+  test('a backup has the last write of the running guest, and of the stopped one', async () => {
+    const owner = await ownerOf('web0');
+    async function savedCount(): Promise<number> {
+      const command = 'mkdir -p /shared/backups; picket guest backup web0 --to /shared/backups --json';
+      const { source } = JSON.parse(await run(command, owner)).guests[0];
+      await run(`qemu-img convert ${source}/vda.qcow2 /run/copy; head -c 1k /run/copy >/shared/copy`, owner);
+      return (await readFile(`${lab.shared}/copy`)).readUInt32LE(COUNT_OFFSET);
+    }
+    const running = await nextTick(lab, 'web0');
+    expect(await savedCount()).toBeGreaterThanOrEqual(running);
+    await run('picket disable web0');
+    const last = (await consoleOf(lab, 'web0')).findLast(({ word }) => word === 'TICK')?.count ?? 0;
+    expect([last, last + 1]).toContain(await savedCount());
+    await run('picket enable web0');
+    await nextTick(lab, 'web0');
+  });
+
   test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
     if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
     await reinstall(lab);
@@ -156,7 +176,7 @@ export function defineStorageScenarios(
     await lab.reach('n1', bootId);
     await together(lab);
     expect(await ownerOf('web0', 'n2')).toBe('n2');
-    expect(await boots('web0')).toBe(2);
+    expect(await boots('web0')).toBe(3);
     await expectChanges();
     await statusWhen(lab, 'n1', 'the storage', ({ services }) =>
       services.every(({ state }) => state === 'started'),

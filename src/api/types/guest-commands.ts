@@ -152,13 +152,12 @@ export const GuestDefinition = object({
   obstacle: optional(text('Why the definition cannot be edited')),
 });
 
-export type GuestFirmware = Infer<typeof GuestFirmware>;
-export const GuestFirmware = object({
+export type StoredState = Infer<typeof StoredState>;
+export const StoredState = object({
   ok: flag(),
-  message: text('Why the state cannot be read; empty if `ok`'),
-  state: optional(
-    text('One line per file: its path, a tab, and its gzip data in base64. Absent if nothing is stored'),
-  ),
+  message: text('Why the state is unavailable or outdated; empty if `ok`'),
+  definition: text('The domain XML'),
+  firmware: text('One line per file: its path, a tab, and its gzip data in base64'),
 });
 
 export type GuestEditCommand = Fields<typeof guestEditFields>;

@@ -50,7 +50,7 @@ export interface GuestCommandsDeps
 }
 
 export interface GuestCommands
-  extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks' | 'definition' | 'firmware' | 'edit'> {
+  extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit'> {
   readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
   /** The errors that `picket guest add` would report for the guests that `next` adds, one line each. */
   errorsOfAdded(next: ClusterConfig): Promise<readonly string[]>;

@@ -49,7 +49,7 @@ export interface GuestEditorDeps extends Pick<NodeContext, 'self' | 'config' | '
   readonly redact: (text: string) => string;
 }
 
-export interface GuestEditor extends Pick<HandlersOf<'guests'>, 'definition' | 'firmware' | 'edit'> {
+export interface GuestEditor extends Pick<HandlersOf<'guests'>, 'definition' | 'edit'> {
   readonly handlers: CallHandlers<'guest-check-definition'>;
 }
 
@@ -203,17 +203,6 @@ export function createGuestEditor(deps: GuestEditorDeps): GuestEditor {
 
   return {
     definition,
-    async firmware(name) {
-      const record = guestRecord(ledger(), name, 'firmware');
-      if (record === undefined) return { ok: true, message: '' };
-      const state = await deps.store.obtain(record.digest);
-      return state === undefined
-        ? {
-            ok: false,
-            message: `cannot read the UEFI variables and TPM state of ${name}: ${unavailable(record.by)}`,
-          }
-        : { ok: true, message: '', state };
-    },
     edit,
     handlers: {
       'guest-check-definition': ({ guest, text, withSchema, stored }) =>

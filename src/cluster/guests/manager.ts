@@ -43,6 +43,7 @@ import { createGuestNetworks } from './networks.ts';
 import { createPeers, digestsOf } from './peers.ts';
 import { createStandbyCheck, type StandbyCheck, type StandbyCheckDeps } from './standby-check.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
+import { storedState } from './stored-state.ts';
 import { createSynchronizer } from './synchronizer.ts';
 import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
@@ -269,7 +270,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
 
   return {
     definition: editor.definition,
-    firmware: editor.firmware,
+    storedState: (name) => storedState({ ledger, store, peers, synchronizer, ports }, name),
     edit: editor.edit,
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),

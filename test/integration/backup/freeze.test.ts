@@ -1,6 +1,7 @@
-/** `picket guest backup` freezes a Linux guest through the real guest agent, and thaws it whatever happens. */
-import { readdir, readFile } from 'node:fs/promises';
+/** `picket guest backup` freezes a Linux guest through the real agent, thaws it whatever happens, and saves firmware state. */
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { domainXml, guestUuid } from '#test/lab/guest/guest.ts';
 import { addDisk } from '#test/lab/libvirt.ts';
 import { must } from '#test/lab/run.ts';
 import { installAgentGuest } from './agent-guest.ts';
@@ -12,20 +13,32 @@ import {
   holdingStep,
   lab,
   missing,
+  type Result,
   shell,
+  target,
   ticks,
   useHosts,
 } from './hosts.ts';
 
 const labTest = test.skipIf(missing);
-const DEVICES = `<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>
-  <tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>`;
+const AGENT = "<channel type='unix'><target type='virtio' name='org.qemu.guest_agent.0'/></channel>";
+const TPM = "<tpm model='tpm-tis'><backend type='emulator' version='2.0'/></tpm>";
+const NVRAM = '/var/lib/libvirt/qemu/nvram/efi_VARS.fd';
+const UEFI = `<loader readonly='yes' type='pflash'>/usr/share/OVMF/OVMF_CODE.fd</loader><nvram template='/usr/share/OVMF/OVMF_VARS.fd'>${NVRAM}</nvram>`;
+const TPM_FILE = 'tpm-tpm2_tpm2-00.permall';
+const tpmOf = (guest: string): string => `/var/lib/libvirt/swtpm/${guestUuid(guest)}/tpm2/tpm2-00.permall`;
 
 useHosts({
   attributes: 'alive="agent" shutdown_timeout="1s"',
   elements: '<action name="status" depth="0" interval="1s"/>',
+  others: (shared) => `<vm name="efi" autostart="0" xmlfile="${shared}/efi.xml" shutdown_timeout="1s"/>`,
   async prepare(hosts, definition) {
     const { shared } = hosts;
+    await mkdir(`${shared}/images`);
+    await writeFile(`${shared}/images/efi`, Buffer.alloc(1 << 20));
+    const files = { disk: `${shared}/images/efi`, console: `${shared}/efi.console`, isFile: true };
+    const efi = domainXml('efi', files, { memory: 64 }).replace('</os>', `${UEFI}</os>`);
+    await writeFile(`${shared}/efi.xml`, efi.replace('</devices>', `${TPM}</devices>`));
     await installAgentGuest(shared);
     await must(['mke2fs', '-q', '-t', 'ext4', `${shared}/empty.raw`, '16M']);
     for (const name of ['db', 'data']) await addDisk(hosts, name, await readFile(`${shared}/empty.raw`));
@@ -34,7 +47,7 @@ useHosts({
     return definition
       .replace('>4</memory>', '>192</memory>')
       .replace('</os>', `${boot}</os>`)
-      .replace('</devices>', `${DEVICES}</devices>`);
+      .replace('</devices>', `${AGENT}${TPM}</devices>`);
   },
 });
 
@@ -60,7 +73,7 @@ labTest('both file systems are clean, and have the writes that were only in memo
     expect(await must(['dumpe2fs', '-h', copy])).not.toContain('needs_recovery');
     expect((await must(['debugfs', '-R', 'cat /counts', copy])).split('\n')).toContain(String(before));
   }
-  expect(await readdir(result?.source ?? '')).toContain('tpm-tpm2_tpm2-00.permall');
+  expect(await readdir(result?.source ?? '')).toContain(TPM_FILE);
   await expectReleased('n1');
 });
 
@@ -82,12 +95,49 @@ labTest('a migration waits for the thaw, and the liveness check reports nothing'
   expect(await shell('n1', 'picket events')).not.toContain('liveness check');
 });
 
+async function backUpAll(): Promise<readonly Result[]> {
+  return JSON.parse(
+    await shell('n2', `picket guest backup --all --json --to ${target()} 2>/dev/null || true`),
+  ).guests;
+}
+
+labTest('--all includes the UEFI variables and the TPM state of a running guest', async () => {
+  await shell('n1', 'picket enable vm:efi n1');
+  const results = await backUpAll();
+  expect(results).toMatchObject([
+    { guest: 'efi', ok: true, consistency: 'crash-consistent' },
+    { guest: 'db', ok: true, consistency: 'frozen' },
+  ]);
+  expect(await readdir(results[0]?.source ?? '')).toEqual(expect.arrayContaining(['nvram.fd', TPM_FILE]));
+});
+
+labTest('a stopped guest is read from its snapshot, although its xmlfile names the image below', async () => {
+  const overlay = `${lab().shared}/images/overlay`;
+  await shell(
+    'n1',
+    `virsh snapshot-create-as efi --disk-only --no-metadata --diskspec vda,file=${overlay}; picket disable vm:efi`,
+  );
+  await must(['qemu-io', '-f', 'qcow2', '-c', 'write -P 0x41 0 512', overlay]);
+  const [result] = await backUpAll();
+  expect((await diskOf(result, 'vda')).toString('latin1', 0, 3)).toBe('AAA');
+  expect(await readFile(`${result?.source}/nvram.fd`, 'base64')).toBe(
+    await shell('n1', `base64 -w0 ${NVRAM}`),
+  );
+
+  // A host crash can leave a snapshot that the cluster has not recorded.
+  await must(['qemu-img', 'create', '-f', 'qcow2', '-F', 'qcow2', '-b', overlay, `${overlay}2`]);
+  expect(await backUpAll()).toMatchObject([
+    { guest: 'efi', error: expect.stringContaining('overlay2 has newer data') },
+    { guest: 'db', ok: true },
+  ]);
+});
+
 labTest('a stopped guest has its TPM state, even while the node that ran it last is down', async () => {
   await shell('n1', 'picket disable vm:db');
-  const state = await shell('n2', 'base64 -w0 /var/lib/libvirt/swtpm/*/tpm2/tpm2-00.permall');
-  await shell('n1', 'rm -rf /var/lib/libvirt/swtpm/*');
+  const state = await shell('n2', `base64 -w0 ${tpmOf('db')}`);
+  await shell('n1', `rm -f ${tpmOf('db')}`);
   await shell('n2', 'systemctl stop picket');
   const result = await backUp('n1');
   expect(result).toMatchObject({ ok: true, consistency: 'stopped' });
-  expect(await readFile(`${result?.source}/tpm-tpm2_tpm2-00.permall`, 'base64')).toBe(state);
+  expect(await readFile(`${result?.source}/${TPM_FILE}`, 'base64')).toBe(state);
 });

@@ -25,6 +25,8 @@ export interface GuestPlan {
   prepare(lab: Lab, definition: string): Promise<string>;
   readonly attributes: string;
   readonly elements?: string;
+  /** Returns the elements of further guests. */
+  readonly others?: (shared: string) => string;
 }
 
 export interface Result {
@@ -46,7 +48,7 @@ type Step = 'convert' | 'backup-begin';
 let hosts: SystemdHosts;
 
 /** Call this once per test file. The guest prefers n1. */
-export function useHosts({ prepare, attributes, elements = '' }: GuestPlan): void {
+export function useHosts({ prepare, attributes, elements = '', others }: GuestPlan): void {
   beforeAll(async () => {
     if (missing !== undefined) return;
     hosts = await createSystemdHosts(async (lab) => {
@@ -73,7 +75,7 @@ export function useHosts({ prepare, attributes, elements = '' }: GuestPlan): voi
       timing: { keepalive: '200ms', warntime: '1s', deadtime: DEADTIME, initdead: '20s' },
       fenceDaemon: '<fence_daemon fence_delay="0" fence_loop_limit="0"/>',
       fence: { agent: 'fence_ipmi' },
-      rm: `<rm auto_failback="off"><failoverdomains>${failoverDomain('first', ['n1', 'n2'])}</failoverdomains>
+      rm: `<rm auto_failback="off"><failoverdomains>${failoverDomain('first', ['n1', 'n2'])}</failoverdomains>${others?.(hosts.lab.shared) ?? ''}
         <vm name="db" domain="first" migrate_transport="tcp" ${attributes}>${elements}</vm></rm>`,
     });
     await startedOn('n1');
@@ -92,7 +94,7 @@ export const shell = (node: string, lines: string): Promise<string> => hosts.she
 
 export async function startedOn(node: string): Promise<void> {
   await hosts.statusWhen(node, `db on ${node}`, ({ services }) =>
-    services.every(({ owner, state }) => owner === node && state === 'started'),
+    services.some(({ id, owner, state }) => id === 'vm:db' && owner === node && state === 'started'),
   );
   await ticks();
 }

@@ -198,23 +198,23 @@ labTest('a stalled reader delays neither a pause nor a migration, which cancels 
   await shell('n1', 'picket migrate vm:db n1');
 });
 
-labTest(
-  'a stop cancels the backup, a stopped guest is copied exactly, and a start discards that copy',
-  async () => {
-    expect((await duringCopy(() => shell('n1', 'picket disable vm:db')))?.error).toContain(
-      'the guest is being stopped',
-    );
-    const result = await backUp('n2');
-    expect(result?.consistency).toBe('stopped');
-    expect((await diskOf(result, 'vda')).equals(await readFile(`${lab().shared}/db.raw`))).toBe(true);
-    expect((await diskOf(result, 'vdb')).equals(await readFile(`${lab().shared}/data.raw`))).toBe(true);
-    const before = await intactBackups();
-    const started = await duringCopy(() => shell('n1', 'picket enable vm:db n1'));
-    expect(started?.error).toMatch(/was started|is running/);
-    await expectReleased('n1');
-    expect(await intactBackups()).toEqual(before);
-  },
-);
+labTest('a stop cancels the backup', async () => {
+  const result = await duringCopy(() => shell('n1', 'picket disable vm:db'));
+  expect(result?.error).toContain('the guest is being stopped');
+});
+
+always('a stopped guest is copied exactly, and a start discards the copy', async () => {
+  await shell('n1', 'picket disable vm:db');
+  const result = await backUp('n2');
+  expect(result?.consistency).toBe('stopped');
+  expect((await diskOf(result, 'vda')).equals(await readFile(`${lab().shared}/db.raw`))).toBe(true);
+  expect((await diskOf(result, 'vdb')).equals(await readFile(`${lab().shared}/data.raw`))).toBe(true);
+  const before = await intactBackups();
+  const started = await duringCopy(() => shell('n1', 'picket enable vm:db n1'));
+  expect(started?.error).toMatch(/was started|is running/);
+  await expectReleased('n1');
+  expect(await intactBackups()).toEqual(before);
+});
 
 labTest('a host crash leaves no scratch file, and the survivor backs the guest up alone', async () => {
   const before = await intactBackups();

@@ -7,8 +7,10 @@ import { progressMeter } from '#src/apps/storage/progress.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
 import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
-import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
+import { resourcesBefore } from '#src/preflight/provided.ts';
+import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
 import type { Export, StoppedGuest } from '../source/protocol.ts';
 import type { BackupStore, BackupWriter } from '../store.ts';
 import type { Connection } from './connection.ts';
@@ -37,7 +39,9 @@ export interface Captured extends Pick<Export, 'consistency' | 'disks' | 'warnin
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
 const WATCH_MS: Millis = 1_000;
-const DAEMON_RESTART_MS: Millis = 30_000;
+/** The open disks of a stopped guest would make a stop of their storage fail after 10 s, so the status must be known. */
+const UNKNOWN_MS: Millis = 5_000;
+const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
   const { node, consistency, disks, warnings } = await withExport(deps, name, true, async () => {});
@@ -108,7 +112,7 @@ async function withExport(
   const { config, guest, status, placement } = await settle(deps, name);
   const node =
     config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
-  const stopped = placement.isRunning ? {} : { stopped: await stateOf(deps, name, placement) };
+  const stopped = placement.isRunning ? {} : { stopped: await stateOf(deps, config, guest) };
   const connection = await deps.connect(node, status, name);
   const over = new AbortController();
   const aborted = AbortSignal.any([deps.interrupted, over.signal]);
@@ -118,15 +122,7 @@ async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const { attributes } = guest.resource;
-    const exported = await connection.export({
-      guest: name,
-      node,
-      attributes,
-      scratch: deps.scratch,
-      ...stopped,
-      dryRun,
-    });
+    const exported = await connection.export({ guest: name, scratch: deps.scratch, ...stopped, dryRun });
     try {
       await work(exported, connection.socket, signal);
     } finally {
@@ -167,17 +163,17 @@ async function settle(deps: CaptureDeps, name: string) {
   }
 }
 
-/** A node receives the newest UEFI variables and TPM state as files only when it starts the guest. */
 async function stateOf(
   { client }: CaptureDeps,
-  name: string,
-  { node, service }: Placement,
+  config: ClusterConfig,
+  guest: KeptGuest,
 ): Promise<StoppedGuest> {
-  const { definition } = await client.guests.definition(name);
-  if (service.lastOwner === node || firmwarePaths(definition).length === 0) return { definition };
-  const { ok, message, state } = await client.guests.firmware(name);
+  const { ok, message, definition, firmware } = await client.guests.storedState(guest.resource.name);
   if (!ok) fail(message);
-  return { definition, ...(state !== undefined && { firmware: state }) };
+  const resources = config.services
+    .filter(({ id }) => id === guest.service)
+    .flatMap((service) => [...startOrder(service), ...resourcesBefore(service, config)]);
+  return { definition, firmware, mountPoints: mountPointsOf(resources) };
 }
 
 async function watch(
@@ -185,29 +181,20 @@ async function watch(
   placement: Placement,
   over: AbortController,
 ): Promise<void> {
-  for (
-    await pause(clock, WATCH_MS, over.signal);
-    !over.signal.aborted;
-    await pause(clock, WATCH_MS, over.signal)
-  ) {
+  for (let knownAt = clock.now(); !over.signal.aborted; await pause(clock, WATCH_MS, over.signal)) {
     // The daemon may be restarting.
     const status = await client.status().catch(() => undefined);
-    const cause = status && objection(placement, status);
+    if (placement.isRunning || status?.view?.quorate === true) knownAt = clock.now();
+    const cause = clock.now() - knownAt > UNKNOWN_MS ? UNKNOWN : status && objection(placement, status);
     if (cause !== undefined) over.abort(abortedBecause(cause));
   }
 }
 
 async function requireStillStopped(deps: CaptureDeps, name: string, placement: Placement): Promise<void> {
-  await waitFor(deps.clock, DAEMON_RESTART_MS, async () => {
+  await waitFor(deps.clock, UNKNOWN_MS, async () => {
     const found = await locate(deps, name).catch(() => undefined);
-    if (found?.status.view?.quorate !== true)
-      return 'cannot verify that the guest has stayed stopped; see picket status';
-    const isStale = found.ranks.some(
-      ({ node, storageReady }) => node === placement.node && storageReady === false,
-    );
-    const cause =
-      objection(placement, found.status) ??
-      (isStale ? `the copy on ${placement.node} is no longer current` : undefined);
+    if (found?.status.view?.quorate !== true) return `${UNKNOWN}; see picket status`;
+    const cause = objection(placement, found.status, found.ranks);
     if (cause !== undefined) throw abortedBecause(cause);
     return undefined;
   });

@@ -58,7 +58,11 @@ export function placeBackup(
 }
 
 /** Returns why the backup must be aborted. A service in the state `unknown` proves nothing either way. */
-export function objection(placement: Placement, status: StatusDocument): string | undefined {
+export function objection(
+  placement: Placement,
+  status: StatusDocument,
+  ranks: Explanation['nodes'] = [],
+): string | undefined {
   const { node, isRunning, service: before, storage } = placement;
   const service = status.services.find(({ id }) => id === before.id);
   if (service === undefined) return 'the guest was removed from cluster.xml';
@@ -69,6 +73,8 @@ export function objection(placement: Placement, status: StatusDocument): string 
   if (isRunning) return undefined;
   if (service.since !== before.since || !STOPPED.includes(service.state) || isUnmanaged(status, service))
     return 'the guest was started, or its service changed state';
+  if (ranks.some((one) => one.node === node && one.storageReady === false))
+    return `the copy on ${node} is no longer current`;
   const stopping = status.services.find(
     ({ id, state }) => storage.includes(id) && !['started', 'checking'].includes(state),
   );

@@ -2,6 +2,7 @@
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { isWithin } from '#src/agents/mapped/mount-table.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { descendants } from '#src/config/xml/tree.ts';
@@ -38,17 +39,22 @@ export function definitionFile(definition: string): ExportedFile {
   return exported('definition', DEFINITION_FILE, Buffer.from(definition));
 }
 
-/** The UEFI variables and the TPM state. With `recorded`, the cluster's copies replace the files that Picket synchronizes. */
-export async function firmwareFiles(definition: string, recorded?: string): Promise<readonly ExportedFile[]> {
-  const { tpm, files = [] } = parseDomain(definition) ?? {};
-  const synchronized = firmwarePaths(definition);
-  const nvram = files.find(({ what }) => what === 'nvram')?.path ?? synchronized.find((path) => path !== tpm);
-  const read = (path: string | undefined): Promise<Contents> | Contents => {
-    if (path?.startsWith('/') !== true) return [];
-    return recorded !== undefined && synchronized.includes(path) ? recordedAt(recorded, path) : filesAt(path);
-  };
-  const tpmName = (path: string): string =>
-    (relative(tpm ?? '', path) || basename(path)).replaceAll('/', '_');
+/** Returns the paths of the UEFI variables and of the TPM state. A path is empty if the guest has no such files. */
+export function firmwareOf(definition: string): readonly [nvram: string, tpm: string] {
+  const { tpm = '', files = [] } = parseDomain(definition) ?? {};
+  const nvram = files.find(({ what }) => what === 'nvram')?.path;
+  return [nvram ?? firmwarePaths(definition).find((path) => path !== tpm) ?? '', tpm === 'host' ? '' : tpm];
+}
+
+/** As in a start, the cluster's copies in `recorded` take precedence over this node's files. */
+export async function firmwareFiles(definition: string, recorded = ''): Promise<readonly ExportedFile[]> {
+  const [nvram, tpm] = firmwareOf(definition);
+  async function read(path: string): Promise<Contents> {
+    if (path === '') return [];
+    const copies = recordedAt(recorded, path);
+    return copies.length > 0 ? copies : filesAt(path);
+  }
+  const tpmName = (path: string): string => (relative(tpm, path) || basename(path)).replaceAll('/', '_');
   return [
     ...(await read(nvram)).map(([, data]) => exported('nvram', 'nvram.fd', data)),
     ...(await read(tpm)).map(([path, data]) => exported('tpm', `tpm-${tpmName(path)}`, data)),
@@ -59,7 +65,7 @@ type Contents = readonly (readonly [path: string, data: Buffer])[];
 
 function recordedAt(recorded: string, root: string): Contents {
   return [...recorded.matchAll(/^(.+)\t(.*)$/gm)]
-    .filter(([, path = '']) => path === root || path.startsWith(`${root}/`))
+    .filter(([, path = '']) => isWithin(root, path))
     .map(([, path = '', data = '']) => [path, gunzipSync(Buffer.from(data, 'base64'))]);
 }
 

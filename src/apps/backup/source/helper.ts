@@ -31,7 +31,7 @@ export async function exportGuest(request: ExportRequest, command: Command): Pro
   try {
     const source = await (stopped === undefined
       ? exportRunning(context, request)
-      : exportStopped(context, request, stopped, over.signal));
+      : exportStopped(context, stopped, dryRun, AbortSignal.any([over.signal, command.ended])));
     if (!dryRun) await relay(runFile(guest, 'nbd'), source.socket, over.signal);
     command.exported(source.export);
     for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) await source.poll();

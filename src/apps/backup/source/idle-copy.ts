@@ -2,10 +2,8 @@
 import { readFile, realpath, stat, writeFile } from 'node:fs/promises';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { copyProblem, hostOf, isUpToDate } from '#src/apps/storage/tools/drbd.ts';
-import { parseDefinitions } from '#src/preflight/drbd/definitions.ts';
+import { copyProblem, isUpToDate } from '#src/apps/storage/tools/drbd.ts';
 import { type Context, run } from './context.ts';
-import type { ExportRequest } from './protocol.ts';
 
 type Runner = Pick<Context, 'attempt'>;
 
@@ -21,23 +19,19 @@ const SECTOR = 512;
 const DIRECT = { cache: { direct: true } };
 const device = (filename: string): object => ({ driver: 'host_device', filename, locking: 'off', ...DIRECT });
 
+export function inaccessible(source: string): never {
+  return fail(
+    `${source} is not accessible while the guest is stopped. Start the guest, and run the backup again`,
+  );
+}
+
 /** `descriptor` is the path for a temporary file. */
-export async function findIdleCopy(
-  runner: Runner,
-  host: ExportRequest['node'],
-  source: string,
-  descriptor: string,
-): Promise<IdleCopy> {
+export async function findIdleCopy(runner: Runner, source: string, descriptor: string): Promise<IdleCopy> {
   const path = await realpath(source).catch(() => undefined);
   if (path === undefined) return inactiveVolume(runner, source, descriptor);
   const minor = /^\/dev\/drbd(\d+)$/.exec(path)?.[1];
   if (minor !== undefined)
-    return drbdCopy(
-      runner,
-      host,
-      Number(minor),
-      SECTOR * Number(await readFile(`/sys/block/drbd${minor}/size`, 'utf8')),
-    );
+    return drbdCopy(runner, minor, SECTOR * Number(await readFile(`/sys/block/drbd${minor}/size`, 'utf8')));
   if ((await stat(path)).isBlockDevice()) return { node: device(path), version: async () => '' };
   return {
     node: { driver: 'file', filename: source, locking: 'off' },
@@ -49,19 +43,13 @@ export async function findIdleCopy(
 }
 
 /** A Secondary cannot be opened, so this reads the backing disk, whose data precedes any internal metadata. */
-export async function drbdCopy(
-  runner: Runner,
-  host: ExportRequest['node'],
-  minor: number,
-  size: number,
-): Promise<IdleCopy> {
-  const [found] = (parseDefinitions(await run(runner, ['drbdadm', 'dump-xml'])) ?? []).flatMap((definition) =>
-    (hostOf(definition, host)?.volumes ?? [])
-      .filter((one) => one.minor === minor)
-      .map(({ disk }) => ({ name: definition.name, disk })),
-  );
-  const { name, disk } =
-    found ?? fail(`no DRBD resource of this node has the device /dev/drbd${minor}; see drbdadm dump`);
+export async function drbdCopy(runner: Runner, minor: string, size: number): Promise<IdleCopy> {
+  // The configuration files may name another disk than the one that the kernel has attached.
+  const pattern = new RegExp(`^"?([^\\s"]+).*\\sminor ${minor};\\s+disk\\s+"([^"]+)"`, 's');
+  const resources = (await run(runner, ['drbdsetup', 'show', 'all'])).split(/^resource /m);
+  const [, name = '', disk = ''] =
+    resources.map((text) => pattern.exec(text)).find(Boolean) ??
+    fail(`/dev/drbd${minor} has no local disk; see picket status`);
   return {
     node: { driver: 'raw', size, file: device(disk) },
     async version() {
@@ -71,10 +59,8 @@ export async function drbdCopy(
       if (!isUpToDate(status))
         fail(`the copy of DRBD ${name} is ${copyProblem(status)}. Try again when it is UpToDate`);
       // The counter includes replicated writes and resyncs, but not metadata.
-      return (
-        (await run(runner, ['drbdsetup', 'status', name, '--statistics'])).match(/\bwritten:\d+/g)?.join() ??
-        ''
-      );
+      const statistics = await run(runner, ['drbdsetup', 'status', name, '--statistics']);
+      return statistics.match(/\bwritten:\d+/g)?.join() ?? fail(`DRBD reports no statistics for ${name}`);
     },
   };
 }
@@ -93,22 +79,30 @@ export async function inactiveVolume(runner: Runner, source: string, descriptor:
   return { node: { driver: 'vmdk', ...DIRECT, file }, version };
 }
 
+/** The UUID distinguishes a new volume that has the name and the extents of a removed one. */
 async function extentsOf({ attempt }: Runner, source: string): Promise<string> {
   const fields =
-    'lv_path,lv_dm_path,segtype,pv_name,seg_start,pe_start,vg_extent_size,pvseg_start,pvseg_size,lv_size';
+    'lv_path,lv_dm_path,lv_uuid,lv_attr,segtype,pv_name,seg_start,pe_start,vg_extent_size,pvseg_start,pvseg_size,lv_size';
   const format = ['--noheadings', '--units', 's', '--nosuffix', '--separator', '|'];
   const { stdout } = await attempt(['lvm', 'pvs', '--segments', ...format, '-o', fields]);
   const segments = stdout
     .split('\n')
     .map((line) => line.trim().split('|'))
     .filter((row) => row.slice(0, 2).includes(source))
-    .map(([, , type, disk, ...numbers]) => {
+    .map(([, , uuid, attributes = '', type, disk = '', ...numbers]) => {
       const [start = 0, first = 0, extent = 0, index = 0, count = 0, total = 0] = numbers.map(Number);
-      return { type, disk, start, offset: first + index * extent, sectors: count * extent, total };
+      // A snapshot is linear too, but its extents hold only the changes. An origin is incomplete during a merge.
+      const isPlain = type === 'linear' && /^[-o]/.test(attributes) && disk.startsWith('/');
+      const sectors = isPlain ? count * extent : 0;
+      return {
+        uuid,
+        start,
+        sectors,
+        total,
+        line: `RW ${sectors} FLAT "${disk}" ${first + index * extent}\n`,
+      };
     })
     .sort((a, b) => a.start - b.start);
-  const isComplete = segments.reduce((sum, { sectors }) => sum + sectors, 0) === segments[0]?.total;
-  if (!isComplete || segments.some(({ type, disk }) => type !== 'linear' || disk?.startsWith('/') !== true))
-    fail(`${source} is not accessible while the guest is stopped. Start the guest, and run the backup again`);
-  return segments.map(({ sectors, disk, offset }) => `RW ${sectors} FLAT "${disk}" ${offset}\n`).join('');
+  if (segments.reduce((sum, { sectors }) => sum + sectors, 0) !== segments[0]?.total) inaccessible(source);
+  return `# ${segments[0].uuid}\n${segments.map(({ line }) => line).join('')}`;
 }

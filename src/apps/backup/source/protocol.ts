@@ -2,7 +2,7 @@
  * The messages between `picket guest backup` and `picket backup-helper`, which exports one guest on the node that has
  * its disks. Each message is a line of JSON, and an empty line is a keepalive. The nodes may run different releases.
  */
-import type { NodeConfig } from '#src/config/model.ts';
+import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { backupPaths } from '#src/libvirt/backup-record.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -13,21 +13,15 @@ export const KEEPALIVE_MS: Millis = 5_000;
 
 export interface ExportRequest {
   readonly guest: string;
-  /** The helper's own node. */
-  readonly node: Pick<NodeConfig, 'name' | 'addresses'>;
-  /** The attributes of the guest's `<vm>`. */
-  readonly attributes: Readonly<Record<string, string>>;
   readonly scratch: string;
   /** Only for a stopped guest. */
   readonly stopped?: StoppedGuest;
   readonly dryRun: boolean;
 }
 
-export interface StoppedGuest {
-  /** The cluster's definition; empty if it has none. */
-  readonly definition: string;
-  /** The cluster's UEFI variables and TPM state, in the format of `readFirmware`. Absent if the node's files are current. */
-  readonly firmware?: string;
+export interface StoppedGuest extends Pick<StoredState, 'definition' | 'firmware'> {
+  /** The directories on which the guest's service and its dependencies mount file systems. */
+  readonly mountPoints: readonly string[];
 }
 
 export interface ExportedFile {

@@ -1,50 +1,49 @@
 /** Exports the disks of a stopped guest. Nothing here can block its start, so a start invalidates the backup instead. */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
-import { candidateFiles } from '#src/agents/vm/definition-files.ts';
-import { driverOf } from '#src/agents/vm/driver.ts';
+import { realpath, rm } from 'node:fs/promises';
+import { isWithin, readMounts } from '#src/agents/mapped/mount-table.ts';
 import { livingQemu } from '#src/agents/vm/qemu-process.ts';
 import type { Drive } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { find } from '#src/config/xml/tree.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { pause } from '#src/host/ports.ts';
 import { whenEnded } from '#src/host/shell.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { QEMU_URI } from '#src/libvirt/host-uri.ts';
-import { definitionFile, firmwareFiles, omittedDisks, writableDisks } from './contents.ts';
+import { definitionFile, firmwareFiles, firmwareOf, omittedDisks, writableDisks } from './contents.ts';
 import { type Context, ENVIRONMENT, run, type Source } from './context.ts';
-import { findIdleCopy } from './idle-copy.ts';
-import { type ExportRequest, runFile, type StoppedGuest } from './protocol.ts';
+import { findIdleCopy, inaccessible } from './idle-copy.ts';
+import { runFile, type StoppedGuest } from './protocol.ts';
 
 const files = createFiles();
 
 /** The export ends when `over` is aborted or this process exits. */
 export async function exportStopped(
   context: Context,
-  request: ExportRequest,
-  stopped: StoppedGuest,
+  { definition, firmware, mountPoints }: StoppedGuest,
+  dryRun: boolean,
   over: AbortSignal,
 ): Promise<Source> {
   const { guest, clock } = context;
-  const definition = await definitionOf(request, stopped);
   const drives = writableDisks(definition);
+  const paths = await Promise.all(drives.map((drive) => pathOf(context, drive)));
+  await requireMounted(mountPoints, [...paths, ...firmwareOf(definition)]);
   const copies = await Promise.all(
-    drives.map(async (drive) => {
-      const { target, element } = drive;
-      const copy = await findIdleCopy(
+    drives.map(async ({ target, element }, index) => {
+      const { node: file, version } = await findIdleCopy(
         context,
-        request.node,
-        await pathOf(context, drive),
+        paths[index] ?? '',
         runFile(guest, `${target}.vmdk`),
       );
       // The format is never probed, because the guest controls the content of a raw disk.
-      const driver = find(element, 'driver')[0]?.attributes['type'] ?? 'raw';
+      const { type: driver = 'raw', cache = '' } = find(element, 'driver')[0]?.attributes ?? {};
+      // GFS2 would have to drop all cached pages before another node can start the guest.
+      const direct = ['none', 'directsync'].includes(cache);
       return {
         target,
-        version: copy.version,
-        node: { driver, 'read-only': true, 'force-share': true, file: copy.node },
+        version,
+        node: { driver, 'read-only': true, 'force-share': true, cache: { direct }, file },
       };
     }),
   );
@@ -70,13 +69,13 @@ export async function exportStopped(
     }),
   );
   const socket = runFile(guest, 'qemu');
-  if (!request.dryRun) await serve(context, socket, copies, over);
+  if (!dryRun) await serve(context, socket, copies, over);
   return {
     export: {
       uuid: parseDomain(definition)?.uuid ?? '',
       time,
       consistency: 'stopped',
-      files: [definitionFile(definition), ...(await firmwareFiles(definition, stopped.firmware))],
+      files: [definitionFile(definition), ...(await firmwareFiles(definition, firmware))],
       disks,
       warnings: omittedDisks(drives, definition),
     },
@@ -89,24 +88,20 @@ export async function exportStopped(
   };
 }
 
-/** A start prefers the guest's own file to the cluster's definition. */
-async function definitionOf(
-  { guest, attributes }: ExportRequest,
-  { definition }: StoppedGuest,
-): Promise<string> {
-  const paths = candidateFiles(guest, attributes, driverOf(QEMU_URI), true);
-  const texts = await Promise.all(paths.map((path) => readTextOrEmpty(files, path)));
-  return (
-    [...texts, definition].find((text) => parseDomain(text) !== undefined) ??
-    fail('the cluster has no libvirt definition of the guest. Start the guest once, and run the backup again')
-  );
+/** The directory below a missing mount may hold old files with the same names. */
+async function requireMounted(mountPoints: readonly string[], paths: readonly string[]): Promise<void> {
+  const resolved = (path: string): Promise<string> => realpath(path).catch(() => path);
+  const mounts = await readMounts(files);
+  for (const point of mountPoints) {
+    const directory = await resolved(point);
+    if (mounts.some(({ path }) => path === directory)) continue;
+    for (const path of paths)
+      if (isWithin(point, path) || isWithin(directory, await resolved(path))) inaccessible(path);
+  }
 }
 
 async function pathOf(context: Context, { kind, source, target, element }: Drive): Promise<string> {
-  if (kind === 'network' || find(element, 'source', 'slices').length > 0)
-    fail(
-      `disk ${target} is not accessible while the guest is stopped. Start the guest, and run the backup again`,
-    );
+  if (kind === 'network' || find(element, 'source', 'slices').length > 0) inaccessible(`disk ${target}`);
   if (kind !== 'volume') return source;
   const [pool = '', ...volume] = source.split('/');
   return (await run(context, ['virsh', 'vol-path', '--pool', pool, '--vol', volume.join('/')])).trim();
