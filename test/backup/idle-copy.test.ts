@@ -47,7 +47,7 @@ it('reads the extents of an inactive volume in their logical order, and not from
   await using cached = await open(device);
   await cached.read(Buffer.alloc(6 * MIB), 0, 6 * MIB, 0);
   await writeFile(`${directory}/disk`, blocks('ABCDXF'), { flag: 'r+' });
-  await expectContent(await volume(segments), 'XBC');
+  await expectContent(await volume(() => segments()), 'XBC');
 });
 
 it('detects that a volume was replaced by another with the same extents', async () => {
