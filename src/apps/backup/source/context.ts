@@ -2,13 +2,13 @@
 import { spawn } from 'node:child_process';
 import { mkdir, open } from 'node:fs/promises';
 import { fail } from '#src/apps/storage/node.ts';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Exit } from '#src/host/remote-port.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { type BackupPaths, backupPaths } from '#src/libvirt/backup-record.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { failureText } from '../programs.ts';
 import { type Export, RUN_DIRECTORY, runFile } from './protocol.ts';
 
 export interface Context {
@@ -70,16 +70,13 @@ export async function lockGuest(guest: string, seconds?: number): Promise<Contex
 }
 
 export function reasonOf({ code, stderr }: Exit): string {
-  return (
-    shortened(
-      oneLine(
-        stderr
-          .replaceAll(/^error: /gm, '')
-          .trim()
-          .replaceAll('\n', '; '),
-      ),
-      600,
-    ) || `exit code ${code}`
+  return failureText(
+    'it',
+    code,
+    stderr
+      .replaceAll(/^error: /gm, '')
+      .trim()
+      .replaceAll('\n', '; '),
   );
 }
 

@@ -25,7 +25,8 @@ export interface Command {
 export async function exportGuest(request: ExportRequest, command: Command): Promise<void> {
   const { guest, stopped, dryRun } = request;
   const context =
-    (await lockGuest(guest, LOCK_SECONDS)) ?? fail('another backup of the guest is in progress');
+    (await lockGuest(guest, LOCK_SECONDS)) ??
+    fail('another backup of the guest is in progress, or is still waiting to thaw it');
   await release(context, RELEASE_MS);
   const over = new AbortController();
   try {

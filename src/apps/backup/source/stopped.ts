@@ -1,5 +1,4 @@
 /** Exports the disks of a stopped guest. Nothing here can block its start, so a start invalidates the backup instead. */
-import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { realpath, rm } from 'node:fs/promises';
 import { isWithin, readMounts } from '#src/agents/mapped/mount-table.ts';
@@ -8,11 +7,11 @@ import type { Drive } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { find } from '#src/config/xml/tree.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pause } from '#src/host/ports.ts';
-import { whenEnded } from '#src/host/shell.ts';
+import { errorMessage, pause } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { runProgram } from '../programs.ts';
 import { definitionFile, firmwareFiles, firmwareOf, omittedDisks, writableDisks } from './contents.ts';
-import { type Context, ENVIRONMENT, run, type Source } from './context.ts';
+import { type Context, run, type Source } from './context.ts';
 import { findIdleCopy, inaccessible } from './idle-copy.ts';
 import { runFile, type StoppedGuest } from './protocol.ts';
 
@@ -126,14 +125,12 @@ async function serve(
     '--nbd-server',
     `addr.type=unix,addr.path=${socket}`,
   ];
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', ...server, ...options], {
-    env: ENVIRONMENT,
-    signal: over,
-  });
   let failure: string | undefined;
-  whenEnded(child, ({ message }) => {
-    failure ??= message;
-  });
+  void runProgram([...server, ...options], { signal: over })
+    .then(({ reason }) => reason, errorMessage)
+    .then((reason) => {
+      failure = reason;
+    });
   // The file is written when all exports are ready.
   while (!existsSync(pidFile)) {
     if (failure !== undefined) fail(`cannot read the disks: ${failure}`);
