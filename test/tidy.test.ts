@@ -218,6 +218,7 @@ const MAY_USE: Readonly<Record<string, readonly string[]>> = {
   'apps/cli/': ['node:path', 'node:readline', 'node:util'],
   'apps/storage/images/qcow.ts': ['node:zlib'],
   'apps/storage/': ['node:path'],
+  'apps/backup/restore/': [],
   // A backup streams whole disks through local files, sockets and programs.
   'apps/backup/': ['*'],
   'api/': ['node:http', 'node:stream'],

@@ -14,8 +14,9 @@ const SLAB = MIB;
 /** Listens on `path` until `over` is aborted, which also closes all connections. */
 export async function relay(path: string, qemuSocket: string, over: AbortSignal): Promise<void> {
   await rm(path, { force: true });
+  const free: Buffer[] = [];
   const server = createServer((reader) => {
-    const qemu = connect({ path: qemuSocket, onread: forwardTo(reader) });
+    const qemu = connect({ path: qemuSocket, onread: forwardTo(reader, free) });
     function close(): void {
       reader.destroy();
       qemu.destroy();
@@ -29,9 +30,9 @@ export async function relay(path: string, qemuSocket: string, over: AbortSignal)
 }
 
 /** The buffers are reused. Node.js would allocate one for each read, which costs CPU time and tens of MiB of garbage. */
-function forwardTo(reader: Socket): OnReadOpts {
-  const free: Buffer[] = [];
-  let slab: Buffer = Buffer.allocUnsafeSlow(SLAB);
+function forwardTo(reader: Socket, free: Buffer[]): OnReadOpts {
+  const take = (): Buffer => free.pop() ?? Buffer.allocUnsafeSlow(SLAB);
+  let slab = take();
   let filled = 0;
   return {
     buffer: () => slab.subarray(filled),
@@ -41,7 +42,7 @@ function forwardTo(reader: Socket): OnReadOpts {
       const isFull = filled === SLAB;
       // Writes complete in order, so the last one releases the whole slab.
       reader.write(buffer.subarray(0, length), () => isFull && free.push(written));
-      if (isFull) [slab, filled] = [free.pop() ?? Buffer.allocUnsafeSlow(SLAB), 0];
+      if (isFull) [slab, filled] = [take(), 0];
       if (reader.writableLength > LARGEST_BUFFER) reader.destroy();
       return true;
     },
