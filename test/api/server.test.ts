@@ -188,6 +188,8 @@ test('the read-only socket serves queries and refuses commands', async () => {
   const answer = await ask(socketPath, 'POST', '/v1/nodes/node2/fence', '{"action":"off"}');
   expect(answer.status).toBe(403);
   expect(JSON.parse(answer.body).detail).toContain('control.sock');
+  // This query returns the keys in a guest's TPM.
+  expect((await ask(socketPath, 'GET', '/v1/guests/g1/stored-state')).status).toBe(403);
   expect(cluster.received).toEqual([]);
 });
 
