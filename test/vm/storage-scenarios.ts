@@ -162,6 +162,17 @@ export function defineStorageScenarios(
     await nextTick(lab, 'web0');
   });
 
+  test('a clone from a backup continues from the saved count', async () => {
+    const restore = `sed s/web0.console/twin.console/ "$(ls /shared/backups/web0/*/domain.xml | tail -1)" >/run/twin.xml
+      picket guest restore /shared/backups/web0 --as twin --definition /run/twin.xml --allow-host-access --yes --json`;
+    const { disks } = JSON.parse(await run(restore));
+    await nextTick(lab, 'twin');
+    const original = (await consoleOf(lab, 'web0')).findLast(({ word }) => word === 'UP');
+    expect((await consoleOf(lab, 'twin'))[0]).toMatchObject({ word: 'UP', count: original?.count });
+    const names = ['twin', 'twin-disk2'].slice(0, disks.length);
+    await run(`picket guest remove twin --yes ${names.map((name) => `--delete-disk ${name}`).join(' ')}`);
+  });
+
   test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
     if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
     await reinstall(lab);
