@@ -369,6 +369,7 @@ test.each<[string, RestoreRequest, Contents, ((world: World) => void)?]>([
       '<fs name="m" device="/dev/sdc" mountpoint="/m"/><vm name="web" snapshot="/m"/>',
     ),
   ],
+  ['Remove xmlfile', {}, {}, editConfig('<vm name="web"', '<vm name="web" xmlfile="/etc/web.xml"')],
   ['lacks the disk vda', {}, { edit: (text) => text.replace("'vda'", "'vdz'") }],
   ['must have the name web', {}, { edit: (text) => text.replace('>web<', '>db<') }],
   ['is not a libvirt definition: line 1', {}, { edit: (text) => text.slice(0, 50) }],

@@ -40,16 +40,17 @@ export async function findPresent(
   { client, config }: Inventory,
   name: string,
 ): Promise<PresentGuest | undefined> {
-  const service = config.services.find(({ id }) => id === guestsOf(config).get(name)?.service);
+  const guest = guestsOf(config).get(name);
+  const service = config.services.find(({ id }) => id === guest?.service);
   if (service === undefined) {
     const held = heldService((await client.config.show()).text, name);
     return held && { name, service: held, isHeld: true, stored: undefined };
   }
-  const { ok, definition, obstacle } = await client.guests.definition(name);
-  if (obstacle !== undefined)
+  if (guest?.resource.attributes['xmlfile'] || guest?.resource.attributes['path'])
     fail(
       `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or specify --as`,
     );
+  const { ok, definition } = await client.guests.definition(name);
   return { name, service, isHeld: false, stored: ok ? definition : undefined };
 }
 
