@@ -129,6 +129,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'agents/mapped/mount-table.ts',
     'preflight/provided.ts',
     'preflight/resource-requirements.ts',
+    'preflight/guests/console-passwords.ts',
     'preflight/guests/firmware-state.ts',
     'wire/checksum.ts',
   ],

@@ -125,6 +125,10 @@ export function diskOf(node: XmlNode): DomainDisk {
   };
 }
 
+export function isShareable(disk: XmlNode): boolean {
+  return find(disk, 'shareable').length > 0;
+}
+
 function kindOf(type: string): DomainDisk['kind'] {
   return type === 'file' || type === 'block' || type === 'volume' ? type : 'network';
 }

@@ -1,4 +1,5 @@
 /** A backup and an unmanaged guest in the model, with the commands that copy them. */
+import { once } from 'node:events';
 import { expect } from 'vitest';
 import type { Manifest, ServiceSettings } from '#src/apps/backup/manifest.ts';
 import { planGuestRestore, type RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
@@ -85,8 +86,12 @@ function backupOf(local: Node, contents: Contents): Backup {
       Buffer.from(
         role === 'definition' ? edit(domainXml(guest, disks.join('') + devices)) : `restored ${role}`,
       ),
-    async copyDisk({ name, target }, path) {
-      await local.run(['qemu-img', 'convert', '--target-is-zero', name, path]);
+    async copyDisk({ name, target }, path, { signal } = {}) {
+      await Promise.race([
+        local.run(['qemu-img', 'convert', '--target-is-zero', name, path]),
+        ...(signal ? [once(signal, 'abort')] : []),
+      ]);
+      signal?.throwIfAborted();
       if (target === contents.damaged) fail(`${name} is damaged`);
     },
   };

@@ -310,7 +310,10 @@ describe.each(CASES.map((one) => [one.name, one] as const))(
         if (reboots) reboot(world);
         if (isFinished?.(world) !== true) {
           const { ok, message } = await run(world, command, { observe });
-          expect(ok || refusal?.test(message), `${label}: ${message}`).toBe(true);
+          // A restore leaves it to the operator to start a guest that may have run.
+          const advised = /run: picket enable (\S+)/.exec(message)?.[1];
+          world.disabled = world.disabled.filter((id) => id !== advised);
+          expect(ok || advised !== undefined || refusal?.test(message), `${label}: ${message}`).toBe(true);
         }
         observe();
         expect([...damaged], label).toEqual([]);

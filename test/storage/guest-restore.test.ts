@@ -17,7 +17,7 @@ import {
   withFirmware,
   withOriginal,
 } from './copies.ts';
-import { configOf } from './model/daemon.ts';
+import { configOf, reconcile } from './model/daemon.ts';
 import { run } from './model/run.ts';
 import { GIB, putFile, type World } from './model/state.ts';
 import {
@@ -94,13 +94,17 @@ describe('a rollback', () => {
       'web',
       definitionOf(world).replace('</devices>', "<graphics type='vnc' passwd='secret'/></devices>"),
     );
-    const contents = { devices: "<graphics type='vnc'/>", service: { attributes: { priority: '1' } } };
+    const contents = {
+      devices: "<graphics type='vnc' listen='0.0.0.0'/>",
+      service: { attributes: { priority: '1' } },
+    };
     const { warnings } = await succeed(world, guestRestore({}, contents));
     const normalized = (text: string): string =>
       text.replace(/config_version="\d+"/, '').replaceAll('web-r2', 'web');
     expect(normalized(world.clusterXml)).toBe(normalized(before));
     expect(warnings).toContainEqual(expect.stringMatching(/service:db may stop/));
-    for (const { definitions } of world.hosts) expect(definitions.get('web')).toContain("passwd='secret'");
+    for (const { definitions } of world.hosts)
+      expect(definitions.get('web')).toContain("listen='0.0.0.0' passwd='secret'");
   });
 
   test('keeps the other resources of the service, and a disk that they may need', async () => {
@@ -177,6 +181,49 @@ describe('a rollback', () => {
     await succeed(world, guestRemove('web'));
     await succeed(world, guestRestore());
     expect(guestsOf(configOf(world.clusterXml)).get('web')?.drbd).toEqual(['web-r3']);
+  });
+
+  test.each([true, false])(
+    'that failed at the start never claims a later rollback (running: %s)',
+    async (isRunning) => {
+      const world = await populatedWorld();
+      await run(world, guestRestore(), { failAt: await changesBefore(world, /picket enable/) });
+      if (isRunning) world.disabled = [];
+      reconcile(world);
+      for (const copy of copiesOf(world, 'web-r2')) copy.content = 'later writes';
+      const { ok, message, time } = await run(world, guestRestore());
+      expect([ok, time, world.hosts[0].running.has('web')]).toEqual([false, undefined, isRunning]);
+      expect(message).toMatch(/not rolled back.*picket enable service:web.*same command again/s);
+      expect(message).not.toContain('have the state');
+      expect((await succeed(world, guestRestore())).time).toBeDefined();
+      expect(contentsOf(world, 'web-r3')).toEqual(COPIES);
+    },
+  );
+
+  test('keeps a shared disk and its resource, which a clone does not get', async () => {
+    const world = await populatedWorld('clvm');
+    const path =
+      definitionOf(world)
+        .match(/\/dev\/\w+\/web/)?.[0]
+        .replace('web', 'spare') ?? '';
+    const devices = diskElement('vdb', path, 'raw', '<shareable/>');
+    world.clusterXml = world.clusterXml.replace(
+      /<clvm name="web".*?\/>/,
+      (own) => own + own.replaceAll('web', 'spare'),
+    );
+    for (const { definitions } of world.hosts)
+      definitions.set(
+        'web',
+        definitionOf(world).replace(/<\/disk>(?!.*<\/disk>)/s, (end) =>
+          definitionOf(world).includes('shareable') ? end : end + devices,
+        ),
+      );
+    expect((await succeed(world, guestRestore({}, { devices }))).message).toContain('kept: web.');
+    expect(definitionOf(world)).toContain('<shareable');
+    expect(guestsOf(configOf(world.clusterXml)).get('web')?.volumes).toContain(path);
+    expect(world.clusterXml).not.toContain('<clvm name="web"');
+    await succeed(world, guestRestore({ as: 'copy', allowHostAccess: true }, { devices }));
+    expect(sourcesOf(world, 'copy')).not.toContain(path);
   });
 
   test('names the present disks after an interruption too', async () => {
@@ -292,6 +339,31 @@ describe('a recovery', () => {
     );
     expect(sourcesOf(world)).toEqual(['/dev/drbd0', '']);
     expect(definitionOf(world) + world.clusterXml).not.toMatch(/\/old|xmlfile/);
+  });
+
+  test.each([true, false])('attaches a shared disk only with consent (%s)', async (allowHostAccess) => {
+    const world = await newCluster();
+    const devices = diskElement('vdb', '/dev/sdc', 'raw', '<shareable/>');
+    const { warnings } = await succeed(world, guestRestore({ allowHostAccess }, { devices }));
+    expect(sourcesOf(world)?.includes('/dev/sdc')).toBe(allowHostAccess);
+    expect(warnings?.join()).toContain('/dev/sdc');
+  });
+
+  test.each([
+    ["type='vnc' listen='0.0.0.0'><listen type='address' address='0.0.0.0'/>", true],
+    ["type='vnc'><listen type='network' network='lan'/>", true],
+    ["type='spice'><listen type='address'/>", true],
+    ["type='vnc'><listen type='address'/>", false],
+    ["type='spice'><listen type='none'/>", false],
+  ])('does not expose the console <graphics %s without its password', async (text, isChanged) => {
+    const world = await newCluster();
+    putFile(world.hosts[1].files, '/etc/libvirt/qemu.conf', '#vnc_listen = "0.0.0.0"\nspice_listen = "::"\n');
+    const { warnings } = await succeed(world, guestRestore({}, { devices: `<graphics ${text}</graphics>` }));
+    expect(definitionOf(world)).not.toMatch(/0\.0\.0\.0|'lan'/);
+    expect([
+      definitionOf(world).includes("address='127.0.0.1'"),
+      warnings?.join().includes('no console password'),
+    ]).toEqual([isChanged, isChanged]);
   });
 
   test('writes the firmware state only to the paths of the guest', async () => {

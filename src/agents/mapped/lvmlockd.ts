@@ -3,7 +3,8 @@
  * shared volume group is activated, and releases all its locks after the last one is deactivated.
  */
 import { runProgram } from '#src/agents/environment.ts';
-import type { CommandOutcome } from '#src/host/ports.ts';
+import { isInstanceOn } from '#src/config/instances.ts';
+import { type CommandOutcome, type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import { explainOutcome } from '../outcome-messages.ts';
 import { callSystemctl, systemctlReason } from '../systemctl.ts';
@@ -12,6 +13,11 @@ import { groupOf } from './volumes.ts';
 const LOCKSPACES = '/sys/kernel/dlm';
 /** The global lockspace. Each volume group also has its own. */
 const GLOBAL = 'lvm_global';
+/** The tag that the storage commands put on a volume while they write it. */
+const INCOMPLETE = 'picket_incomplete';
+/** A storage command closes its volume within seconds of a shutdown. */
+const RELEASE_MS: Millis = 15_000;
+const RETRY_MS: Millis = 500;
 
 /** Wraps the agent to manage lvmlockd, for volume groups under Picket's DLM control. */
 export function withLvmlockd(agent: Agent): Agent {
@@ -22,7 +28,11 @@ export function withLvmlockd(agent: Agent): Agent {
       return why === undefined ? agent.start(operation) : { ok: false, reason: why, timedOut: false };
     },
     async stop(operation) {
-      const result = await agent.stop(operation);
+      const { service, nodeName, ports, timeout } = operation;
+      const deadline = ports.clock.now() + timeout;
+      // The stop of a single guest must not disturb a storage command.
+      if (isInstanceOn(service, nodeName)) await releaseIncomplete(operation);
+      const result = await agent.stop({ ...operation, timeout: Math.max(1, deadline - ports.clock.now()) });
       return result.ok ? end(operation) : result;
     },
   };
@@ -55,6 +65,35 @@ async function enableLocking(operation: Operation): Promise<string | undefined> 
   if (!(await hasNone())) return undefined;
   const why = explainOutcome('vgchange', given, timeout / 3);
   return `cannot enable locking for volume group "${group}": ${why}. Deactivate its volumes on all hosts with vgchange --activate n ${group}`;
+}
+
+/** No service owns the volume of an interrupted storage command. It would keep the lockspace and the device below in use. */
+async function releaseIncomplete(operation: Operation): Promise<void> {
+  const { resource, ports, cancel } = operation;
+  const group = groupOf(resource.attributes, resource.name);
+  const timeout = Math.min(RELEASE_MS, operation.timeout / 4);
+  const end = ports.clock.now() + timeout;
+  const run = (file: string, ...args: readonly string[]): Promise<CommandOutcome> =>
+    runProgram({ ...operation, timeout }, file, args);
+  const listing = await run(
+    'lvs',
+    '--noheadings',
+    '-o',
+    'lv_name,lv_tags',
+    '-S',
+    'lv_active=active',
+    '--',
+    group,
+  );
+  const volumes = (listing.kind === 'exited' ? listing.stdout.split('\n') : []).flatMap((line) => {
+    const [name, ...tags] = line.trim().split(/[\s,]+/);
+    return tags.includes(INCOMPLETE) ? `${group}/${name}` : [];
+  });
+  while (volumes.length > 0) {
+    const outcome = await run('lvchange', '--activate', 'n', '--', ...volumes);
+    if (outcome.kind !== 'exited' || outcome.code === 0 || ports.clock.now() >= end) return;
+    await pause(ports.clock, RETRY_MS, cancel);
+  }
 }
 
 /** Releases the global lockspace if it is the last one. lvmlockd would keep it, and the node could then not leave. */

@@ -15,7 +15,7 @@ import {
   takeInventory,
 } from './inventory.ts';
 import { fail } from './node.ts';
-import type { Report, Step } from './plan.ts';
+import { type Report, runStep, type Step } from './plan.ts';
 import { sizeText } from './values.ts';
 
 export interface DiskRequest extends Placement {
@@ -104,7 +104,7 @@ export async function planDisks(
   /** The minor and the port of a DRBD resource depend on the previous disks, so it is planned again in its turn. */
   function later(one: Wanted, index: number): Step {
     let undos: NonNullable<Step['undo']>[] = [];
-    async function run(report: Report): Promise<void> {
+    async function run(report: Report, signal?: AbortSignal): Promise<void> {
       const current = await takeInventory(inventory);
       const own = current.nodes.filter(({ id }) => nodes.some((node) => node.id === id));
       const disk = await planDisk(current, own, one, request);
@@ -113,7 +113,7 @@ export async function planDisks(
         report(step.text);
         if (step.commits) undos = [];
         if (step.undo !== undefined) undos.unshift(step.undo);
-        await step.run((line) => report(`  ${line}`));
+        await runStep(step, report, signal);
       }
     }
     async function undo(): Promise<void> {

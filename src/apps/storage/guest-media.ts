@@ -108,6 +108,7 @@ export async function imageCopy(
   return (target) => [
     {
       text: `Copy ${image} to ${target}`,
+      isLong: true,
       run: (report) => convertImage(clock, local, { source: image, target, format, size: needed }, report),
     },
   ];

@@ -9,7 +9,13 @@ export type Report = (line: string) => void;
 
 export interface Step {
   readonly text: string;
-  run(report: Report): Promise<unknown>;
+  /** `signal` is aborted when the command must give way, for example to a shutdown. */
+  run(report: Report, signal?: AbortSignal): Promise<unknown>;
+  /**
+   * The step can take hours, so it is abandoned when the signal is aborted. Its programs have no timeout, and therefore
+   * end with the command's connection to the node.
+   */
+  readonly isLong?: true;
   /** Reverts this step if it or a later one fails. */
   readonly undo?: () => Promise<unknown>;
   /** Once this step has begun, the earlier ones are no longer reverted. */
@@ -34,7 +40,7 @@ export function onEach<N extends Node>(
   nodes: readonly N[],
   text: string,
   run: (node: N, report: Report) => Promise<unknown>,
-  more: Pick<Step, 'undo'> = {},
+  more: Pick<Step, 'undo' | 'isLong'> = {},
 ): readonly Step[] {
   const runEach: Step['run'] = (report) =>
     settled(nodes.map((node) => run(node, (line) => report(`${node.name}: ${line}`))));
@@ -52,11 +58,25 @@ export async function runAll(steps: readonly Step[]): Promise<void> {
   for (const step of steps) await step.run(() => {});
 }
 
-/** If `beforeStep` throws, the command stops without a rollback, as after an interruption. */
+/** Rejects with the reason of an aborted signal, unless a short step has already begun. */
+export async function runStep(step: Step, report: Report, signal?: AbortSignal): Promise<void> {
+  signal?.throwIfAborted();
+  const abandoned = Promise.withResolvers<never>();
+  const abandon = (): void => abandoned.reject(signal?.reason);
+  if (step.isLong) signal?.addEventListener('abort', abandon);
+  try {
+    await Promise.race([abandoned.promise, step.run((line) => report(`  ${line}`), signal)]);
+  } finally {
+    signal?.removeEventListener('abort', abandon);
+  }
+}
+
+/** If `beforeStep` throws or `signal` is aborted, the command stops without a rollback, as after an interruption. */
 export async function execute(
   { steps }: Plan,
   report: Report,
   beforeStep?: () => Promise<void>,
+  signal?: AbortSignal,
 ): Promise<void> {
   let undos: (() => Promise<unknown>)[] = [];
   for (const [index, step] of steps.entries()) {
@@ -65,8 +85,9 @@ export async function execute(
     if (step.commits) undos = [];
     if (step.undo !== undefined) undos.unshift(step.undo);
     try {
-      await step.run((line) => report(`  ${line}`));
+      await runStep(step, report, signal);
     } catch (error) {
+      signal?.throwIfAborted();
       fail(
         `${errorMessage(error)}\n${await rollBack(undos)}Correct the cause, and run the same command again.`,
       );

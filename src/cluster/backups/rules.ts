@@ -64,8 +64,14 @@ export function applyUpdates(before: Backups, updates: readonly BackupUpdate[], 
   return { guests, schedules };
 }
 
-export function withoutRemovedGuests({ guests, schedules }: Backups, services: Services): Backups {
-  const kept = <T>(entries: Iterable<[string, T]>) => [...entries].filter(([guest]) => services.has(guest));
+/** The guests in `held` are out of cluster.xml only for a rollback. */
+export function withoutRemovedGuests(
+  { guests, schedules }: Backups,
+  services: Services,
+  held: readonly string[] = [],
+): Backups {
+  const kept = <T>(entries: Iterable<[string, T]>) =>
+    [...entries].filter(([guest]) => services.has(guest) || held.includes(guest));
   return {
     guests: new Map(kept(guests)),
     schedules: new Map(

@@ -5,6 +5,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { type Backups, backupValues, isBackupKey, readBackups } from '#src/cluster/ledger/backup-records.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
+import { heldGuests } from '#src/config/held-guests.ts';
 import { sameJson } from '#src/host/json.ts';
 import { changedKeys } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -12,11 +13,12 @@ import { applyUpdates, dueGuests, rivalOf, type Services, withoutRemovedGuests }
 
 interface Deps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
   readonly mayAct: () => boolean;
+  readonly configText: () => string;
 }
 
 /** `read` adds the failures of interrupted backups. Nothing is awaited before the write, so a claim is atomic. */
 export async function storeUpdate(
-  { config, membership, nodeName, mayAct }: Deps,
+  { config, configText, membership, nodeName, mayAct }: Deps,
   read: (ledger: Ledger) => Backups,
   services: Services,
   update: BackupUpdate | undefined,
@@ -28,7 +30,8 @@ export async function storeUpdate(
   const updated = applyUpdates(before, update ? [update] : [], services);
   // A new coordinator may still lack the version of cluster.xml that has added a guest.
   const isCurrent = config().version >= (configRecord(ledger)?.version ?? 0);
-  const values = backupValues(isCurrent ? withoutRemovedGuests(updated, services) : updated);
+  const held = heldGuests(configText()).map(({ name }) => name);
+  const values = backupValues(isCurrent ? withoutRemovedGuests(updated, services, held) : updated);
   const changes = new Map(changedKeys(ledger, values).map((key) => [key, values.get(key)]));
   const isComplete = agreement.activeView?.members.length === config().nodes.length;
   for (const key of backupValues(readBackups(ledger)).keys())

@@ -25,6 +25,8 @@ import { storeUpdate } from './store.ts';
 export interface BackupTrackerDeps extends NodeContext {
   readonly node: Pick<NodeDeps, 'guestType'>;
   readonly mayAct: () => boolean;
+  /** The text of the configuration in use. */
+  readonly configText: () => string;
 }
 
 export interface BackupTracker extends HandlersOf<'backups'> {

@@ -301,7 +301,11 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     leave: hooks.leave,
     evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
-  const backups = createBackupTracker({ ...shared, mayAct: quorum.mayAct });
+  const backups = createBackupTracker({
+    ...shared,
+    mayAct: quorum.mayAct,
+    configText: () => configManager.localConfig.current.text,
+  });
   const watches: NodeParts['watches'] = createWatches({
     ...shared,
     quorum,

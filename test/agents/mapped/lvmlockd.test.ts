@@ -61,3 +61,32 @@ it('without lvmlockd nothing is activated, and the error names its package', asy
     steps: ['systemctl'],
   });
 });
+
+it.each([
+  ['service:storage@n1', ['lvchange vg1/new', 'lvchange vg1/new', 'stopped']],
+  ['service:web', ['stopped']],
+])(
+  'only the stop of the storage releases the volume of an interrupted command (%s)',
+  async (service, expected) => {
+    const steps: string[] = [];
+    const agent = withLvmlockd({ stop: async () => ({ ok: steps.push('stopped') > 0 }) } as unknown as Agent);
+    const run = async ({ file, args }: { file: string; args: string[] }): Promise<object> => {
+      if (file === 'lvs')
+        return { kind: 'exited', code: 0, stdout: '  images picket\n  new    picket,picket_incomplete\n' };
+      // The volume is still open at the first attempt.
+      return { kind: 'exited', code: steps.push(`${file} ${args.slice(3)}`) === 1 ? 5 : 0 };
+    };
+    const after = (_delay: number, callback: () => void) => {
+      queueMicrotask(callback);
+      return () => {};
+    };
+    const result = await agent.stop({
+      resource: { type: 'clvm', name: 'vg1', attributes: {} },
+      service,
+      nodeName: 'n1',
+      timeout: 60_000,
+      ports: { commands: { run }, files: { list: async () => [] }, clock: { now: () => 0, after } },
+    } as unknown as Operation);
+    expect([result, steps]).toEqual([{ ok: true }, expected]);
+  },
+);

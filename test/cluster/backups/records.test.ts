@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { afterEach, expect, test, vi } from 'vitest';
 import { StatusDocument } from '#src/api/types/status.ts';
 import type { BackupTracker } from '#src/cluster/backups/tracker.ts';
+import { heldComment } from '#src/config/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { configText } from '#src/sim/daemon-run.ts';
@@ -37,9 +38,14 @@ async function powerOn(world: World, node: number): Promise<void> {
   await world.run(1_000);
 }
 
-async function configure(world: World, guests: readonly string[], version: number): Promise<void> {
+async function configure(
+  world: World,
+  guests: readonly string[],
+  version: number,
+  comment = '',
+): Promise<void> {
   const services = world.config.services.filter(({ name }) => guests.includes(name));
-  const text = configText({ ...world.config, version, services });
+  const text = configText({ ...world.config, version, services, ...{ comment } });
   const pushed = world.host(1).daemon?.config.push({ text, name: 'cluster.xml', who: 'root', why: '' });
   expect(await asked(world, pushed)).toMatchObject({ ok: true });
   await world.run(3_000);
@@ -221,6 +227,16 @@ test('the records of a removed guest disappear, and do not return with a node th
   world.host(2).startDaemon();
   await powerOn(world, 2);
   expect(backupOf(world, 2, 'db')).toMatchObject({ lastGood: null, lastFailure: null });
+});
+
+test('a guest keeps its records while a rollback has taken it out of cluster.xml', async () => {
+  const world = await cluster();
+  await poll(world, 1);
+  await configure(world, ['web'], 2, heldComment("<vm name='db'/>"));
+  expect(backupOf(world, 1, 'db')).toBeUndefined();
+  await configure(world, GUESTS, 3);
+  expect(backupOf(world, 2, 'db')?.lastGood?.target).toBe(TARGET);
+  expect(await poll(world, 1)).toBeUndefined();
 });
 
 test('no credential or control character of the target reaches the status or the events', async () => {

@@ -25,6 +25,8 @@ export interface Faults {
   readonly crashAfter?: number;
   /** Only the change with this index fails. */
   readonly failAt?: number;
+  /** A shutdown begins during the first change that matches, and that change never finishes. */
+  readonly shutdownDuring?: RegExp;
   /** This node begins its part of a concurrent step after its peer has finished. */
   readonly slow?: string;
   /** Called before each change, and whenever time passes. */
@@ -37,6 +39,7 @@ export interface Outcome {
   /** The calls that could have changed something, as `NODE: COMMAND`. */
   readonly changes: readonly string[];
   readonly output: readonly string[];
+  readonly time?: string;
   readonly destroys?: string | undefined;
   readonly warnings?: readonly string[] | undefined;
 }
@@ -47,12 +50,17 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
   // The command would report these errors as ordinary failures, which many tests expect.
   const gaps: unknown[] = [];
 
+  const shutdown = new AbortController();
+
   async function admit(node: string, change?: string): Promise<void> {
     if (change !== undefined && node === faults.slow) await setImmediate();
     if (changes.length === faults.crashAfter) fail('injected crash');
     if (change === undefined) return;
     faults.observe?.();
     if (changes.push(`${node}: ${change}`) - 1 === faults.failAt) fail('injected failure');
+    if (faults.shutdownDuring?.test(change) !== true) return;
+    void setImmediate().then(() => shutdown.abort(new HostError('ECANCELED', 'injected shutdown')));
+    await new Promise(() => {});
   }
 
   const remote = (host: Host): RemoteHost => ({
@@ -126,7 +134,7 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
     who: 'root',
   })
     .then(async (plan) => {
-      await execute(plan, (line) => output.push(line));
+      await execute(plan, (line) => output.push(line), undefined, shutdown.signal);
       return { ...plan.result(), destroys: plan.destroys, warnings: plan.warnings };
     })
     .catch((error: unknown) => {

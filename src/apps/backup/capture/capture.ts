@@ -12,6 +12,7 @@ import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
 import { resourcesBefore } from '#src/preflight/provided.ts';
 import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
 import type { Export, StoppedGuest } from '../source/protocol.ts';
+import { UNKNOWN_MS, WATCH_MS } from '../source/storage-watch.ts';
 import type { BackupStore, BackupWriter } from '../store.ts';
 import type { Connection } from './connection.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
@@ -38,9 +39,6 @@ export interface Captured extends Pick<Export, 'consistency' | 'disks' | 'warnin
 
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
-const WATCH_MS: Millis = 1_000;
-/** The open disks of a stopped guest would make a stop of their storage fail after 10 s, so the status must be known. */
-const UNKNOWN_MS: Millis = 5_000;
 const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
@@ -112,7 +110,9 @@ async function withExport(
   const { config, guest, status, placement } = await settle(deps, name);
   const node =
     config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
-  const stopped = placement.isRunning ? {} : { stopped: await stateOf(deps, config, guest) };
+  const stopped = placement.isRunning
+    ? {}
+    : { stopped: await stateOf(deps, config, guest), storage: placement.storage };
   const connection = await deps.connect(node, status, name);
   const over = new AbortController();
   const aborted = AbortSignal.any([deps.interrupted, over.signal]);

@@ -4,6 +4,7 @@ import { fail } from '#src/apps/storage/node.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { storageProblem } from '../source/storage-watch.ts';
 
 export interface Placement {
   readonly node: string;
@@ -75,10 +76,7 @@ export function objection(
     return 'the guest was started, or its service changed state';
   if (ranks.some((one) => one.node === node && one.storageReady === false))
     return `the copy on ${node} is no longer current`;
-  const stopping = status.services.find(
-    ({ id, state }) => storage.includes(id) && !['started', 'checking'].includes(state),
-  );
-  return stopping && `${stopping.id} is ${stopping.state}`;
+  return storageProblem(status, storage);
 }
 
 function isUnmanaged({ maintenance }: StatusDocument, { frozen }: ServiceStatus): boolean {

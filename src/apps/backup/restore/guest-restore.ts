@@ -14,11 +14,13 @@ import { listed } from '#src/conditions/format.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
-import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { diskOf, isShareable, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import type { Backup } from '../store.ts';
-import { hostAccessOf, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
+import { withLocalConsoles } from './consoles.ts';
+import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
-import { findPresent, planRollback, replacedDefinition } from './rollback.ts';
+import { findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
 export interface RestoreRequest extends GuestSettings, Placement {
@@ -84,11 +86,19 @@ export async function planGuestRestore(
         };
 
   const targets = manifest.disks.map(({ target }) => target);
+  const nodes = nodesOfDomain(inventory, settings.domain);
+  const guarded = guardedConsoles(present === undefined ? '' : await presentDefinition(inventory, present));
+  const consoles =
+    request.definition === undefined
+      ? await withLocalConsoles(nodes, renamed, guarded)
+      : { domain: renamed, warnings: [] };
+  const shared = sharedSources(readTree(previous));
   const { domain, warnings } = await withoutForeignDrives(
-    nodesOfDomain(inventory, settings.domain),
-    withoutGeneratedPaths(withNewGeneration(renamed, seed)),
+    nodes,
+    withoutGeneratedPaths(withNewGeneration(consoles.domain, seed)),
     targets,
     isClone,
+    request.allowHostAccess === true && !isClone ? sharedSources(original) : shared,
   );
   const accepted = [previous, ...(isDefined ? defined : [])]
     .map(readTree)
@@ -101,13 +111,20 @@ export async function planGuestRestore(
       `${[`the backup gives ${name} access to the hosts:`, ...access].join('\n  ')}\nIf you trust the backup and no other guest uses these, specify --allow-host-access. ${REMEDY}`,
     );
 
-  const kept = keptDisks(inventory, previous);
+  const kept = keptDisks(inventory, previous, shared);
   const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
     present === undefined || isFinishing
       ? undefined
-      : planRollback(inventory, present, archive, { force, remedy: REMEDY, kept });
+      : planRollback(inventory, present, archive, {
+          force,
+          remedy: REMEDY,
+          kept,
+          hasShared: shared.length > 0,
+        });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
+  // An earlier run has released these disks, so the guest may have written to them.
+  const mayHaveRun = isDefined && present?.isHeld !== true;
   const plan = await planGuestCopy(inventory, {
     verb: 'restore',
     domain,
@@ -123,6 +140,10 @@ export async function planGuestRestore(
     remedy: REMEDY,
     afterCopy: rollback?.steps ?? [],
     service: rollback?.service,
+    ...(present !== undefined &&
+      !isClone && {
+        unchanged: `${name} was not rolled back. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo keep these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run the same command again.`,
+      }),
     warnings: [
       ...(present === undefined
         ? []
@@ -142,16 +163,18 @@ export async function planGuestRestore(
       ...(rollback?.warnings ?? []),
       ...settings.warnings,
       ...find(domain, 'devices', 'disk')
-        .filter((disk) => diskOf(disk).device === 'lun' || find(disk, 'shareable').length > 0)
+        .filter((disk) => targets.includes(diskOf(disk).target))
+        .filter((disk) => diskOf(disk).device === 'lun' || isShareable(disk))
         .map(
           (disk) =>
             `Disk ${diskOf(disk).target} was a LUN or a shared disk, and becomes an ordinary disk of ${name}.`,
         ),
       ...warnings,
+      ...consoles.warnings,
       ...access.map((one) => `${name} has access to the hosts: ${one}`),
     ],
     notes: [
-      `Its disks have the state of ${manifest.time} (${manifest.consistency}).`,
+      ...(mayHaveRun ? [] : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`]),
       ...(kept.length === 0
         ? []
         : [
@@ -165,7 +188,10 @@ export async function planGuestRestore(
         : []),
     ],
   });
-  return { ...plan, result: () => ({ ...plan.result(), time: manifest.time, keptDisks: kept }) };
+  return {
+    ...plan,
+    result: () => ({ ...plan.result(), ...(!mayHaveRun && { time: manifest.time }), keptDisks: kept }),
+  };
 }
 
 async function definitionOf({ local }: Cluster, backup: Backup, path: string | undefined): Promise<XmlNode> {
@@ -198,8 +224,11 @@ function sourcesOf({ clock }: Cluster, backup: Backup): readonly SourceDisk[] {
     fill: (path) => [
       {
         text: `Copy disk ${disk.target} of ${backup.source} to ${path}, and verify its checksum`,
-        run: (report) =>
-          backup.copyDisk(disk, path, { onProgress: progressMeter(clock, report, disk.virtualSize) }),
+        run: (report, signal) =>
+          backup.copyDisk(disk, path, {
+            onProgress: progressMeter(clock, report, disk.virtualSize),
+            ...(signal && { signal }),
+          }),
       },
     ],
   }));
@@ -242,8 +271,12 @@ function poolOf({ disks, pools }: Inventory, [first]: readonly string[]): string
 }
 
 /** Returns the names of the disks in a definition, or the paths of those that Picket does not know. */
-function keptDisks({ disks, local }: Inventory, definition: string): readonly string[] {
-  return diskImages(definition).map(
-    ({ source }) => disks.find((disk) => disk.pathsOn(local).includes(source))?.name ?? source,
-  );
+function keptDisks(
+  { disks, local }: Inventory,
+  definition: string,
+  shared: readonly string[],
+): readonly string[] {
+  return diskImages(definition)
+    .filter(({ source }) => !shared.includes(source))
+    .map(({ source }) => disks.find((disk) => disk.pathsOn(local).includes(source))?.name ?? source);
 }

@@ -6,6 +6,7 @@
 import { attributesOf, guestPlaces } from '#src/config/add-disk.ts';
 import { escaped } from '#src/config/add-guest.ts';
 import { splitWords } from '#src/config/attribute-values.ts';
+import { heldComment, heldGuests } from '#src/config/held-guests.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { type Edit, type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
@@ -13,11 +14,6 @@ import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
 type Result = EditedText | { readonly problem: string };
 
 export type GuestService = Pick<ServiceConfig, 'id' | 'kind' | 'domain' | 'depend'>;
-
-const LABEL = 'picket guest restore:';
-const HELD = new RegExp(`<!-- ${LABEL} (.*?) -->`, 'gs');
-/** A comment cannot contain two hyphens in a row. */
-const HYPHENS = '-&#45;';
 
 const placeholderOf = (guest: string): string => `restoring-${guest}`.slice(0, 64);
 
@@ -48,7 +44,7 @@ export function holdGuest(text: string, guest: string, disks: readonly ResourceC
   return editCluster(text, (body, places) => {
     const { vm, service } = guestPlaces(body, places, guest) ?? {};
     if (vm === undefined || service === undefined) return { problem: `it has no <vm> element for ${guest}` };
-    const comment = `<!-- ${LABEL} ${body.slice(vm.start, vm.after).replaceAll('--', HYPHENS)} -->`;
+    const comment = heldComment(body.slice(vm.start, vm.after));
     const replacement = { at: vm.start, remove: vm.after - vm.start, insert: comment };
     const others = places.filter(({ start }) => start < vm.start || start >= vm.after);
     if (service === vm) {
@@ -77,20 +73,17 @@ export function holdGuest(text: string, guest: string, disks: readonly ResourceC
 
 export function releaseGuest(text: string, guest: string): Result {
   return editCluster(text, (body, places) => {
-    for (const { 0: comment, 1: content = '', index } of body.matchAll(HELD)) {
-      const element = content.replaceAll(HYPHENS, '--');
-      const [vm] = elementPlaces(element);
-      if (vm === undefined || nameAt(element, vm) !== guest) continue;
-      const name = placeholderOf(guest);
-      return [
-        { at: index, remove: comment.length, insert: element },
-        ...places.flatMap((place) =>
-          place.name === 'service' && nameAt(body, place) === name ? removal(body, place) : [],
-        ),
-        ...redirections(body, places, `service:${name}`, `vm:${guest}`),
-      ];
-    }
-    return { problem: `the comment with the <vm> element of ${guest} has been removed` };
+    const held = heldGuests(body).find(({ name }) => name === guest);
+    if (held === undefined)
+      return { problem: `the comment with the <vm> element of ${guest} has been removed` };
+    const name = placeholderOf(guest);
+    return [
+      { at: held.index, remove: held.length, insert: held.element },
+      ...places.flatMap((place) =>
+        place.name === 'service' && nameAt(body, place) === name ? removal(body, place) : [],
+      ),
+      ...redirections(body, places, `service:${name}`, `vm:${guest}`),
+    ];
   });
 }
 

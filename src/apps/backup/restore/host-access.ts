@@ -5,7 +5,7 @@
 import { emptyDrive, rewritten, withoutChildren } from '#src/apps/storage/copies/definition.ts';
 import { filesAt, type Node, namesOf } from '#src/apps/storage/node.ts';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
-import { diskOf } from '#src/libvirt/domain-xml.ts';
+import { diskOf, isShareable } from '#src/libvirt/domain-xml.ts';
 
 const PATH_ATTRIBUTES = ['path', 'file', 'dir', 'socket', 'protocol'];
 /** libvirt does not interpret the texts in these elements. */
@@ -67,18 +67,30 @@ export function withoutGeneratedPaths(domain: XmlNode): XmlNode {
   );
 }
 
-/** Removes each drive that is not in the backup, unless it is a read-only file that all nodes have. */
+/** Returns the sources of the disks that the guest shares with others. */
+export function sharedSources(domain: XmlNode | undefined): readonly string[] {
+  return find(domain, 'devices', 'disk')
+    .filter(isShareable)
+    .map((disk) => diskOf(disk).source);
+}
+
+/**
+ * Removes each drive that is not in the backup, unless it is a read-only file that all nodes have, or a shareable disk
+ * whose source is in `shared`.
+ */
 export async function withoutForeignDrives(
   nodes: readonly Node[],
   domain: XmlNode,
   restored: readonly string[],
   isClone: boolean,
+  shared: readonly string[],
 ): Promise<{ readonly domain: XmlNode; readonly warnings: readonly string[] }> {
   const warnings: string[] = [];
   const replacements = new Map<XmlNode, XmlNode | undefined>();
   for (const drive of find(domain, 'devices', 'disk')) {
     const { target, kind, source, device, readonly } = diskOf(drive);
     if (restored.includes(target) || kind === 'none') continue;
+    if (isShareable(drive) && shared.includes(source)) continue;
     const isReadOnlyFile = kind === 'file' && (readonly || device === 'cdrom');
     const isSeed = source.endsWith('/cloud-init.iso');
     const lacking: Node[] = [];
@@ -96,6 +108,10 @@ export async function withoutForeignDrives(
     else if (isRemovable)
       warnings.push(
         `Drive ${target} is left empty, because ${source} ${cause}. To insert a CD afterward, run: picket guest cdrom ${name} FILE --drive ${target}`,
+      );
+    else if (isShareable(drive) && !isClone)
+      warnings.push(
+        `The shared disk ${target} is omitted, because ${source} ${cause}. If that is still the same disk, specify --allow-host-access to attach it.`,
       );
     else
       warnings.push(

@@ -54,7 +54,18 @@ export async function findPresent(
   return { name, service, isHeld: false, stored: ok ? definition : undefined };
 }
 
-/** `kept` has the names of the present disks. */
+/** Returns the definition whose console passwords a rollback keeps. */
+export async function presentDefinition(
+  { client, nodes, local }: Inventory,
+  { name, isHeld }: Pick<PresentGuest, 'name' | 'isHeld'>,
+): Promise<string> {
+  if (isHeld) return (await local.text(replacedDefinition(name))) ?? '';
+  const texts = await Promise.all(nodes.map((node) => definitionWithPasswords(node, name).catch(() => '')));
+  const { ok, definition } = await client.guests.definition(name);
+  return texts.find((text) => text.includes(' passwd=')) ?? (ok ? definition : texts.find(Boolean)) ?? '';
+}
+
+/** `kept` has the names of the present disks, apart from shared ones. */
 export function planRollback(
   inventory: Inventory,
   { name, service, isHeld, stored }: PresentGuest,
@@ -63,13 +74,19 @@ export function planRollback(
     force,
     remedy,
     kept,
-  }: { readonly force: boolean; readonly remedy: string; readonly kept: readonly string[] },
+    hasShared,
+  }: {
+    readonly force: boolean;
+    readonly remedy: string;
+    readonly kept: readonly string[];
+    readonly hasShared: boolean;
+  },
 ): {
   readonly steps: readonly Step[];
   readonly service: ExistingService;
   readonly warnings: readonly string[];
 } {
-  const { client, config, nodes, local, who } = inventory;
+  const { client, config, nodes, who } = inventory;
   const { id } = service;
   const resources = config.services.filter((one) => one.id === id).flatMap(startOrder);
   const guest = guestsOf(config).get(name)?.resource;
@@ -81,11 +98,11 @@ export function planRollback(
   const own = inventory.disks.filter(
     (disk) => kept.includes(disk.name) && usersOf(inventory, disk).guests.every((user) => user === name),
   );
-  // The other resources may need a disk, for example for a file system.
+  // The other resources may need a disk, for example for a file system. A shared disk stays in use too.
   const replaced = resources.filter(
     (resource) =>
       DISK_RESOURCES.includes(resource.type) &&
-      (others.length === 0 || own.some((disk) => disk.isUsedBy(resource))),
+      ((others.length === 0 && !hasShared) || own.some((disk) => disk.isUsedBy(resource))),
   );
   const affected = [...others, ...config.services.filter(({ depend }) => depend.includes(id))];
   const hold: Edit = (text) => holdGuest(text, name, replaced);
@@ -122,18 +139,12 @@ export function planRollback(
     return fail(`${lines}\n${remedy}${ok ? '. To restore the guest anyway, specify --force' : ''}`);
   }
 
-  /** The guest may have been edited or moved during the copy. */
-  async function current(): Promise<string | undefined> {
-    const texts = await Promise.all(nodes.map((node) => definitionWithPasswords(node, name).catch(() => '')));
-    const { ok, definition } = await client.guests.definition(name);
-    return texts.find((text) => text.includes(' passwd=')) ?? (ok ? definition : texts.find(Boolean));
-  }
-
   const save: Step = {
     text: `Save the present definition as ${savedDefinition(archive)}`,
     commits: true,
     async run() {
-      const text = (await (isHeld ? local.text(replacedDefinition(name)) : current())) ?? '';
+      // The guest may have been edited or moved during the copy.
+      const text = await presentDefinition(inventory, { name, isHeld });
       for (const path of [replacedDefinition(name), savedDefinition(archive)])
         await settled(nodes.map((node) => node.write(path, text, 0o600)));
     },

@@ -6,21 +6,24 @@ import { isWithin } from '#src/agents/mapped/mount-table.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { descendants } from '#src/config/xml/tree.ts';
-import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { isShareable, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { DEFINITION_FILE, type FileRole } from '../manifest.ts';
 import type { ExportedFile } from './protocol.ts';
 
 const isDisk = ({ device, kind }: Drive): boolean => ['disk', 'lun'].includes(device) && kind !== 'none';
 
+/** Another guest's writes to a shareable disk would bypass the backup job, so its copy would not be one point in time. */
 export function writableDisks(definition: string): readonly Drive[] {
-  const disks = drivesOf(definition).filter((drive) => isDisk(drive) && !drive.readonly);
+  const disks = drivesOf(definition).filter(
+    (drive) => isDisk(drive) && !drive.readonly && !isShareable(drive.element),
+  );
   const encrypted = disks.find(({ element }) => descendants(element, 'encryption').length > 0);
   if (encrypted !== undefined)
     fail(
       `libvirt encrypts disk ${encrypted.target}, and the backup would store it decrypted. Back it up from within the guest`,
     );
-  return disks.length > 0 ? disks : fail('the guest has no writable disk');
+  return disks.length > 0 ? disks : fail('the guest has no writable disk of its own');
 }
 
 /** Warns about each disk of the definitions that is not among `saved`. */
@@ -28,11 +31,15 @@ export function omittedDisks(saved: readonly Drive[], ...definitions: readonly s
   const warnings = definitions
     .flatMap((definition) => drivesOf(definition))
     .filter((drive) => isDisk(drive) && !saved.some(({ target }) => target === drive.target))
-    .map(
-      ({ target, readonly }) =>
-        `disk ${target} is not in the backup, because ${readonly ? 'it is read-only' : 'the running guest does not have it yet'}`,
-    );
+    .map((drive) => `disk ${drive.target} is not in the backup, because ${causeOfOmission(drive)}`);
   return [...new Set(warnings)];
+}
+
+function causeOfOmission({ readonly, element }: Drive): string {
+  if (readonly) return 'it is read-only';
+  return isShareable(element)
+    ? 'it is shared with other guests. Back it up from within a guest'
+    : 'the running guest does not have it yet';
 }
 
 export function definitionFile(definition: string): ExportedFile {

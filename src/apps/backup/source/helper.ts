@@ -1,4 +1,5 @@
 /** The work of `picket backup-helper`: exports one guest until the command has finished or is gone. */
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { lockGuest } from './context.ts';
@@ -7,6 +8,7 @@ import { relay } from './relay.ts';
 import { release } from './release.ts';
 import { exportRunning } from './running.ts';
 import { exportStopped } from './stopped.ts';
+import { storageCheck } from './storage-watch.ts';
 
 const POLL_MS: Millis = 100;
 /** After this time, the helper reports the failure, and the guard keeps trying. */
@@ -22,8 +24,12 @@ export interface Command {
 }
 
 /** Resolves only if the export has shown one point in time until the command finished. */
-export async function exportGuest(request: ExportRequest, command: Command): Promise<void> {
-  const { guest, stopped, dryRun } = request;
+export async function exportGuest(
+  request: ExportRequest,
+  command: Command,
+  readStatus: () => Promise<StatusDocument>,
+): Promise<void> {
+  const { guest, stopped, storage = [], dryRun } = request;
   const context =
     (await lockGuest(guest, LOCK_SECONDS)) ??
     fail('another backup of the guest is in progress, or is still waiting to thaw it');
@@ -35,7 +41,11 @@ export async function exportGuest(request: ExportRequest, command: Command): Pro
       : exportStopped(context, stopped, dryRun, AbortSignal.any([over.signal, command.ended])));
     if (!dryRun) await relay(runFile(guest, 'nbd'), source.socket, over.signal);
     command.exported(source.export);
-    for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) await source.poll();
+    const checkStorage = storageCheck(context.clock, readStatus, storage);
+    for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) {
+      await source.poll();
+      await checkStorage();
+    }
     if (!command.hasFinished())
       fail('the backup helper was terminated, or lost its connection to the command');
     if (!dryRun) await source.verify();

@@ -16,6 +16,8 @@ export interface ExportRequest {
   readonly scratch: string;
   /** Only for a stopped guest. */
   readonly stopped?: StoppedGuest;
+  /** The services that provide shared storage to a stopped guest on this node. */
+  readonly storage?: readonly string[];
   readonly dryRun: boolean;
 }
 

@@ -1,5 +1,6 @@
 /** `picket backup-helper`: exchanges messages with `picket guest backup` on standard input and output. */
 import { createInterface } from 'node:readline';
+import { createControlClient } from '#src/api/client.ts';
 import { exportGuest } from '#src/apps/backup/source/helper.ts';
 import {
   type ExportRequest,
@@ -10,9 +11,11 @@ import {
 import { createClock } from '#src/host/clock.ts';
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
+import { socketPath } from '../socket-path.ts';
 
 /** sshd takes hours to detect that the client's host has crashed. */
 const SILENCE_MS: Millis = 6 * KEEPALIVE_MS;
+const STATUS_MS: Millis = 3_000;
 
 function reply(message: Reply): void {
   process.stdout.write(`\n${JSON.stringify(message)}\n`);
@@ -46,11 +49,15 @@ export async function serveBackup(): Promise<void> {
   reply({ type: 'ready' });
   const request = await requested.promise;
   if (request === undefined) return;
-  await exportGuest(request, {
-    ended: ended.signal,
-    hasFinished: () => hasFinished,
-    exported: (result) => reply({ type: 'exported', export: result }),
-  }).then(
+  await exportGuest(
+    request,
+    {
+      ended: ended.signal,
+      hasFinished: () => hasFinished,
+      exported: (result) => reply({ type: 'exported', export: result }),
+    },
+    () => createControlClient(socketPath()).withTimeout(STATUS_MS).status(),
+  ).then(
     () => reply({ type: 'finished' }),
     (error: unknown) => reply({ type: 'failed', message: errorMessage(error) }),
   );

@@ -3,7 +3,9 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { execute, type Plan } from '#src/apps/storage/plan.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { createClock } from '#src/host/clock.ts';
 import { sameJson } from '#src/host/json.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { askToContinue, confirm } from '../node-commands.ts';
 import { withOperation } from '../rolling/operation.ts';
 import { CliError } from '../run.ts';
@@ -14,11 +16,15 @@ import { withCluster } from './connect.ts';
 
 export type Planner = (cluster: Cluster) => Promise<Plan>;
 
+const WATCH_MS: Millis = 1_000;
+
 export interface Session {
   /** See `withCluster`. */
   readonly current: () => Promise<Cluster>;
   /** Throws if another operation, such as a shutdown, must stop the command. */
   readonly beforeStep?: () => Promise<void>;
+  /** Runs during the steps, until either side aborts `over`. */
+  readonly watch?: (over: AbortController) => Promise<void>;
 }
 
 /** `command` is the name of the command, which the status shows while it changes something. */
@@ -37,14 +43,33 @@ export function withStorage(
     return withCluster(
       client,
       access,
-      (current) => work({ current, beforeStep: enter }),
+      (current) =>
+        work({ current, beforeStep: enter, watch: (over) => watchForStop(client, createClock(), over) }),
       options.dryRun !== true,
     );
   });
 }
 
+/** An open disk would make the stop of shared storage fail. A daemon that does not respond is no reason to end a copy. */
+export async function watchForStop(
+  client: Pick<ControlClient, 'status'>,
+  clock: Clock,
+  over: AbortController,
+): Promise<void> {
+  for (; !over.signal.aborted; await pause(clock, WATCH_MS, over.signal)) {
+    const { operations, state, node } = (await client.status().catch(() => undefined)) ?? {};
+    const isShutdown = operations?.some(({ kind }) => kind === 'shutdown') === true;
+    if (isShutdown || state === 'leaving')
+      over.abort(
+        new CliError(
+          `interrupted, because ${isShutdown ? 'the cluster is shutting down' : `${node} is leaving the cluster`}. To finish the change, run the same command again afterward`,
+        ),
+      );
+  }
+}
+
 export async function runPlan(
-  { current, beforeStep }: Session,
+  { current, beforeStep, watch }: Session,
   planner: Planner,
   { json, dryRun = false, yes }: ChangeOptions,
 ): Promise<number> {
@@ -73,7 +98,9 @@ export async function runPlan(
           'the cluster has changed since the plan was shown, so nothing was done. Run the command again',
         );
     }
-    await execute(plan, (line) => printError(line), beforeStep);
+    const over = new AbortController();
+    void watch?.(over);
+    await execute(plan, (line) => printError(line), beforeStep, over.signal).finally(() => over.abort());
   }
   const result = plan.result();
   print(json === true ? JSON.stringify({ ...result, dryRun, steps, warnings }) : result.message);

@@ -43,6 +43,8 @@ export interface GuestCopy {
   /** The guest must be stopped and out of cluster.xml after these steps. */
   readonly afterCopy?: readonly Step[];
   readonly service?: ExistingService | undefined;
+  /** The error if an interrupted command has already added the guest. Without it, that guest is started. */
+  readonly unchanged?: string;
   readonly warnings: readonly string[];
   /** Further lines of the result. */
   readonly notes: readonly string[];
@@ -70,11 +72,14 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const managed = guestsOf(inventory.config).get(name)?.service;
   const disks = await planDisks(inventory, nodes, layout.disks, settings, isDefined);
   const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
-  const ending: readonly Step[] = [
-    addition.start,
-    { text: `Mark the ${verb} as complete`, run: () => disks.setTag(layout.startingTag, false) },
-  ];
+  const untag = (): Promise<void> => disks.setTag(layout.startingTag, false);
+  const ending: readonly Step[] = [addition.start, { text: `Mark the ${verb} as complete`, run: untag }];
   if (isDefined && managed !== undefined) {
+    if (copy.unchanged !== undefined) {
+      const message = [copy.unchanged, ...copy.notes].join('\n');
+      const steps = [{ text: `Mark the earlier ${verb} as complete, without changing ${name}`, run: untag }];
+      return { steps, result: () => ({ ok: false, message }) };
+    }
     const note = `This run only finished an interrupted ${verb}, and did not change the guest's disks.`;
     const plan = { steps: ending, result: () => addition.result([note, ...copy.notes]) };
     return withAbsentNodes(inventory, settings.domain, `the guest ${name}`, plan);

@@ -1,7 +1,7 @@
 /** Inspects the original disks of an imported guest, and plans their copies. The originals are only read. */
 import { find, type XmlNode } from '#src/config/xml/tree.ts';
 import { parseJson } from '#src/host/json.ts';
-import { diskOf } from '#src/libvirt/domain-xml.ts';
+import { diskOf, isShareable } from '#src/libvirt/domain-xml.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
 import { compareImage, convertImage } from '../images/convert.ts';
 import type { Inventory } from '../inventory.ts';
@@ -26,7 +26,7 @@ interface Layer {
 export function isCopied(disk: XmlNode): boolean {
   const { device, kind, readonly } = diskOf(disk);
   const isLocal = kind !== 'network' && kind !== 'none';
-  return device === 'disk' && isLocal && !readonly && find(disk, 'shareable').length === 0;
+  return device === 'disk' && isLocal && !readonly && !isShareable(disk);
 }
 
 export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Promise<OriginalDisk> {
@@ -82,10 +82,12 @@ export async function inspectOriginal(inventory: Inventory, disk: XmlNode): Prom
     fill: (path) => [
       {
         text: `Copy ${source}${backing} to ${path}`,
+        isLong: true,
         run: (report) => convertImage(clock, local, { source, target: path, format, size }, report),
       },
       {
         text: `Compare ${path} with ${source}`,
+        isLong: true,
         run: (report) => compareImage(clock, local, { source, target: path, format, size }, report),
       },
     ],

@@ -78,7 +78,7 @@ function poolOf(survey: Survey, group: SharedGroup): Pool {
           text: `Create the shared volume ${id} (${sizeText(size)})`,
           run: () => createVolume(local, group.name, name, size, tags),
         },
-        { text: `Zero ${id}`, run: (report) => zeroVolume(clock, local, id, { report }) },
+        { text: `Zero ${id}`, isLong: true, run: (report) => zeroVolume(clock, local, id, { report }) },
         ...(fill?.(`/dev/${id}`) ?? []),
         ...deactivation([local], id),
       ];
@@ -106,7 +106,9 @@ async function extension(
     ) ?? local;
   const { zero, extend } = await planExtension(clock, node, volume, size);
   return [
-    ...(zero === undefined ? [] : [{ text: `Zero the space to be added to ${id}`, run: zero }]),
+    ...(zero === undefined
+      ? []
+      : [{ text: `Zero the space to be added to ${id}`, isLong: true as const, run: zero }]),
     { text: `Extend ${id}`, run: async () => extend((await activeNow(nodes, id))[0]) },
   ];
 }

@@ -12,7 +12,10 @@ export type DesignName = 'drbd' | 'clvm' | 'gfs2';
 
 /** The tag of everything that Picket has created. Nothing else is ever overwritten or removed. */
 export const OWNED = 'picket';
-/** The tag of a disk that is being created or removed. It has no data to keep while any of its parts has this tag. */
+/**
+ * The tag of a disk that is being created or removed. It has no data to keep while any of its parts has this tag.
+ * agents/mapped/lvmlockd.ts reads it too.
+ */
 export const INCOMPLETE = 'picket_incomplete';
 /** The prefix of the tag of a disk whose guest is not defined yet. The rest identifies the disk's size and image. */
 export const RESERVED = 'picket_reserved_';

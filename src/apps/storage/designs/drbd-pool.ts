@@ -95,10 +95,15 @@ async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<
     ...bringUp(nodes, name),
   ];
   // This can take hours, so it follows the steps that are likely to fail. All copies are Inconsistent until then.
-  const zeroing = onEach(nodes, `Zero ${id}`, async (node, report) => {
-    const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
-    await zeroVolume(clock, node, id, { end, report });
-  });
+  const zeroing = onEach(
+    nodes,
+    `Zero ${id}`,
+    async (node, report) => {
+      const end = (await deviceSize(node, minor)) || fail(`DRBD ${name} has no disk on ${node.name}`);
+      await zeroVolume(clock, node, id, { end, report });
+    },
+    { isLong: true },
+  );
   const handle: DiskHandle = {
     path,
     service: { drbd: [name] },

@@ -95,6 +95,7 @@ function allocation(
     );
   return {
     text: `Allocate ${sizeText(size)} for ${path}`,
+    isLong: true,
     async run(report) {
       const allocate = (offset: number, length: number, ...options: readonly string[]): Promise<string> =>
         node.run(
