@@ -1,4 +1,4 @@
-/** The wording of the warnings about scheduled backups. */
+/** The wording of the warnings about scheduled backups and interrupted rollbacks. */
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise } from './advise.ts';
@@ -47,6 +47,20 @@ export function overdueBackup(
     remedies: [
       isSilent ? advise`check the timer on each node: ${timer}` : checkLog(lastNode),
       endSchedule(facts),
+    ],
+  };
+}
+
+export function interruptedRollback({
+  resource,
+  args,
+}: Named<'resource' | 'service'> & { readonly args: readonly string[] }): Wording {
+  const finish = picket('guest', 'restore', ...args);
+  const edit = whenRepaired(`you no longer need ${resource}`, picket('config', 'edit'));
+  return {
+    remedies: [
+      advise`to finish the rollback, run on a node that can read the backup: ${finish}`,
+      advise`if you no longer need ${resource}, delete the comment with its <vm> element: ${edit}`,
     ],
   };
 }

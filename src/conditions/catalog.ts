@@ -89,9 +89,9 @@ export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly (C
   return codes.some((one) => one === code);
 }
 
-/** Whether every member derives this warning from the ledger, so that it is not about the node that reports it. */
+/** Whether every member derives this warning from the ledger or cluster.xml, so that it is not about the node that reports it. */
 export function isClusterWide(one: Pick<Condition, 'code'>): boolean {
-  return hasCode(one, 'backup.failed', 'backup.overdue');
+  return hasCode(one, 'backup.failed', 'backup.overdue', 'restore.interrupted');
 }
 
 export function concerns({ node, nodes = [] }: Condition, name: string): boolean {

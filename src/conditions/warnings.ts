@@ -2,7 +2,7 @@
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
-import { failedBackup, misconfiguredBackup, overdueBackup } from './backups.ts';
+import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
@@ -679,6 +679,14 @@ export const WARNINGS = {
     meaning: 'A schedule has not backed up a guest in time, or its timer no longer runs.',
     title: ({ resource }) => `a scheduled backup to ${resource} is overdue`,
     render: overdueBackup,
+  },
+  'restore.interrupted': {
+    severity: 'critical',
+    area: 'guests',
+    meaning: 'A rollback was interrupted after it had taken the guest out of cluster.xml.',
+    title: ({ resource }) => `guest ${resource} is down, because its rollback was interrupted`,
+    impact: () => 'it cannot start and is not backed up',
+    render: interruptedRollback,
   },
   'guest.host-unfit': {
     area: 'guests',

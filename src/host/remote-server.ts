@@ -11,16 +11,13 @@ import { errorMessage } from './ports.ts';
 import {
   CHUNK_BYTES,
   type Exit,
-  KEEPALIVE_MS,
   NOT_FOUND,
   type RemoteReply,
   type RemoteRequest,
   type RunOptions,
+  SILENCE_MS,
 } from './remote-port.ts';
 import { USUAL_PATH } from './usual-path.ts';
-
-/** sshd takes hours to detect that the client's host has crashed, and this process would hold the lock until then. */
-const SILENCE_MS = 9 * KEEPALIVE_MS;
 
 /** Resolves when the client is gone. The process exits, and releases its lock, only when its last program has exited. */
 export async function serveRemoteHost(): Promise<void> {

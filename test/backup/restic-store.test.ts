@@ -68,6 +68,7 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
   const summary = await backUp(store, disks);
   expect(summary.source).toMatch(new RegExp(`^restic:${repository}#pair:web0/\\d{4}-\\d\\d-\\d\\dT\\d{6}Z$`));
   const backup = await openBackup(summary.source);
+  expect(backup.isLatest).toBe(false);
   expect(backup).toMatchObject(summary);
   expect(backup.manifest).toMatchObject(DESCRIPTION);
   expect(await Promise.all(backup.manifest.files.map(backup.readFile))).toEqual([DEFINITION]);
@@ -109,6 +110,7 @@ test('the documented retention keeps whole backups, and failed backups displace 
     ['01-10 pair', '01-11 other', '01-11 pair'].flatMap((one) => [`${one} /web0.index`, `${one} /web0.tar`]),
   );
   const backup = await openBackup('restic:#pair:web0');
+  expect(backup.isLatest).toBe(true);
   expect(backup.source).toMatch(/T030000Z$/);
   for (const index of [0, 1]) await restore(backup, index);
 });
@@ -189,6 +191,8 @@ test('an unusable repository is refused before the guest is touched', async () =
   await expect(begin()).rejects.toThrow(
     `cannot open restic:${repository}: wrong password or no key found. Correct the password`,
   );
+  vi.stubEnv('RESTIC_PASSWORD', 'wrong');
+  await expect(begin()).rejects.toThrow('no key found. Correct the password');
   vi.stubEnv('RESTIC_REPOSITORY', `${work}/unmounted`);
   await expect(begin()).rejects.toThrow(/unmounted.*create the repository with restic init$/);
   mkdirSync(`${work}/bin`);

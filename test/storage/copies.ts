@@ -52,18 +52,24 @@ export interface Contents {
   readonly service?: ServiceSettings;
   /** The disk whose checksum is wrong. */
   readonly damaged?: string;
+  /** The day of the backup in January. */
+  readonly day?: number;
+  /** The beginning of its SOURCE. */
+  readonly place?: string;
+  readonly isLatest?: boolean;
 }
 
 function backupOf(local: Node, contents: Contents): Backup {
   const { guest = 'web', targets = ['vda'], size = GIB, devices = '', edit = (text) => text } = contents;
   const disks = targets.map((target, index) => diskElement(target, `/dev/drbd${index + 1}`));
+  const { day = 31, place = '/backup', isLatest = false } = contents;
   const stored = { size: 1, sha256: '' };
   const manifest: Manifest = {
     format: 1,
     cluster: 'test',
     guest,
     uuid: guestUuid(guest),
-    time: '2026-01-31T02:00:00.000Z',
+    time: `2026-01-${day}T02:00:00.000Z`,
     consistency: 'frozen',
     service: contents.service ?? { attributes: {} },
     files: [
@@ -80,7 +86,8 @@ function backupOf(local: Node, contents: Contents): Backup {
     })),
   };
   return {
-    source: '/backup',
+    source: `${place}/2026-01-${day}T020000Z`,
+    isLatest,
     manifest,
     readFile: async ({ role }) =>
       Buffer.from(

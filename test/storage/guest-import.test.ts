@@ -157,7 +157,7 @@ test.each<[string, string, ((world: World) => unknown)?]>([
   ],
   ['Specify an absolute path', 'old', (world) => withOriginal(world, diskElement('vda', 'old.raw'))],
   ['rename the guest with virsh domrename', 'Windows 2019'],
-  ['web is already in cluster.xml', 'web'],
+  ['web is already in cluster.xml (service:web), and already has disks', 'web'],
   ['guest missing is not defined', 'missing'],
   ['/root/old.xml does not exist', '/root/old.xml'],
   ['is not a libvirt definition', '/root/user-data'],

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { heldGuests } from '#src/config/held-guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestUuid } from '#test/lab/guest/guest.ts';
 import { diskInit, diskRemove, guestRemove, pendingRebuild } from './commands.ts';
@@ -193,7 +194,9 @@ describe('a rollback', () => {
       for (const copy of copiesOf(world, 'web-r2')) copy.content = 'later writes';
       const { ok, message, time } = await run(world, guestRestore());
       expect([ok, time, world.hosts[0].running.has('web')]).toEqual([false, undefined, isRunning]);
-      expect(message).toMatch(/not rolled back.*picket enable service:web.*same command again/s);
+      expect(message).toMatch(
+        /not rolled back.*picket enable service:web.*run: picket guest restore \/backup\/2026/s,
+      );
       expect(message).not.toContain('have the state');
       expect((await succeed(world, guestRestore())).time).toBeDefined();
       expect(contentsOf(world, 'web-r3')).toEqual(COPIES);
@@ -264,6 +267,64 @@ describe('a rollback', () => {
     await succeed(world, guestRestore());
     expect(contentsOf(world, 'web-r3')).toEqual(COPIES.slice(1));
   });
+});
+
+describe('an interrupted rollback', () => {
+  const OLDER = { ...TWO, day: 30, isLatest: true };
+  const FINISH = 'run: picket guest restore /backup/2026-01-30T020000Z';
+
+  async function interrupted(world: World, at: RegExp, command = guestRestore({}, OLDER)): Promise<string> {
+    return (await run(world, command, { crashAfter: await changesBefore(world, at, command) })).message;
+  }
+
+  test.each([/convert/, /picket disable/, /virsh define/, /picket enable/])(
+    'does not switch to a newer backup after %s',
+    async (at) => {
+      const world = await populatedWorld();
+      expect(await interrupted(world, at)).toContain(FINISH);
+      const { message, changes } = await run(world, guestRestore({}, { ...TWO, isLatest: true }));
+      expect(message).toMatch(new RegExp(`${FINISH}\\n.*instead, run: .*/2026-01-31T020000Z`));
+      expect(changes).toEqual([]);
+      expect((await run(world, guestRestore({}, OLDER))).message).toContain('kept: web.');
+      await succeed(world, guestRestore({}, { ...TWO, isLatest: true }));
+    },
+  );
+
+  test('is continued with an exact other backup, which names the unused disks', async () => {
+    const world = await populatedWorld();
+    await interrupted(world, /virsh define/);
+    await interrupted(world, /convert/, guestRestore({}, TWO));
+    expect(heldGuests(world.clusterXml)).toMatchObject([{ args: ['/backup/2026-01-31T020000Z'] }]);
+    const { message } = await succeed(world, guestRestore({}, TWO));
+    expect(message).toContain('unused disks: web-r2 and web-r2-disk2.');
+    await succeed(world, diskRemove('web-r2'));
+  });
+
+  test.each([
+    ['drbd', 'service:web', '/mnt/a --> b%', '/mnt/a --> b%'],
+    [
+      'gfs2',
+      'service:restoring-web',
+      'restic:sftp:backup@nas:/srv#test:web',
+      'restic:sftp:backup@nas:/srv#test:web',
+    ],
+    ['clvm', 'service:web', 'restic:rest:https://t0ken@nas/?key=1#test:web', 'restic:#test:web'],
+  ] as const)('records its command without credentials (%s)', async (design, service, place, shown) => {
+    const world = await populatedWorld(design);
+    await interrupted(world, /virsh define/, guestRestore({ force: true }, { place }));
+    expect(heldGuests(world.clusterXml)).toMatchObject([
+      { name: 'web', service, pid: process.pid, args: [`${shown}/2026-01-31T020000Z`, '--force'] },
+    ]);
+  });
+});
+
+test('a guest that is defined only in libvirt is restored after the advised removal', async () => {
+  const world = await populatedWorld();
+  withOriginal(world);
+  const command = guestRestore({}, { guest: 'old' });
+  expect((await run(world, command)).message).toContain('picket guest remove old');
+  await succeed(world, guestRemove('old'));
+  await succeed(world, command);
 });
 
 test('a clone has its own identity and no network, and leaves the original alone', async () => {

@@ -46,6 +46,8 @@ export interface BackupWriter {
 
 /** A backup whose manifest is valid, and whose files exist. The checksums are verified as the files are read. */
 export interface Backup extends BackupSummary {
+  /** Whether it was selected as the latest of several, so that the same SOURCE may later select another backup. */
+  readonly isLatest?: boolean;
   readFile(file: StateFile): Promise<Uint8Array>;
   /**
    * Writes the disk in raw format to an existing block device or file, which reads as zeros and has at least

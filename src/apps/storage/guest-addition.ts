@@ -22,7 +22,7 @@ export interface Addition {
   result(notes?: readonly string[]): ReturnType<Plan['result']>;
 }
 
-const DEFINITION_FILE = '/run/picket-storage.domain';
+export const DEFINITION_FILE = '/run/picket-storage.domain';
 /** An encrypted disk may be unreadable without the TPM and the UEFI variables. */
 const UNDEFINE = ['--snapshots-metadata', '--checkpoints-metadata', '--keep-nvram', '--keep-tpm'];
 

@@ -27,6 +27,8 @@ export interface Plan {
   readonly warnings?: readonly string[];
   /** The name that the operator must type, because the plan destroys data. */
   readonly destroys?: string;
+  /** The command that continues this plan, if the same arguments could later select something else. */
+  readonly command?: string;
   /** Called after the last step. Further fields appear in the JSON output. */
   result(): { readonly ok: boolean; readonly message: string };
 }
@@ -73,7 +75,7 @@ export async function runStep(step: Step, report: Report, signal?: AbortSignal):
 
 /** If `beforeStep` throws or `signal` is aborted, the command stops without a rollback, as after an interruption. */
 export async function execute(
-  { steps }: Plan,
+  { steps, command }: Plan,
   report: Report,
   beforeStep?: () => Promise<void>,
   signal?: AbortSignal,
@@ -89,7 +91,7 @@ export async function execute(
     } catch (error) {
       signal?.throwIfAborted();
       fail(
-        `${errorMessage(error)}\n${await rollBack(undos)}Correct the cause, and run the same command again.`,
+        `${errorMessage(error)}\n${await rollBack(undos)}Correct the cause, and ${command === undefined ? 'run the same command again.' : `run: ${command}`}`,
       );
     }
   }

@@ -4,6 +4,7 @@
  */
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { BackupsStatus } from '#src/api/types/backups.ts';
+import type { OperationStatus } from '#src/api/types/in-progress.ts';
 import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { CallHandlers, ReplyOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -13,6 +14,7 @@ import { type Backups, isBackupKey, readBackups } from '#src/cluster/ledger/back
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { type HeldGuest, heldGuests } from '#src/config/held-guests.ts';
 import { withDescendants } from '#src/config/order.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -34,6 +36,8 @@ export interface BackupTracker extends HandlersOf<'backups'> {
   status(): BackupsStatus | undefined;
   /** The warnings about this node's own settings. */
   warnings(): readonly Condition[];
+  /** The guests that a rollback has taken out of cluster.xml, unless its command is among these operations. */
+  interruptedRollbacks(operations: readonly OperationStatus[]): readonly Condition[];
   readonly handlers: CallHandlers<'backup' | 'backup-running'>;
   follow(): void;
   stop(): void;
@@ -56,6 +60,13 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
   let misconfigured: Failure | undefined;
   let timer: Cancel | undefined;
   let stopped = false;
+  let parsed = { text: '', guests: [] as readonly HeldGuest[] };
+
+  function held(): readonly HeldGuest[] {
+    const text = deps.configText();
+    if (text !== parsed.text) parsed = { text, guests: heldGuests(text) };
+    return parsed.guests;
+  }
 
   function services(): Services {
     const { guestType = 'vm' } = deps.node;
@@ -175,6 +186,15 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
       misconfigured === undefined || clock.now() > misconfigured.at + MISCONFIGURED_MS
         ? []
         : [condition('backup.misconfigured', { node: nodeName(self), error: misconfigured.error })],
+    interruptedRollbacks: (operations) =>
+      held()
+        .filter(
+          ({ name, pid }) =>
+            !services().has(name) && !operations.some((one) => one.kind === 'storage' && one.pid === pid),
+        )
+        .map(({ name, service, args }) =>
+          condition('restore.interrupted', { resource: name, service, args }),
+        ),
     handlers: {
       backup: store,
       'backup-running': (activity) => ({

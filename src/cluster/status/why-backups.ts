@@ -1,7 +1,12 @@
-/** What `picket why` adds about the backups of a service's guests. */
+/** What `picket why` adds about the backups and rollbacks of a service's guests. */
 import type { StatusDocument, Why } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
+
+export function interruptedRollbacks({ conditions = [] }: StatusDocument): readonly Condition[] {
+  return conditions.filter((one) => hasCode(one, 'restore.interrupted'));
+}
 
 export function whyBackups(id: string, status: StatusDocument): Pick<Why, 'known' | 'next'> {
   const { guests = [], schedules = [] } = status.backups ?? {};

@@ -24,7 +24,7 @@ import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
-import { whyBackups } from './why-backups.ts';
+import { interruptedRollbacks, whyBackups } from './why-backups.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
 import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
 import { type Answer, type WhyInput, whyStateUnknown } from './why-node.ts';
@@ -75,6 +75,16 @@ function explainState(given: Case): Answer {
     return { is: 'is in an unknown state', since: null, because, next: uncertain.next };
   }
   if (needsCleanup(entry)) return stuck(given, where);
+  const rollback = interruptedRollbacks(input.status).find(({ service }) => service === given.service.id);
+  if (rollback !== undefined) {
+    const because = [rollback.summary ?? rollback.text];
+    return {
+      is: `is ${state}${where}, without its guest`,
+      since: entry.since,
+      because,
+      next: rollback.ends ?? [],
+    };
+  }
   if (mayRunOn(entry).some((node) => nodeRecord(input.ledger, node).standing === 'lost'))
     return orphaned(given);
   if (state === 'disabled')

@@ -14,6 +14,7 @@ import { nearest } from '#src/config/suggest.ts';
 import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import { migratable } from '#src/resources/migratable.ts';
+import { interruptedRollbacks } from './why-backups.ts';
 import { type WhyInput, whyNode } from './why-node.ts';
 import { whyService } from './why-service.ts';
 
@@ -41,7 +42,8 @@ export async function answerWhy(
   };
   const live = (service: ServiceConfig): boolean => migratable(service, agents).can;
   const input: WhyInput = { ...observations, config, configFile, ledger, status, live };
-  const services = servicesNamed(input.config.services, name);
+  const held = interruptedRollbacks(status).find(({ resource }) => resource === name.replace(/^vm:/, ''));
+  const services = servicesNamed(input.config.services, held?.service ?? name);
   const node = findNode(input.config.nodes, name);
   if (services.length === 0 && node === undefined)
     return { code: 'NOSERVICE', message: notFound(input, name), owner: null, answers: [] };

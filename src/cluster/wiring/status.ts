@@ -95,6 +95,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.backups.warnings(),
       // Without quorum, the records may be outdated.
       ...(backups && parts.quorum.mayAct() ? backupWarnings(backups, clock.wall()) : []),
+      ...(parts.quorum.mayAct() ? parts.backups.interruptedRollbacks(operations) : []),
     ],
     holds: config.nodes.flatMap(({ id }) => {
       const hold = membership.held(id);

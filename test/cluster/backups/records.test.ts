@@ -1,15 +1,20 @@
 /** The records of backups show what is running and what succeeded, through every fault of the command and the nodes. */
 import * as v from 'valibot';
 import { afterEach, expect, test, vi } from 'vitest';
+import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
 import { StatusDocument } from '#src/api/types/status.ts';
+import { problemsOf } from '#src/cluster/alerts/problems.ts';
 import type { BackupTracker } from '#src/cluster/backups/tracker.ts';
 import { heldComment } from '#src/config/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { Membership } from '#src/membership/membership.ts';
+import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { check } from '#src/views/status/check.ts';
+import { check, checkLine } from '#src/views/status/check.ts';
+import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';
+import { TONES } from '#src/views/web/tones.ts';
 import { asked, eventsOf, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import {
   backupOf,
@@ -229,14 +234,53 @@ test('the records of a removed guest disappear, and do not return with a node th
   expect(backupOf(world, 2, 'db')).toMatchObject({ lastGood: null, lastFailure: null });
 });
 
+const HELD = heldComment("<vm name='db'/>", {
+  service: 'service:web',
+  pid: 1,
+  args: ['/mnt/db/2026', '--force'],
+});
+
 test('a guest keeps its records while a rollback has taken it out of cluster.xml', async () => {
   const world = await cluster();
   await poll(world, 1);
-  await configure(world, ['web'], 2, heldComment("<vm name='db'/>"));
+  await configure(world, ['web'], 2, HELD);
   expect(backupOf(world, 1, 'db')).toBeUndefined();
   await configure(world, GUESTS, 3);
   expect(backupOf(world, 2, 'db')?.lastGood?.target).toBe(TARGET);
   expect(await poll(world, 1)).toBeUndefined();
+});
+
+test('a held guest is critical as soon as the command of its rollback has exited', async () => {
+  const world = await cluster();
+  const { processes, daemon } = world.host(2);
+  const id = processes.spawn({ file: BACKUP_PROGRAM, args: [], env: {}, timeout: Infinity }, () => {}) ?? {
+    pid: 0,
+    startTicks: 0,
+  };
+  const operation = { ...id, kind: 'storage', command: 'picket guest restore', who: 'root' } as const;
+  await asked(world, daemon?.operations.begin({ ...operation, dryRun: false }));
+  await configure(world, ['web'], 2, HELD.replace(' 1 ', ` ${id.pid} `));
+  expect(check(statusOf(world, 1)).state).toBe('OK');
+
+  processes.kill(id);
+  await world.run(10_000);
+  const finish = 'picket guest restore /mnt/db/2026 --force';
+  const intentions = { starting: undefined, mayRunOnLateNode: () => false, isTurnedOff: () => true };
+  for (const node of [1, 2]) {
+    const status = statusOf(world, node);
+    expect(checkLine(check(status))).toMatch(new RegExp(`^PICKET CRITICAL: guest db is down.*${finish}`));
+    expect(statusText(status, { palette: TONES, width: 200 })).toMatch(
+      new RegExp(`CRITICAL +guest db is down.*Fix: .*${finish}`, 's'),
+    );
+    expect(problemsOf(status, intentions)).toMatchObject([
+      { key: 'restore.interrupted service:web db', severity: 'critical', tolerance: 0 },
+    ]);
+    expect(JSON.stringify(statusMetrics(status))).toContain('restore.interrupted');
+  }
+  for (const name of ['db', 'vm:db', 'service:web'])
+    expect((await asked(world, daemon?.why(name))).answers[0]?.next[0]?.text).toContain(finish);
+  await configure(world, GUESTS, 3, HELD);
+  expect(check(statusOf(world, 1)).state).toBe('OK');
 });
 
 test('no credential or control character of the target reaches the status or the events', async () => {

@@ -1,6 +1,7 @@
 /** `picket guest import`, `backup` and `restore` with real libvirt, swtpm, SSH and daemons. The tests share a cluster. */
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { DEFINITION_FILE } from '#src/apps/storage/guest-addition.ts';
 import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { assembleGuest, domainXml, guestDisk, guestUuid, readConsole } from '#test/lab/guest/guest.ts';
@@ -101,9 +102,22 @@ test('an imported guest with two disks is rolled back while it runs on the peer'
   const backedUp = await nextTick();
   if ((await ownerOf('service:db')) === 'n1') await shell('picket relocate service:db n2');
   await nextTick();
-  expect(await picket(`guest restore ${shared('backups/db')} --yes`)).toMatch(
-    /running on n2.*kept: db and db-disk2/s,
+  const finish = `guest restore ${await shell(`ls -d ${shared('backups/db')}/2*`)}`;
+  await picket(`guest backup db --to ${shared('backups')}`);
+  // A directory in place of the temporary file makes the rollback fail while the guest is out of cluster.xml.
+  await shell(`mkdir -p ${DEFINITION_FILE}`);
+  await expect(picket(`${finish} --yes`)).rejects.toThrow(`Correct the cause, and run: picket ${finish}`);
+  await shell(`rmdir ${DEFINITION_FILE}`);
+  await hosts.statusWhen('n2', 'the interrupted rollback', ({ conditions = [] }) =>
+    conditions.some(({ code }) => code === 'restore.interrupted'),
   );
+  await expect(shell('picket status --check', 'n2')).rejects.toThrow('PICKET CRITICAL: guest db is down');
+  expect((await shell('picket why db', 'n2')).replaceAll(/\s+/g, ' ')).toContain(finish);
+  expect(await picket(`guest backup --all --to ${shared('backups')}`)).toContain('db is not backed up');
+  await expect(picket(`guest restore ${shared('backups/db')} --yes`)).rejects.toThrow(
+    `To continue that restore, run: picket ${finish}`,
+  );
+  expect(await picket(`${finish} --yes`)).toMatch(/running on n2.*kept: db and db-disk2/s);
   await nextTick();
   const boot = (await lines()).findLast(({ word }) => word === 'UP')?.count;
   expect(boot).toBeGreaterThanOrEqual(imported);

@@ -43,9 +43,10 @@ export async function openDirectoryBackup(source: string): Promise<Backup> {
   const [newest, previous] = complete.toReversed();
   if (newest === undefined) return fail(await whyNoBackup(directory));
   // An older backup is never substituted, because the operator expects the newest data.
-  return openOne(newest).catch((error: unknown) =>
+  const backup = await openOne(newest).catch((error: unknown) =>
     fail(`${errorMessage(error)}${previous === undefined ? '' : `. The previous backup is ${previous}`}`),
   );
+  return { ...backup, isLatest: true };
 }
 
 async function whyNoBackup(directory: string): Promise<string> {

@@ -67,7 +67,7 @@ export function failRestic(repository: Repository, action: string, output: strin
     .join(' ')
     .replaceAll('Fatal: ', '')
     .replace(/ Is there a repository at.*/, '');
-  const remedy = REMEDIES.find(([pattern]) => pattern.test(text))?.[1];
+  const remedy = REMEDIES.find(([pattern]) => pattern.test(output))?.[1];
   fail(
     `cannot ${action} ${repository.location}: ${shortened(oneLine(reason), 600)}${remedy ? `. ${remedy}` : ''}`,
   );

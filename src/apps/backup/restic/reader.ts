@@ -35,10 +35,10 @@ export async function openResticBackup(source: string, environment: Environment)
   refuseSecret(source);
   const at = source.includes('#') ? source.lastIndexOf('#') : source.length;
   const repository = repositoryOf(source.slice(0, at), environment);
-  return readBackup(
-    repository,
-    selectBackup(repository, await listBackups(repository), source.slice(at + 1)),
-  );
+  const selector = source.slice(at + 1);
+  const saved = selectBackup(repository, await listBackups(repository), selector);
+  // A complete timestamp has 14 digits.
+  return { ...(await readBackup(repository, saved)), isLatest: !/\/(\D*\d){14}/.test(selector) };
 }
 
 async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {

@@ -20,6 +20,7 @@ import type { Backup } from '../store.ts';
 import { withLocalConsoles } from './consoles.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
+import { labelOf, leftoverNotes, publicSource, requireSameBackup, restoreCommand } from './repetition.ts';
 import { findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
@@ -53,12 +54,15 @@ export async function planGuestRestore(
     manifest.time,
     manifest.disks.map(({ sha256 }) => sha256),
   ];
-  const layout = layoutOf(inventory, name, identity, sourcesOf(cluster, backup));
+  const layout = layoutOf(inventory, name, identity, sourcesOf(cluster, backup), labelOf(backup));
   const seed = [cluster.config.name, name, layout.base, identity];
   const renamed = isClone ? cloned(original, name, seed, request.connect === true) : original;
   const archive = `${mediaDirectory(name)}/before-${layout.base}`;
 
   const present = await findPresent(inventory, name);
+  const options = optionsOf(request);
+  const command = restoreCommand([backup.source, ...options]);
+  requireSameBackup(name, backup, options, layout, present?.holder?.args[0]);
   const isDefined = layout.finished.length > 0;
   const defined = inventory.guests.filter((guest) => guest.name === name).map(({ xml }) => xml);
   if (!isDefined) requireReplaceable(renamed, [...defined, present?.stored], present !== undefined, isClone);
@@ -121,6 +125,7 @@ export async function planGuestRestore(
           remedy: REMEDY,
           kept,
           hasShared: shared.length > 0,
+          args: [publicSource(backup), ...options],
         });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
   // An earlier run has released these disks, so the guest may have written to them.
@@ -138,11 +143,12 @@ export async function planGuestRestore(
     },
     archive,
     remedy: REMEDY,
+    beforeCopy: rollback?.beforeCopy ?? [],
     afterCopy: rollback?.steps ?? [],
     service: rollback?.service,
     ...(present !== undefined &&
       !isClone && {
-        unchanged: `${name} was not rolled back. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo keep these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run the same command again.`,
+        unchanged: `${name} was not rolled back. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo keep these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${command}`,
       }),
     warnings: [
       ...(present === undefined
@@ -181,6 +187,7 @@ export async function planGuestRestore(
             `Its previous disks are kept: ${listed(kept)}. To delete one, run: picket disk remove DISK`,
             `Its previous definition is in ${archive}.`,
           ]),
+      ...leftoverNotes(layout),
       ...(isOffline
         ? [
             `Its network is disconnected, because it has the host name and any static IP address of ${manifest.guest}. Change them on its console, remove <link state='down'/> with picket guest edit ${name}, and run: picket restart ${name}`,
@@ -190,8 +197,21 @@ export async function planGuestRestore(
   });
   return {
     ...plan,
+    command,
     result: () => ({ ...plan.result(), ...(!mayHaveRun && { time: manifest.time }), keptDisks: kept }),
   };
+}
+
+function optionsOf(request: RestoreRequest): readonly string[] {
+  const { as, definition, pool, link, domain, connect, allowHostAccess, force, attributes = {} } = request;
+  const given = { as, definition, pool, link, domain, connect, 'allow-host-access': allowHostAccess, force };
+  const settings = Object.entries(attributes).map(([name, value]) => `${name}=${value}`);
+  return [
+    ...Object.entries(given).flatMap(([name, value]) =>
+      typeof value === 'string' ? [`--${name}`, value] : value === true ? `--${name}` : [],
+    ),
+    ...(settings.length === 0 ? [] : ['--set', ...settings]),
+  ];
 }
 
 async function definitionOf({ local }: Cluster, backup: Backup, path: string | undefined): Promise<XmlNode> {

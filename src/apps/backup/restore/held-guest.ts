@@ -6,7 +6,7 @@
 import { attributesOf, guestPlaces } from '#src/config/add-disk.ts';
 import { escaped } from '#src/config/add-guest.ts';
 import { splitWords } from '#src/config/attribute-values.ts';
-import { heldComment, heldGuests } from '#src/config/held-guests.ts';
+import { type Hold, heldComment, heldGuests } from '#src/config/held-guests.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { type Edit, type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
@@ -14,6 +14,8 @@ import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
 type Result = EditedText | { readonly problem: string };
 
 export type GuestService = Pick<ServiceConfig, 'id' | 'kind' | 'domain' | 'depend'>;
+
+export type Holder = Omit<Hold, 'service'>;
 
 const placeholderOf = (guest: string): string => `restoring-${guest}`.slice(0, 64);
 
@@ -40,15 +42,20 @@ export function heldService(text: string, guest: string): GuestService | undefin
 }
 
 /** Also removes these resources from the guest's service, and keeps their children. */
-export function holdGuest(text: string, guest: string, disks: readonly ResourceConfig[]): Result {
+export function holdGuest(
+  text: string,
+  guest: string,
+  disks: readonly ResourceConfig[],
+  holder: Holder,
+): Result {
   return editCluster(text, (body, places) => {
     const { vm, service } = guestPlaces(body, places, guest) ?? {};
     if (vm === undefined || service === undefined) return { problem: `it has no <vm> element for ${guest}` };
-    const comment = heldComment(body.slice(vm.start, vm.after));
+    const name = service === vm ? placeholderOf(guest) : (nameAt(body, service) ?? '');
+    const comment = heldComment(body.slice(vm.start, vm.after), { ...holder, service: `service:${name}` });
     const replacement = { at: vm.start, remove: vm.after - vm.start, insert: comment };
     const others = places.filter(({ start }) => start < vm.start || start >= vm.after);
     if (service === vm) {
-      const name = placeholderOf(guest);
       return [
         { ...replacement, insert: `${comment}<service name="${escaped(name)}" autostart="0"/>` },
         ...redirections(body, others, `vm:${guest}`, `service:${name}`),
@@ -69,6 +76,19 @@ export function holdGuest(text: string, guest: string, disks: readonly ResourceC
       ),
     ];
   });
+}
+
+/** Assigns a held guest to the command that continues its rollback. */
+export function renewHold(text: string, guest: string, holder: Holder): Result {
+  return editCluster(text, (body) =>
+    heldGuests(body)
+      .filter(({ name }) => name === guest)
+      .map((held) => ({
+        at: held.index,
+        remove: held.length,
+        insert: heldComment(held.element, { ...held, ...holder }),
+      })),
+  );
 }
 
 export function releaseGuest(text: string, guest: string): Result {

@@ -17,8 +17,17 @@ import { listed } from '#src/conditions/format.ts';
 import { addDisk } from '#src/config/add-disk.ts';
 import { diskElements } from '#src/config/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { heldGuests } from '#src/config/held-guests.ts';
 import { startOrder } from '#src/config/order.ts';
-import { type GuestService, heldService, holdGuest, releaseGuest } from './held-guest.ts';
+import { sameJson } from '#src/host/json.ts';
+import {
+  type GuestService,
+  type Holder,
+  heldService,
+  holdGuest,
+  releaseGuest,
+  renewHold,
+} from './held-guest.ts';
 
 const DISK_RESOURCES: readonly string[] = ['drbd', 'clvm', 'lvm'];
 
@@ -32,6 +41,8 @@ export interface PresentGuest {
   readonly service: GuestService;
   /** Whether an interrupted rollback has taken the guest out of cluster.xml. */
   readonly isHeld: boolean;
+  /** The command that has done so. */
+  readonly holder?: Holder;
   /** The cluster's definition, if it has one. */
   readonly stored: string | undefined;
 }
@@ -43,8 +54,10 @@ export async function findPresent(
   const guest = guestsOf(config).get(name);
   const service = config.services.find(({ id }) => id === guest?.service);
   if (service === undefined) {
-    const held = heldService((await client.config.show()).text, name);
-    return held && { name, service: held, isHeld: true, stored: undefined };
+    const { text } = await client.config.show();
+    const held = heldService(text, name);
+    const { pid = 0, args = [] } = heldGuests(text).find((one) => one.name === name) ?? {};
+    return held && { name, service: held, isHeld: true, holder: { pid, args }, stored: undefined };
   }
   if (guest?.resource.attributes['xmlfile'] || guest?.resource.attributes['path'])
     fail(
@@ -65,23 +78,26 @@ export async function presentDefinition(
   return texts.find((text) => text.includes(' passwd=')) ?? (ok ? definition : texts.find(Boolean)) ?? '';
 }
 
-/** `kept` has the names of the present disks, apart from shared ones. */
+/** `kept` has the names of the present disks, apart from shared ones. `args` are those of the `Hold`. */
 export function planRollback(
   inventory: Inventory,
-  { name, service, isHeld, stored }: PresentGuest,
+  { name, service, isHeld, holder: earlier, stored }: PresentGuest,
   archive: string,
   {
     force,
     remedy,
     kept,
     hasShared,
+    args,
   }: {
     readonly force: boolean;
     readonly remedy: string;
     readonly kept: readonly string[];
     readonly hasShared: boolean;
+    readonly args: readonly string[];
   },
 ): {
+  readonly beforeCopy: readonly Step[];
   readonly steps: readonly Step[];
   readonly service: ExistingService;
   readonly warnings: readonly string[];
@@ -105,7 +121,8 @@ export function planRollback(
       ((others.length === 0 && !hasShared) || own.some((disk) => disk.isUsedBy(resource))),
   );
   const affected = [...others, ...config.services.filter(({ depend }) => depend.includes(id))];
-  const hold: Edit = (text) => holdGuest(text, name, replaced);
+  const holder = { pid: process.pid, args };
+  const hold: Edit = (text) => holdGuest(text, name, replaced, holder);
 
   function release({ service: { drbd, volumes, depend: storage } }: GuestDisks): Edit {
     const elements = diskElements(drbd, volumes);
@@ -167,7 +184,12 @@ export function planRollback(
       },
     },
   ];
+  const renew: Step = {
+    text: `Record in cluster.xml that this command continues the rollback of ${name}`,
+    run: () => applyEdit(inventory, `${name} is being restored`, (text) => renewHold(text, name, holder)),
+  };
   return {
+    beforeCopy: isHeld && !sameJson(earlier, holder) ? [renew] : [],
     steps: [save, ...(isHeld ? [] : steps)],
     service: { id, check, add: (disks) => applyEdit(inventory, `${name} was restored`, release(disks)) },
     warnings:

@@ -9,10 +9,12 @@ import {
 } from '#src/apps/backup/capture/capture.ts';
 import { openStore } from '#src/apps/backup/open.ts';
 import { createBackupReporter, reportMisconfigured } from '#src/apps/backup/reporter.ts';
+import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { heldGuests } from '#src/config/held-guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage } from '#src/host/ports.ts';
@@ -47,7 +49,12 @@ export async function backUpGuests(
     const { text } = await client.config.show();
     return { text, config: good(text) };
   };
-  const { config } = await readConfig();
+  const { config, text: configText } = await readConfig();
+  for (const { name, args } of heldGuests(configText))
+    if ((names.length === 0 || names.includes(name)) && !guestsOf(config).has(name))
+      printError(
+        `Warning: ${name} is not backed up, because its rollback has not finished. If that was interrupted, run: ${restoreCommand(args)}`,
+      );
   const { period, store } = await readSettings(options).catch(async (error: unknown) => {
     if (schedule !== undefined && !dryRun) await reportMisconfigured(client, error);
     throw error;

@@ -6,6 +6,7 @@ import { commandFile } from '#src/host/installation.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
+import { SILENCE_MS } from '#src/host/remote-port.ts';
 import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
 import { asRoot } from '../setup/ports.ts';
@@ -15,8 +16,10 @@ import { type Access, requireDispensable } from './access.ts';
 import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
 
 const BUSY = '75';
+/** The wait outlasts the helper of a command whose node has crashed. */
+const WAIT_SECONDS = SILENCE_MS / 1_000 + 10;
 /** The operation record ends with a killed command, but this lock remains until its last program has finished. */
-const LOCK = ['flock', '--wait', '20', '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
+const LOCK = ['flock', '--wait', `${WAIT_SECONDS}`, '--conflict-exit-code', BUSY, '/run/picket-storage.lock'];
 
 /**
  * `current` returns the cluster with its active configuration, and throws if a required node is offline. `locks` excludes
@@ -95,7 +98,9 @@ async function connect(
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     if (error.code === BUSY)
-      throw new CliError(`another storage command is running on ${name}. Try again when it has finished`);
+      throw new CliError(
+        `the storage lock on ${name} is still held after ${WAIT_SECONDS} s. Another storage command is running or waiting at its prompt, or a program of an interrupted command has not exited yet. Try again when it has finished. To find the process, run there: lslocks | grep picket-storage`,
+      );
     const reason = error.message.replace(/\.$/, '');
     if (error.code === SSH_FAILED)
       throw new CliError(

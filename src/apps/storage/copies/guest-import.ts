@@ -3,11 +3,11 @@ import { basename } from 'node:path';
 import { guestsOf } from '#src/config/guests.ts';
 import { find, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { INCOMPLETE, isIncomplete, RESERVED, STARTING } from '../designs/design.ts';
+import { hasTag, INCOMPLETE, isIncomplete, OWNED, RESERVED, STARTING } from '../designs/design.ts';
 import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings } from '../guest-addition.ts';
 import { mediaDirectory } from '../guest-media.ts';
-import { attachmentsOf, type Inventory, takeInventory } from '../inventory.ts';
+import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { Guest } from '../tools/libvirt.ts';
@@ -41,10 +41,14 @@ export async function planGuestImport(
   const defined = inventory.guests.filter((guest) => guest.name === name);
   const originals = defined.filter((guest) => !hasUnfinishedDisk(inventory, guest));
   const service = guestsOf(inventory.config).get(name)?.service;
-  if (service !== undefined && originals.length === defined.length)
-    fail(
-      `${name} is already in cluster.xml. To move it to new disks, first run: picket service remove ${service}`,
+  if (service !== undefined && originals.length === defined.length) {
+    const isOnPool = inventory.disks.some(
+      (disk) => hasTag(disk, OWNED) && usersOf(inventory, disk).guests.includes(name),
     );
+    fail(
+      `${name} is already in cluster.xml (${service})${isOnPool ? ', and already has disks that Picket created; see picket disk list' : `. To move it to new disks, first shut it down and release it: picket disable ${service} && picket service remove ${service}`}`,
+    );
+  }
   if (!/^[\w.+@-]{1,64}$/.test(name))
     fail(
       `cluster.xml does not allow the name "${name}". Use at most 64 letters, digits and . _ - + @, and ${file === undefined ? 'rename the guest with virsh domrename' : `change <name> in ${source}`}`,

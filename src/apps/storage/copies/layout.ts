@@ -1,8 +1,8 @@
 /** Names the new disks of a guest that is copied. Their tags show how far an interrupted command has come. */
-import { type Disk, isIncomplete, type NewDisk, OWNED, STARTING } from '../designs/design.ts';
+import { type Disk, isIncomplete, type NewDisk, OWNED, RESERVED, STARTING } from '../designs/design.ts';
 import { SINGLE } from '../designs/single-copy.ts';
 import { digestOf, diskName, reservationOf, type Wanted } from '../guest-disks.ts';
-import { attachmentsOf, type Inventory } from '../inventory.ts';
+import { attachmentsOf, type Inventory, usersOf } from '../inventory.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import { MIB, parseName } from '../values.ts';
 
@@ -22,20 +22,30 @@ export interface Layout {
   readonly startingTag: string;
   /** The definitions in which an interrupted command has already put these disks. */
   readonly finished: readonly Guest[];
+  /** The disks of all interrupted commands for this guest that had a label. */
+  readonly interrupted: readonly {
+    readonly name: string;
+    readonly label: string;
+    /** Otherwise, the guest is defined with the disk, and may have written to it. */
+    readonly isReserved: boolean;
+  }[];
 }
 
 /** Disks may have been deleted since an interrupted command chose its names. */
 const SPARE_ROUNDS = 100;
+const LABELED = new RegExp(`^(${RESERVED}|${STARTING})[^_\\n]+_(.+)$`, 'm');
 
-/** `identity` distinguishes the content from that of other commands. */
+/** `identity` distinguishes the content from that of other commands. A later command can read `label` from the tags. */
 export function layoutOf(
   inventory: Inventory,
   guest: string,
   identity: readonly unknown[],
   sources: readonly SourceDisk[],
+  label?: string,
 ): Layout {
-  const tags = sources.map(({ target }) => reservationOf([guest, identity, target]));
-  const startingTag = `${STARTING}${digestOf([guest, identity])}`;
+  const suffix = label === undefined ? '' : `_${label}`;
+  const tags = sources.map(({ target }) => reservationOf([guest, identity, target]) + suffix);
+  const startingTag = `${STARTING}${digestOf([guest, identity])}${suffix}`;
   const namesOf = (base: string): readonly string[] => sources.map((_, index) => diskName(base, index));
   const disksOf = (base: string): readonly Disk[] =>
     inventory.disks.filter(({ name }) => namesOf(base).includes(name));
@@ -82,6 +92,15 @@ export function layoutOf(
       content: async () => fill,
     })),
     finished: resumed === undefined ? [] : finishedWith(base),
+    interrupted: inventory.disks
+      .filter(({ name }) => name.startsWith(stem) && /^(-r\d+)?(-disk\d+)?$/.test(name.slice(stem.length)))
+      .flatMap((disk) => {
+        const [, prefix, found] = LABELED.exec(disk.tags.flat().join('\n')) ?? [];
+        const isCurrent = prefix === RESERVED || usersOf(inventory, disk).guests.includes(guest);
+        return found !== undefined && isCurrent
+          ? { name: disk.name, label: found, isReserved: prefix === RESERVED }
+          : [];
+      }),
   };
 }
 

@@ -1,0 +1,61 @@
+/** The repetition of an interrupted restore. A newer backup may contain the very state that the operator is discarding. */
+import type { Layout } from '#src/apps/storage/copies/layout.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { publicTarget } from '#src/cluster/backups/credentials.ts';
+import { listed } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
+import { backupName } from '../directory/layout.ts';
+import { RESTIC_PREFIX } from '../restic/location.ts';
+import type { Backup } from '../store.ts';
+
+export function restoreCommand(args: readonly string[]): string {
+  return commandLine(picket('guest', 'restore', ...args));
+}
+
+/** The label of the backup's new disks. The exact SOURCE of a backup ends with it. */
+export function labelOf({ manifest }: Backup): string {
+  return backupName(manifest.time, 1);
+}
+
+/** For cluster.xml and the status. It refers to the environment if the name of the repository may contain credentials. */
+export function publicSource({ source }: Backup): string {
+  if (!source.startsWith(RESTIC_PREFIX)) return source;
+  const repository = source.slice(0, source.lastIndexOf('#'));
+  return publicTarget(repository) === repository ? source : RESTIC_PREFIX + source.slice(repository.length);
+}
+
+/** `held` is the backup of an interrupted rollback that has taken the guest out of cluster.xml. */
+export function requireSameBackup(
+  guest: string,
+  backup: Backup,
+  options: readonly string[],
+  { interrupted }: Layout,
+  held: string | undefined,
+): void {
+  if (backup.isLatest !== true) return;
+  const others = interrupted.filter(({ label }) => label !== labelOf(backup));
+  const sources = others.map(({ label }) => backup.source.replace(/[^/]*$/, label));
+  const earlier = held === undefined || held === publicSource(backup) ? [...new Set(sources)] : [held];
+  if (earlier.length === 0) return;
+  const unused = others.filter(({ isReserved }) => isReserved).map(({ name }) => name);
+  fail(
+    [
+      `a restore of ${guest} from another backup was interrupted, so the exact backup must be specified.`,
+      ...earlier.map((source) => `To continue that restore, run: ${restoreCommand([source, ...options])}`),
+      `To restore the newest backup instead, run: ${restoreCommand([backup.source, ...options])}`,
+      ...(unused.length === 0 ? [] : [`The interrupted restore has created ${listed(unused)}.`]),
+    ].join('\n'),
+  );
+}
+
+export function leftoverNotes({ interrupted, disks }: Layout): readonly string[] {
+  const unused = interrupted
+    .filter(({ name, isReserved }) => isReserved && !disks.some((disk) => disk.name === name))
+    .map(({ name }) => name);
+  return unused.length === 0
+    ? []
+    : [
+        `An interrupted restore has left unused disks: ${listed(unused)}. To delete one, run: picket disk remove DISK`,
+      ];
+}
