@@ -74,8 +74,10 @@ test("the manual's command keeps the newest seven backups of each guest", async 
   const before = names();
   const command = await commandsOf('backup.md', 'Back up to a directory');
   expect(command).toContain(' /mnt/backup/');
+  const kept = '2020-01-01T020000Z.keep';
+  await must(['mkdir', `${to}/web0/${kept}`]);
   await must(['sh', '-ec', command.replace('/mnt/backup', `"${to}"`)]);
-  expect(names()).toEqual(before.slice(2));
+  expect(names()).toEqual([kept, ...before.slice(2)]);
   await verify(other.source);
 });
 

@@ -91,7 +91,7 @@ test('the documented retention keeps whole backups, and failed backups displace 
   const { store, disk, shell, snapshots, restore } = setUp();
   const [vda, vdb] = [await disk('vda', MIB), await disk('vdb', MIB)];
   const at = (time: string): void => void vi.setSystemTime(`2026-01-${time}:00:00Z`);
-  for (const time of ['10T02', '11T02', '11T03']) {
+  for (const time of ['04T02', '05T01', '05T02', '11T02', '11T03']) {
     at(time);
     await backUp(store, [vda, vdb]);
   }
@@ -107,7 +107,9 @@ test('the documented retention keeps whole backups, and failed backups displace 
   expect(readFileSync('packaging/backup.env', 'utf8')).toContain(`AFTER="${command}"`);
   shell(command);
   expect(snapshots()).toEqual(
-    ['01-10 pair', '01-11 other', '01-11 pair'].flatMap((one) => [`${one} /web0.index`, `${one} /web0.tar`]),
+    ['01-04 pair', '01-05 pair', '01-11 other', '01-11 pair', '01-11 pair']
+      .flatMap((one) => [`${one} /web0.index`, `${one} /web0.tar`])
+      .sort(),
   );
   const backup = await openBackup('restic:#pair:web0');
   expect(backup.isLatest).toBe(true);
