@@ -19,7 +19,7 @@ import { withDescendants } from '#src/config/order.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { publicError, publicTarget } from './credentials.ts';
+import { publicError, publicTarget } from '../../config/secrets/backup-credentials.ts';
 import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
 import { backupsStatus } from './status.ts';
 import { storeUpdate } from './store.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { publicError, publicTarget } from '#src/cluster/backups/credentials.ts';
+import { publicError, publicTarget } from '#src/config/secrets/backup-credentials.ts';
 
 test.each([
   ['/mnt/backup@night', '/mnt/backup@night'],

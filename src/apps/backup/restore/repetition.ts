@@ -1,10 +1,10 @@
 /** The repetition of an interrupted restore. A newer backup may contain the very state that the operator is discarding. */
 import type { Layout } from '#src/apps/storage/copies/layout.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { publicTarget } from '#src/cluster/backups/credentials.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { backupName } from '../directory/layout.ts';
 import { RESTIC_PREFIX } from '../restic/location.ts';
 import type { Backup } from '../store.ts';
