@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { assembleGuest, domainXml, guestUuid } from '#test/lab/guest/guest.ts';
 import {
   asOperator,
+  consoleOf,
   createBareHosts,
   DEVICE,
   initSlowCluster,
@@ -73,16 +74,19 @@ test('a guest with two disks is imported, backed up while it writes, and restore
   await setUpCluster();
   await shell(lab, 'n1', 'picket guest import db --yes --set shutdown_timeout=1s priority=7');
   const before = await nextTick(lab, 'db');
-  await shell(lab, 'n1', 'mkdir -p /shared/backups; picket guest backup db --to /shared/backups');
+  // The hosts' own disks are too small for the scratch files.
+  await shell(lab, 'n1', 'mkdir /shared/backups; picket guest backup db --to /shared/backups --scratch /dev/shm');
   const after = await nextTick(lab, 'db');
 
   await wipeHosts(lab);
   await setUpCluster();
-  // The guest would overwrite its counts, so it first boots from a CD drive that it does not have.
+  // The guest would overwrite its counts, so its only boot device is an empty CD drive at first.
+  const drive = "<disk type='file' device='cdrom'><target dev='hdc' bus='ide'/><boot order='1'/></disk>";
+  const { length: lines } = await consoleOf(lab, 'db');
   await shell(
     lab,
     'n1',
-    `sed "/<boot order/d; s|</os>|<boot dev='cdrom'/>&|" /shared/backups/db/*/domain.xml >/run/db.xml`,
+    `sed "/<boot order/d; s|</devices>|${drive}&|" /shared/backups/db/*/domain.xml >/run/db.xml`,
   );
   const restore =
     'picket guest restore /shared/backups/db --definition /run/db.xml --allow-host-access --yes --json';
@@ -103,6 +107,7 @@ test('a guest with two disks is imported, backed up while it writes, and restore
     expect(second).toBeGreaterThanOrEqual(before);
     expect(first).toBeLessThanOrEqual(after);
   }
+  expect(await consoleOf(lab, 'db')).toHaveLength(lines);
 
   const rollback = await shell(lab, 'n1', 'picket guest restore /shared/backups/db --yes --json');
   expect(JSON.parse(rollback)).toMatchObject({ keptDisks: ['db', 'db-disk2'] });
