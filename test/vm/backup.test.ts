@@ -75,7 +75,11 @@ test('a guest with two disks is imported, backed up while it writes, and restore
   await shell(lab, 'n1', 'picket guest import db --yes --set shutdown_timeout=1s priority=7');
   const before = await nextTick(lab, 'db');
   // The hosts' own disks are too small for the scratch files.
-  await shell(lab, 'n1', 'mkdir /shared/backups; picket guest backup db --to /shared/backups --scratch /dev/shm');
+  await shell(
+    lab,
+    'n1',
+    'mkdir /shared/backups; picket guest backup db --to /shared/backups --scratch /dev/shm',
+  );
   const after = await nextTick(lab, 'db');
 
   await wipeHosts(lab);
