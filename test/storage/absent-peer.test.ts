@@ -168,6 +168,17 @@ test('a disk with one copy can be used alone after a reboot, but must be replica
   await succeed(world, command);
 });
 
+test('the tags of a single copy are also removed after the rebuild of an earlier release has copied them', async () => {
+  const world = await alone();
+  await succeed(world, diskCreate('new'));
+  peerReturns(world);
+  await succeed(world, pendingRebuild());
+  const replicated = structuredClone(tagsOf(world, 'new'));
+  for (const tags of tagsOf(world, 'new')) tags?.push('picket_single', 'picket_pending');
+  await succeed(world, pendingRebuild());
+  expect(tagsOf(world, 'new')).toEqual(replicated);
+});
+
 test('a disk with one copy can be removed instead of being replicated', async () => {
   const world = await alone();
   await succeed(world, diskCreate('new'));

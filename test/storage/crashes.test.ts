@@ -311,7 +311,7 @@ describe.each(CASES.map((one) => [one.name, one] as const))(
         if (isFinished?.(world) !== true) {
           const { ok, message } = await run(world, command, { observe });
           // A restore leaves it to the operator to start a guest that may have run.
-          const advised = /run: picket enable (\S+)/.exec(message)?.[1];
+          const advised = /not restored again.*run: picket enable (\S+)/s.exec(message)?.[1];
           world.disabled = world.disabled.filter((id) => id !== advised);
           expect(ok || advised !== undefined || refusal?.test(message), `${label}: ${message}`).toBe(true);
         }

@@ -195,7 +195,7 @@ describe('a rollback', () => {
       const { ok, message, time } = await run(world, guestRestore());
       expect([ok, time, world.hosts[0].running.has('web')]).toEqual([false, undefined, isRunning]);
       expect(message).toMatch(
-        /not rolled back.*picket enable service:web.*run: picket guest restore \/backup\/2026/s,
+        /not restored again.*picket enable service:web.*run: picket guest restore \/backup\/2026/s,
       );
       expect(message).not.toContain('have the state');
       expect((await succeed(world, guestRestore())).time).toBeDefined();

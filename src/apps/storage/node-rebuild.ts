@@ -197,9 +197,13 @@ async function missingGroups(
   return steps;
 }
 
-function untag({ source }: Job, tag: string, text: string): readonly Step[] {
-  const copy = copyTagged({ copies: [source] }, tag);
-  return copy === undefined ? [] : [{ text, run: () => tagVolume(copy, copy.volume.id, tag, false) }];
+/** The rebuild of an earlier release copies the tags to the target. */
+function untag({ source, target }: Job, tag: string, text: string): readonly Step[] {
+  const tagged = [target, source].flatMap((copy) => copyTagged({ copies: [copy] }, tag) ?? []);
+  async function run(): Promise<void> {
+    for (const copy of tagged) await tagVolume(copy, copy.volume.id, tag, false);
+  }
+  return tagged.length === 0 ? [] : [{ text, run }];
 }
 
 function resync(cluster: Cluster, job: Job, rest: readonly Job[]): readonly Step[] {

@@ -148,7 +148,7 @@ export async function planGuestRestore(
     service: rollback?.service,
     ...(present !== undefined &&
       !isClone && {
-        unchanged: `${name} was not rolled back. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo keep these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${command}`,
+        unchanged: `${name} was not restored again. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo start it on these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${command}`,
       }),
     warnings: [
       ...(present === undefined
