@@ -168,6 +168,14 @@ test('a disk with one copy can be used alone after a reboot, but must be replica
   await succeed(world, command);
 });
 
+test('the rebuild continues if picketd brings up the new copy at the same time', async () => {
+  const world = await alone();
+  await succeed(world, guestCreate('new'));
+  peerReturns(world);
+  expect(await run(world, pendingRebuild(), { collision: /^drbdadm adjust/ })).toMatchObject({ ok: true });
+  expect(tagsOf(world, 'new').flat()).not.toContain('picket_pending');
+});
+
 test('the tags of a single copy are also removed after the rebuild of an earlier release has copied them', async () => {
   const world = await alone();
   await succeed(world, diskCreate('new'));

@@ -12,6 +12,7 @@ import { type DrbdResource, HostError } from '#src/host/ports.ts';
 import { isIncomplete } from './designs/design.ts';
 import { addressOn, addressText } from './designs/drbd-file.ts';
 import {
+  adjust,
   backed,
   CONNECT_MS,
   type Copy,
@@ -126,8 +127,7 @@ async function planMove(cluster: Cluster, resource: Replicated, link: string): P
     // The Secondary disconnects first. The Primary then records the Outdated peer before it loses the connection.
     const isPrimary = ({ id }: Node): number =>
       Number(states.some((copy) => copy.id === id && copy.status?.role === 'Primary'));
-    for (const side of outdated.toSorted((a, b) => isPrimary(a) - isPrimary(b)))
-      await side.run(['drbdadm', 'adjust', name]);
+    for (const side of outdated.toSorted((a, b) => isPrimary(a) - isPrimary(b))) await adjust(side, name);
   }
 
   // Several resources may share a file, so the text is read again.

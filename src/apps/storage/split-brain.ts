@@ -1,7 +1,7 @@
 /** `picket drbd resolve`: compares the two sides of a split brain, and discards the one that the operator names. */
 import { hasCode } from '#src/conditions/catalog.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { CONNECT_MS, type Copy, minorsOf, requireResource, servicesOf } from './designs/replicas.ts';
+import { adjust, CONNECT_MS, type Copy, minorsOf, requireResource, servicesOf } from './designs/replicas.ts';
 import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { onEach, type Plan, type Step, success, waitFor } from './plan.ts';
@@ -118,7 +118,7 @@ function planDiscard(
     if (kept.side.role !== 'Primary') await disconnect(kept, name);
     await disconnect(lost, name);
     await lost.run(['drbdadm', 'connect', '--discard-my-data', name]);
-    await kept.run(['drbdadm', 'adjust', name]);
+    await adjust(kept, name);
     await waitFor(cluster.clock, CONNECT_MS, async () =>
       isConnected(await statusOf(lost, name))
         ? undefined

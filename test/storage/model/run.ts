@@ -27,6 +27,8 @@ export interface Faults {
   readonly failAt?: number;
   /** A shutdown begins during the first change that matches, and that change never finishes. */
   readonly shutdownDuring?: RegExp;
+  /** picketd makes the first change that matches at the same time, so the command's program fails. */
+  readonly collision?: RegExp;
   /** This node begins its part of a concurrent step after its peer has finished. */
   readonly slow?: string;
   /** Called before each change, and whenever time passes. */
@@ -79,6 +81,8 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
           ),
         );
         if (key in CHANGES) replicate(world);
+        if (faults.collision?.test(text) && changes.filter((one) => one.endsWith(text)).length === 1)
+          return { code: 1, stdout: '', stderr: 'injected collision' };
         return { code: 0, stdout: typeof result === 'string' ? result : '', stderr: '' };
       } catch (error) {
         if (error instanceof Refusal) return { code: 1, stdout: '', stderr: error.message };

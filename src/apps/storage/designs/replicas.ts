@@ -83,8 +83,15 @@ export function replicationProblem(copies: readonly Pick<Copy, 'name' | 'status'
   return worst && `${worst.problem} on ${worst.name}`;
 }
 
+/** picketd also adjusts the resources in cluster.xml, and drbdadm fails if one of its actions has just been done. */
+export async function adjust(node: Node, name: string): Promise<void> {
+  const command = ['drbdadm', 'adjust', name];
+  for (let retries = 0; retries < 3; retries++) if ((await node.attempt(command)).code === 0) return;
+  await node.run(command);
+}
+
 export function bringUp(nodes: readonly Node[], name: string): readonly Step[] {
-  return onEach(nodes, `Bring up DRBD ${name}`, (node) => node.run(['drbdadm', 'adjust', name]));
+  return onEach(nodes, `Bring up DRBD ${name}`, (node) => adjust(node, name));
 }
 
 /** udev opens a device briefly after each write, during which DRBD refuses to demote it. */
