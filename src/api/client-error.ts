@@ -40,6 +40,13 @@ export class ControlError extends Error {
   }
 }
 
+/** Whether the cause may be a daemon restart or a change of the membership. */
+export function isTemporary(error: unknown): boolean {
+  if (!(error instanceof ControlError)) return false;
+  const code = error.problem?.['code'];
+  return ['no-daemon', 'gone', 'timeout'].includes(error.kind) || code === 'AGAIN' || code === 'QUORUM';
+}
+
 const START: Step = { command: ['systemctl', 'start', 'picket'] };
 const JOURNAL: Step = { command: ['journalctl', '-u', 'picket'] };
 

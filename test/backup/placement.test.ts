@@ -1,6 +1,8 @@
 /** The node from which a backup reads a guest, the events that invalidate it, and the settings that it records. */
 import { expect, it } from 'vitest';
+import { ControlError } from '#src/api/client-error.ts';
 import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { type CaptureDeps, previewBackup } from '#src/apps/backup/capture/capture.ts';
 import { objection, type Placement, placeBackup } from '#src/apps/backup/capture/placement.ts';
 import { settingsOf } from '#src/apps/backup/capture/settings.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
@@ -53,6 +55,31 @@ it('waits for a guest in transit, and refuses one whose state is in doubt', () =
   expect(place(status({ state: 'started', owner: 'n2' }, 'lost'))).toContain('not a member');
   for (const service of [{ state: 'failed' }, { state: 'unknown' }, { frozen: true }])
     expect(() => place(status(service))).toThrow(/picket|managed/);
+});
+
+it.each([
+  [3, 'reached n2'],
+  [Number.POSITIVE_INFINITY, 'the membership is changing'],
+])('waits for a limited time while the membership changes (%d refusals)', async (refusals, outcome) => {
+  let [calls, time] = [0, 0];
+  function after(delay: number, run: () => void) {
+    time += delay;
+    queueMicrotask(run);
+    return () => {};
+  }
+  async function explain() {
+    if (calls++ < refusals)
+      throw new ControlError('refused', 'the membership is changing', { code: 'QUORUM' });
+    return [];
+  }
+  const deps = {
+    client: { status: async () => status({ state: 'started', owner: 'n2' }), explain },
+    clock: { after, now: () => time },
+    readConfig: async () => ({ text: TEXT, config }),
+    connect: async ({ name }: { name: string }) => fail(`reached ${name}`),
+    interrupted: new AbortController().signal,
+  } as unknown as CaptureDeps;
+  await expect(previewBackup(deps, 'db')).rejects.toThrow(outcome);
 });
 
 it('discards the backup of a stopped guest that has run in the meantime', () => {

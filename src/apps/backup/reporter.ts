@@ -1,6 +1,6 @@
 /** Reports backups to the local daemon, for the status. A failure to report never fails a backup. */
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { isTemporary } from '#src/api/client-error.ts';
 import type { BackupClaim, BackupReport } from '#src/api/types/backups.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
@@ -138,10 +138,4 @@ export async function reportMisconfigured(client: Client, error: unknown): Promi
 function causeOf(error: unknown): string {
   const message = errorMessage(error);
   return message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
-}
-
-function isTemporary(error: unknown): boolean {
-  if (!(error instanceof ControlError)) return false;
-  const code = error.problem?.['code'];
-  return ['no-daemon', 'gone', 'timeout'].includes(error.kind) || code === 'AGAIN' || code === 'QUORUM';
 }
