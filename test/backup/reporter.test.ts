@@ -100,6 +100,6 @@ test.each([
   vi.useFakeTimers();
   let refusals = 5;
   const { reporter, reports, warnings } = bench('granted', () => (refusals-- > 0 ? error : undefined));
-  await Promise.all([reporter.guest('web', async () => FROZEN), vi.runAllTimersAsync()]);
+  await Promise.all([reporter.guest('web', async () => FROZEN), vi.advanceTimersByTimeAsync(10_000)]);
   expect([reports.map(({ state }) => state), warnings]).toEqual([['done'], []]);
 });
