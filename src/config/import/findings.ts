@@ -7,7 +7,15 @@ export interface Place {
   readonly line: number | undefined;
 }
 
-export interface Remark extends Place {
+/** How the imported cluster differs from the original when something fails or moves. */
+export interface Difference {
+  /** Absent if the note is only information. */
+  readonly impact?: 'stays-down' | 'restarts' | 'behavior';
+  /** The IDs of the affected primitives. */
+  readonly resources?: readonly string[];
+}
+
+export interface Remark extends Place, Difference {
   /** A sentence or two. Never contains a password. */
   readonly message: string;
 }
@@ -17,7 +25,7 @@ export interface Findings {
   readonly notes: readonly Remark[];
   /** If there are any problems, nothing is written. */
   readonly problems: readonly Remark[];
-  note(place: Place, message: string): void;
+  note(place: Place, message: string, difference?: Difference): void;
   problem(place: Place, message: string): void;
 }
 
@@ -29,7 +37,7 @@ export function createFindings(): Findings {
   return {
     notes,
     problems,
-    note: ({ file, line }, message) => void notes.push({ file, line, message }),
+    note: ({ file, line }, message, difference) => void notes.push({ file, line, message, ...difference }),
     problem: ({ file, line }, message) => void problems.push({ file, line, message }),
   };
 }

@@ -1,6 +1,6 @@
 /** Parses the configuration section of a CIB, and reports findings about its elements by their IDs. */
 import { parseTree, type XmlNode, XmlSyntaxError } from '#src/config/xml/tree.ts';
-import type { Findings } from '../findings.ts';
+import type { Difference, Findings } from '../findings.ts';
 
 export type Element = XmlNode;
 
@@ -15,7 +15,7 @@ export class Refusal extends Error {
 }
 
 export interface Report {
-  note(element: Element, message: string): void;
+  note(element: Element, message: string, difference?: Difference): void;
   refuse(element: Element, message: string): void;
   /** Reports a Refusal that `work` throws, so that one run finds all of them. */
   attempt<T>(work: () => T): T | undefined;
@@ -35,11 +35,12 @@ export function childrenOf(element: Element | undefined, ...names: readonly stri
 
 export function createReport(file: string, findings: Findings): Report {
   const seen = new Set<string>();
-  const add = (kind: 'note' | 'problem') => (element: Element, text: string) => {
+  const add = (kind: 'note' | 'problem') => (element: Element, text: string, difference?: Difference) => {
     const message = `${idOf(element)}: ${text}`;
     // A group, a set or a default can cause the same finding once for each of its resources.
-    if (!seen.has(message)) findings[kind]({ file, line: element.line }, message);
-    seen.add(message);
+    const key = JSON.stringify([message, difference]);
+    if (!seen.has(key)) findings[kind]({ file, line: element.line }, message, difference);
+    seen.add(key);
   };
   const refuse = add('problem');
   return {
