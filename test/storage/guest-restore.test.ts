@@ -84,6 +84,22 @@ describe('a rollback', () => {
     },
   );
 
+  test('fails if the guest starts with its previous definition, and succeeds when repeated', async () => {
+    const world = await populatedWorld('gfs2');
+    const previous = definitionOf(world);
+    const observe = (): void => {
+      if (world.hosts[1].definitions.get('web')?.includes('web-r2') && !world.hosts[0].running.has('web'))
+        world.hosts[0].definitions.set('web', previous);
+    };
+    expect(await run(world, guestRestore(), { observe })).toMatchObject({
+      ok: false,
+      message: expect.stringMatching(/web is running on node1 with another definition.*web-r2/),
+    });
+    world.hosts[1].definitions.set('web', previous.replaceAll('/web.', '/web-r2.'));
+    await succeed(world, guestRestore());
+    expect(sourcesOf(world)).toEqual([expect.stringContaining('web-r3')]);
+  });
+
   test('keeps the present settings, the dependent services and the console password', async () => {
     const world = await populatedWorld();
     world.clusterXml = world.clusterXml

@@ -2,6 +2,7 @@
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { splitWords } from '#src/config/attribute-values.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { withoutAbsent } from './absent-nodes.ts';
 import type { GuestDisks } from './guest-disks.ts';
 import { type Cluster, fail, type Node } from './node.ts';
@@ -18,6 +19,8 @@ export interface Addition {
   /** Adds the guest, which must be defined, to cluster.xml. */
   add(): Promise<void>;
   readonly start: Step;
+  /** Follows the start, because a node that has just rejoined can supply the guest's previous definition. */
+  requireDisksInUse(): Promise<void>;
   /** The notes follow the message, one on each line. */
   result(notes?: readonly string[]): ReturnType<Plan['result']>;
 }
@@ -74,6 +77,16 @@ export function planAddition(
         if (code !== 'SUCCESS' && code !== 'RUN') fail(`${message}; see picket why ${id}`);
         owners = await waitUntilStarted(cluster, id);
       },
+    },
+    async requireDisksInUse() {
+      for (const node of cluster.nodes.filter((one) => owners.includes(one.name))) {
+        const used = parseDomain(await node.run(['virsh', 'dumpxml', '--domain', name]))?.disks ?? [];
+        const unused = disks.drives().find(({ path }) => !used.some(({ source }) => source === path));
+        if (unused !== undefined)
+          fail(
+            `${name} is running on ${node.name} with another definition, which does not use ${unused.path}`,
+          );
+      }
     },
     result: (notes = []) => ({
       ok: true,

@@ -73,7 +73,10 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const disks = await planDisks(inventory, nodes, layout.disks, settings, isDefined);
   const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
   const untag = (): Promise<void> => disks.setTag(layout.startingTag, false);
-  const ending: readonly Step[] = [addition.start, { text: `Mark the ${verb} as complete`, run: untag }];
+  const ending: readonly Step[] = [
+    addition.start,
+    { text: `Mark the ${verb} as complete`, run: () => addition.requireDisksInUse().then(untag) },
+  ];
   if (isDefined && managed !== undefined) {
     if (copy.unchanged !== undefined) {
       const message = [copy.unchanged, ...copy.notes].join('\n');

@@ -79,7 +79,10 @@ export function layoutOf(
     index === 0 ? stem : `${stem}-r${index + 1}`,
   );
   const begun = bases.filter((one) => disksOf(one).some((disk) => isReserved(disk) || isStarting(disk)));
-  const resumed = begun.find((one) => finishedWith(one).length > 0);
+  const running = inventory.guests.filter(({ name, isRunning }) => name === guest && isRunning);
+  const resumed = begun.find(
+    (one) => finishedWith(one).length > 0 && running.every((copy) => finishedWith(one).includes(copy)),
+  );
   const base = resumed ?? begun.find(isFree) ?? bases.find(isFree) ?? stem;
   return {
     base,
