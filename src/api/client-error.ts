@@ -1,7 +1,7 @@
 /** Errors from calls to picketd. The messages name the socket and the remedy. */
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { errorMessage, type Millis } from '#src/host/ports.ts';
+import { type Clock, errorMessage, type Millis, pause } from '#src/host/ports.ts';
 
 export type ControlErrorKind =
   | 'no-daemon'
@@ -41,10 +41,29 @@ export class ControlError extends Error {
 }
 
 /** Whether the cause may be a daemon restart or a change of the membership. */
-export function isTemporary(error: unknown): boolean {
+function isTemporary(error: unknown): boolean {
   if (!(error instanceof ControlError)) return false;
   const code = error.problem?.['code'];
   return ['no-daemon', 'gone', 'timeout'].includes(error.kind) || code === 'AGAIN' || code === 'QUORUM';
+}
+
+const RETRY_MS: Millis = 500;
+const RETRY_LIMIT_MS: Millis = 30_000;
+
+/** Repeats a request during a daemon restart or a change of the membership. */
+export async function retryTemporary<T>(
+  clock: Clock,
+  request: () => Promise<T>,
+  signal?: AbortSignal,
+): Promise<T> {
+  for (const end = clock.now() + RETRY_LIMIT_MS; ; await pause(clock, RETRY_MS, signal)) {
+    signal?.throwIfAborted();
+    try {
+      return await request();
+    } catch (error) {
+      if (!isTemporary(error) || clock.now() >= end) throw error;
+    }
+  }
 }
 
 const START: Step = { command: ['systemctl', 'start', 'picket'] };

@@ -1,9 +1,9 @@
 /** Reports backups to the local daemon, for the status. A failure to report never fails a backup. */
 import type { ControlClient } from '#src/api/client.ts';
-import { isTemporary } from '#src/api/client-error.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
 import type { BackupClaim, BackupReport } from '#src/api/types/backups.ts';
 import { createClock } from '#src/host/clock.ts';
-import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { fail } from '../storage/node.ts';
 
@@ -33,9 +33,6 @@ export interface BackupReporter {
 
 type Report = Omit<BackupReport, 'target' | 'pid' | 'startTicks'>;
 
-const RETRY_MS: Millis = 500;
-/** A claim or a result is repeated for the duration of a daemon restart or a failover. */
-const RETRY_LIMIT_MS: Millis = 30_000;
 /** The interval of picket-backup.timer. */
 const HOUR: Millis = 3_600_000;
 const LONGEST_ERROR = 4_000;
@@ -48,20 +45,11 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
   let last = Promise.resolve();
   let hasWarned = false;
 
-  async function repeated<T>(request: () => Promise<T>, limit: Millis): Promise<T> {
-    for (const deadline = clock.now() + limit; ; await pause(clock, RETRY_MS)) {
-      try {
-        return await request();
-      } catch (error) {
-        if (clock.now() >= deadline || !isTemporary(error)) throw error;
-      }
-    }
-  }
-
   async function deliver(report: Report): Promise<void> {
     const isQuiet = report.state === 'running' || hasWarned;
     try {
-      await repeated(() => client.backups.report({ ...report, ...command }), isQuiet ? 0 : RETRY_LIMIT_MS);
+      const request = () => client.backups.report({ ...report, ...command });
+      await (isQuiet ? request() : retryTemporary(clock, request));
     } catch (error) {
       if (isQuiet) return;
       hasWarned = true;
@@ -112,7 +100,7 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
     async scheduled({ start, next, guests }, work) {
       const since = Math.floor(clock.wall());
       const claim = () => client.backups.claim({ start, next, guests, since, ...command });
-      const { due, message } = await repeated(claim, RETRY_LIMIT_MS).catch((error: unknown) => {
+      const { due, message } = await retryTemporary(clock, claim).catch((error: unknown) => {
         const cause = errorMessage(error);
         // Without a record, every hourly run would make new backups, which would displace the older ones.
         if (since - start >= HOUR)

@@ -1,6 +1,6 @@
 /** Backs up one guest: finds its node, has the helper there export it, and copies the export to a store. */
 import type { ControlClient } from '#src/api/client.ts';
-import { isTemporary } from '#src/api/client-error.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { type Report, waitFor } from '#src/apps/storage/plan.ts';
@@ -40,8 +40,6 @@ export interface Captured extends Pick<Export, 'consistency' | 'disks' | 'warnin
 
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
-/** The time for a daemon restart or a change of the membership. */
-const RETRY_MS: Millis = 30_000;
 const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
@@ -56,7 +54,7 @@ export async function captureGuest(
   store: BackupStore,
   progress: (fraction: number) => void,
 ): Promise<Captured> {
-  const { text, config } = await retried(deps, deps.readConfig);
+  const { text, config } = await retryTemporary(deps.clock, deps.readConfig, deps.interrupted);
   const service = settingsOf(text, guestIn(config, name));
   const writer = await store.begin(name, config.name);
   try {
@@ -150,23 +148,15 @@ async function locate({ client, readConfig }: CaptureDeps, name: string) {
   return { config, guest, status, ranks };
 }
 
-/** Otherwise, a node that joins or leaves would fail the backups of all remaining guests. */
-async function retried<T>({ clock, interrupted }: CaptureDeps, query: () => Promise<T>): Promise<T> {
-  for (const end = clock.now() + RETRY_MS; ; await pause(clock, WATCH_MS, interrupted)) {
-    interrupted.throwIfAborted();
-    try {
-      return await query();
-    } catch (error) {
-      if (!isTemporary(error) || clock.now() >= end) throw error;
-    }
-  }
-}
-
 async function settle(deps: CaptureDeps, name: string) {
   const { clock, interrupted, report } = deps;
   let reported = '';
   for (let end = clock.now() + SETTLE_MS; ; await pause(clock, WATCH_MS, interrupted)) {
-    const { config, guest, status, ranks } = await retried(deps, () => locate(deps, name));
+    const { config, guest, status, ranks } = await retryTemporary(
+      clock,
+      () => locate(deps, name),
+      interrupted,
+    );
     const placement = placeBackup(config, guest, status, ranks);
     if (typeof placement !== 'string') return { config, guest, status, placement };
     if (status.services.some(({ id, state }) => id === guest.service && state === 'migrating'))
@@ -178,11 +168,12 @@ async function settle(deps: CaptureDeps, name: string) {
 }
 
 async function stateOf(
-  { client }: CaptureDeps,
+  { client, clock, interrupted }: CaptureDeps,
   config: ClusterConfig,
   guest: KeptGuest,
 ): Promise<StoppedGuest> {
-  const { ok, message, definition, firmware } = await client.guests.storedState(guest.resource.name);
+  const query = () => client.guests.storedState(guest.resource.name);
+  const { ok, message, definition, firmware } = await retryTemporary(clock, query, interrupted);
   if (!ok) fail(message);
   const resources = config.services
     .filter(({ id }) => id === guest.service)
