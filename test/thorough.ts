@@ -12,6 +12,7 @@ export function ifThorough<Define>(define: Define): Define | (() => void) {
 /** The tests with real components for each class of data loss. CI must run at least a part of each file. */
 export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'backup/interruptions': 'the disks in a backup are from different points in time',
+  'backup/restore': 'a rollback loses writes, or the UEFI and TPM state',
   'guests-torn-migration': 'a torn migration leaves two writers',
   'guest-migration': 'an incomplete copy is mistaken for the guest',
   'guest-snapshots': 'a guest starts from the image below its snapshot',
@@ -36,7 +37,6 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'backup/alone',
   'backup/freeze',
   'backup/timer',
-  'backup/restore',
   'blackout',
   'create/command',
   'create/hardware',
