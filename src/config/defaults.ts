@@ -23,6 +23,7 @@ export const SERVICE_DEFAULTS: Omit<ServiceConfig, 'id' | 'kind' | 'name' | 'res
   only: undefined,
   instanceOf: undefined,
   keepApart: undefined,
+  yieldsTo: undefined,
   keepTogether: undefined,
   needs: [],
   weight: 1,

@@ -266,6 +266,8 @@ export interface ServiceConfig {
   readonly instanceOf: string | undefined;
   /** Space-separated groups; see keep-apart.ts. It is a string because releases compare checksums of this model. */
   readonly keepApart: string | undefined;
+  /** IDs of the services to which it gives up its node. Undefined instead of empty, to keep that checksum. */
+  readonly yieldsTo: readonly string[] | undefined;
   /** Name of a group of services that are always on one node. */
   readonly keepTogether: string | undefined;
   /** Names of health checks that its node must pass. */

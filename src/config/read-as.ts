@@ -40,7 +40,7 @@ const OWN_ELEMENTS: ReadonlySet<string> = new Set([
 ]);
 const OWN_ATTRIBUTES = [
   ...['auto_failback', 'failback_delay', 'max_parallel', 'instances', 'needs', 'weight'],
-  ...['keep_apart', 'keep_together'],
+  ...['keep_apart', 'keep_together', 'yields_to'],
 ];
 
 function isOwn({ name }: XmlElement): boolean {

@@ -67,6 +67,7 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
   const attributes = readAttributes(element, label, context.problems, kind === 'vm' ? VM : SERVICE);
   const name = attributes.name() ?? '';
   const domain = readDomain(attributes, context.domains);
+  const yieldsTo = [...new Set(splitWords(attributes.text('yields_to')))];
   const settings = {
     ...SERVICE_DEFAULTS,
     id: `${kind}:${name}`,
@@ -86,6 +87,7 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
     depend: splitWords(attributes.text('depend')),
     dependMode: attributes.choice('depend_mode', DEPEND_MODES, 'hard'),
     keepApart: attributes.names('keep_apart').join(' ') || undefined,
+    yieldsTo: yieldsTo.length === 0 ? undefined : yieldsTo,
     keepTogether: readGroup(attributes, 'keep_together'),
     needs: splitWords(attributes.text('needs')),
     weight: attributes.integer('weight', 1),

@@ -132,6 +132,10 @@ const COMMON = {
     'Group names, separated by spaces or commas. Services that have a group in common never run on the same node.',
   ),
   keep_together: may(NAME, 'Services with the same value always run on the same node.'),
+  yields_to: may(
+    TEXT,
+    'Services with which this one never shares a node, as `service:NAME` or `vm:NAME`, separated by spaces or commas. If one of them needs its node, this service moves away or is stopped.',
+  ),
   needs: may(
     TEXT,
     'The `<health>` checks that a node must pass to run the service, separated by spaces or commas.',

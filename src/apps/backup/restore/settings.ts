@@ -8,7 +8,7 @@ import type { ServiceSettings } from '../manifest.ts';
 /** A definition file would start the guest from its old disks. */
 const NEVER = ['name', 'domain', 'ref', 'xmlfile', 'path'];
 /** These would probe the original, or constrain its placement. */
-const NOT_IN_CLONES = ['alive', 'status_program', 'keep_apart', 'keep_together'];
+const NOT_IN_CLONES = ['alive', 'status_program', 'keep_apart', 'keep_together', 'yields_to'];
 /** These make picketd run a program, use a directory or connect to a host. */
 const HOST_ACCESS = [
   'snapshot',

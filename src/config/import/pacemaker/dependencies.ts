@@ -1,17 +1,16 @@
 /** Converts the relations between different services to `depend`, `keep_together` and `keep_apart`. */
 import { listed } from '#src/conditions/format.ts';
+import { type Avoidance, convertAntiColocations } from './anti-colocations.ts';
 import { type Element, idOf, type Report } from './document.ts';
 import { connect, sortAfter } from './graph.ts';
 import { isEmpty, type Service } from './grouping.ts';
 import type { Relation } from './relations.ts';
 
-export interface Links {
+export interface Links extends Avoidance {
   readonly depend: readonly Service[];
   readonly isSoft: boolean;
   /** The representative of its `keep_together` group. */
   readonly together: Service | undefined;
-  /** For each service that it must avoid, the two services in a fixed order. */
-  readonly apart: readonly (readonly [Service, Service])[];
 }
 
 interface Edge {
@@ -78,15 +77,7 @@ export function linkServices(
 
   const unordered = colocations.filter(({ from, to }) => !dependsOn(from, to) && !dependsOn(to, from));
   const kept = new Set(unordered.map(({ from }) => groupOf(from)));
-  const apart = all.filter(({ kind, from, to }) => kind === 'apart' && !isEmpty(from) && !isEmpty(to));
-  for (const { from, to, source } of apart)
-    if (from.everywhere || to.everywhere)
-      report.refuse(
-        source,
-        'Picket cannot keep a resource away from a clone. Use location constraints instead',
-      );
-    else if (groupOf(from) === groupOf(to))
-      report.refuse(source, 'other constraints require these resources to run together');
+  const avoidanceOf = convertAntiColocations(all, groupOf, report);
   return new Map(
     services
       .filter((service) => !isEmpty(service))
@@ -95,9 +86,7 @@ export function linkServices(
         {
           ...modeOf(resolved.get(service) ?? [], groupOf, report),
           together: kept.has(groupOf(service)) ? groupOf(service) : undefined,
-          apart: apart.flatMap(({ from, to }) =>
-            from === service || to === service ? [[from, to] as const] : [],
-          ),
+          ...avoidanceOf(service),
         },
       ]),
   );
