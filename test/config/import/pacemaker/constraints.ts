@@ -9,7 +9,7 @@ type Place = { service: ServiceConfig; position: number };
 
 const descendants = (element: Element): Element[] => [element, ...element.children.flatMap(descendants)];
 const named = (element: Element, name: string) => descendants(element).filter((one) => one.name === name);
-const valueIn = (element: Element, set: string, name: string) =>
+export const valueIn = (element: Element, set: string, name: string) =>
   element.children
     .filter((child) => child.name === set)
     .flatMap(({ children }) => children)
@@ -66,7 +66,7 @@ function mandatory(root: Element) {
   return found;
 }
 
-function locate(services: readonly ServiceConfig[], primitive: Element) {
+export function locate(services: readonly ServiceConfig[], primitive: Element) {
   const parameter = (name: string) => valueIn(primitive, 'instance_attributes', name);
   const isIt = ({ type, name, attributes }: ResourceConfig) =>
     name === primitive.attributes['id'] ||
