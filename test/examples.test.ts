@@ -1,13 +1,30 @@
 /** The three designs in examples/ have a valid cluster.xml and self-contained diagrams. test/vm/storage-* runs their steps. */
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
+import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
+import { descendants, find, parseTree } from '#src/config/xml/tree.ts';
 
 function typesOf({ type, children }: ResourceConfig): readonly string[] {
   return [type, ...children.flatMap(typesOf)];
 }
+
+it.each(['cluster.xml.example', ...globSync('examples/*/cluster.xml')])(
+  '%s has the settings of picket init',
+  (path) => {
+    const root = parseTree(readFileSync(path, 'utf8'));
+    for (const [name, attributes] of Object.entries(RECOMMENDED_ATTRIBUTES)) {
+      const [element] = find(root, name);
+      if (element !== undefined || name === 'heartbeat')
+        expect(element?.attributes).toMatchObject(attributes);
+    }
+    expect(descendants(root, 'fencedevice').map(({ attributes }) => attributes['agent'])).toContain(
+      'fence_ipmi',
+    );
+  },
+);
 
 describe.each(['guest-per-drbd', 'guests-on-gfs2', 'guests-on-clvm'])('examples/%s', (name) => {
   const file = (path: string): string => readFileSync(`examples/${name}/${path}`, 'utf8');
@@ -17,10 +34,6 @@ describe.each(['guest-per-drbd', 'guests-on-gfs2', 'guests-on-clvm'])('examples/
   it('has a cluster.xml without errors and warnings', () => {
     expect(problems).toEqual([]);
     expect(config?.services.flatMap(({ resources }) => resources.flatMap(typesOf))).toContain('vm');
-  });
-
-  it('enables fast failover, as picket init does', () => {
-    expect(config?.heartbeat).toMatchObject({ fastFailover: true, keepalive: 500 });
   });
 
   it('has pictures that need nothing else', () => {

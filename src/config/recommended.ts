@@ -1,4 +1,18 @@
-/** The settings for fast failover that `picket init` and the Pacemaker import write, and that `picket doctor` suggests for older files. */
+/** The settings that `picket init` and the importers write, and that `picket doctor` suggests for older files. */
 import type { Millis } from '#src/host/ports.ts';
 
-export const RECOMMENDED: { readonly keepalive: Millis } = { keepalive: 500 };
+/** `deadtime` is the default. An imported cluster with a longer one keeps its own timing. */
+export const RECOMMENDED: { readonly keepalive: Millis; readonly deadtime: Millis } = {
+  keepalive: 500,
+  deadtime: 10_000,
+};
+
+/** The attributes of a new cluster.xml, by element. */
+export const RECOMMENDED_ATTRIBUTES = {
+  heartbeat: { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` },
+  /** Only for two nodes. */
+  witness: { optional: 'yes' },
+  /** A fence by watchdog takes three timeouts, so it needs a short one. The lease lets the daemon stall for longer. */
+  watchdog: { timeout: '5s', lease: '8s' },
+  rm: { overcommit: '1.0', on_network_loss: 'migrate', trial_interval: '6h' },
+} as const;

@@ -1,7 +1,7 @@
 /** Generates the first cluster.xml from the administrator's answers. */
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
-import { RECOMMENDED } from '#src/config/recommended.ts';
+import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
 
 export interface ClusterAnswers {
@@ -29,11 +29,6 @@ export interface NodeAnswers extends NodeFencing {
   readonly ips: readonly string[];
 }
 
-/** The attributes of `<heartbeat>` in a new cluster. */
-export const INIT_HEARTBEAT = { fast_failover: 'yes', keepalive: `${RECOMMENDED.keepalive}ms` };
-/** A fence by watchdog takes three timeouts, so it needs a short one. The lease lets the daemon stall for longer. */
-export const SELF_FENCING_WATCHDOG = { timeout: '5s', lease: '8s' };
-
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.
   To edit it, run: picket config edit. For the reference, see docs/cluster-xml.md.
@@ -49,7 +44,7 @@ export function clusterText(answers: ClusterAnswers): string {
   });
   const heartbeat = {
     name: 'heartbeat',
-    attributes: INIT_HEARTBEAT,
+    attributes: RECOMMENDED_ATTRIBUTES.heartbeat,
     children: [
       ...links.map((link) =>
         one('link', { name: link, ...(link === answers.replicationLink && { role: 'replication' }) }),
@@ -67,9 +62,9 @@ export function clusterText(answers: ClusterAnswers): string {
     heartbeat,
     ...(witness === undefined
       ? []
-      : [one('witness', { address: witness, ...(nodes.length === 2 && { optional: 'yes' }) })]),
+      : [one('witness', { address: witness, ...(nodes.length === 2 && RECOMMENDED_ATTRIBUTES.witness) })]),
     ...(bmcWatchdog ? [one('bmc_timer', {})] : []),
-    ...(watchdog ? [one('watchdog', SELF_FENCING_WATCHDOG)] : []),
+    ...(watchdog ? [one('watchdog', RECOMMENDED_ATTRIBUTES.watchdog)] : []),
     // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.
     ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
     {
@@ -79,7 +74,7 @@ export function clusterText(answers: ClusterAnswers): string {
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
     ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
-    one('rm', { overcommit: '1.0', on_network_loss: 'migrate', trial_interval: '6h' }),
+    one('rm', RECOMMENDED_ATTRIBUTES.rm),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

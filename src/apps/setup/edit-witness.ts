@@ -2,6 +2,7 @@
 import { SELF_METHOD } from '#src/config/fencing/watchdog.ts';
 import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import {
   type Edit,
   type EditedText,
@@ -12,7 +13,6 @@ import {
 } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
-import { SELF_FENCING_WATCHDOG } from './cluster-text.ts';
 import { nameOf } from './edit-nodes.ts';
 
 const METHODS = 'clusternodes/clusternode/fence/method';
@@ -40,7 +40,7 @@ export function addWitness(
     const added: readonly XmlText[] = [
       ...(isNew ? [{ name: 'witness', attributes: { address, ...optional } }] : []),
       ...(selfFencing && watchdog === undefined
-        ? [{ name: 'watchdog', attributes: SELF_FENCING_WATCHDOG }]
+        ? [{ name: 'watchdog', attributes: RECOMMENDED_ATTRIBUTES.watchdog }]
         : []),
       ...(policy && find('cman').length === 0 ? [{ name: 'cman', attributes: policy }] : []),
     ];

@@ -31,6 +31,11 @@ export interface Findings {
 
 export const COMMENT_HINT = 'if this is the start of a comment, put # before it';
 
+/** Explains why an imported cluster does not get the recommended timing. */
+export function longTimeoutNote(timeout: string): string {
+  return `${timeout} is kept, and fast failover stays off, so every failover waits that long. To shorten it, see docs/failover-time.md`;
+}
+
 export function createFindings(): Findings {
   const notes: Remark[] = [];
   const problems: Remark[] = [];

@@ -1,12 +1,14 @@
 /** Converts a Heartbeat setup (ha.cf, haresources) to cluster.xml, for `picket config import`. */
 
 import { formatDuration } from '#src/config/duration.ts';
+import { RECOMMENDED, RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type AddressTable, assignAddresses, type GivenAddress } from './addresses.ts';
 import { type ConvertedFencing, convertFencing, type FencingOptions, type SecretFile } from './fencing.ts';
-import { createFindings, type Findings, type Remark } from './findings.ts';
+import { createFindings, type Findings, longTimeoutNote, type Remark } from './findings.ts';
 import { type HaCf, readHaCf, TIMES } from './ha-cf.ts';
 import { readDirectives, type SourceText } from './ha-cf-lines.ts';
+import { withRecommended } from './recommended-rm.ts';
 import { convertServices } from './services.ts';
 import { writeXml, type XmlText } from './xml-text.ts';
 
@@ -70,7 +72,7 @@ export function importHeartbeat(setup: HeartbeatSetup, options: ImportOptions): 
       { name: 'clusternodes', children: nodes(settings, table, fencing) },
       ...(fencing.devices.length === 0 ? [] : [{ name: 'fencedevices', children: fencing.devices }]),
       ...(fencing.allowNone ? [{ name: 'fence_daemon', attributes: { allow_none: 'yes' } }] : []),
-      rm,
+      withRecommended(rm, findings, haCf.file),
     ],
   };
   if (settings.nodes.length > 2) {
@@ -133,22 +135,33 @@ function nodes(
 }
 
 /**
- * Converts timings to `<heartbeat>` attributes. Missing ones get Heartbeat's defaults, which the cluster already uses.
+ * Converts timings to `<heartbeat>` attributes. The cluster gets the recommended ones unless ha.cf asks for long timeouts.
  * Always returns all four values, in an order that `picket check` accepts, and notes any adjustments.
  */
 function convertTimes({ file, times }: HaCf, findings: Findings): Readonly<Record<string, string>> {
   const whole = { file, line: undefined };
-  const keepalive = times.keepalive?.value ?? SECOND;
-  const deadtime = times.deadtime?.value ?? 30 * SECOND;
-  if (deadtime <= 2 * keepalive) {
-    const message = `deadtime ${formatDuration(deadtime)} must be more than twice keepalive (${formatDuration(keepalive)}), as Heartbeat also requires`;
+  const oldKeepalive = times.keepalive?.value ?? SECOND;
+  const oldDeadtime = times.deadtime?.value ?? 30 * SECOND;
+  if (oldDeadtime <= 2 * oldKeepalive) {
+    const message = `deadtime ${formatDuration(oldDeadtime)} must be more than twice keepalive (${formatDuration(oldKeepalive)}), as Heartbeat also requires`;
     findings.problem(times.deadtime?.place ?? times.keepalive?.place ?? whole, message);
   }
+  // Without a deadtime, the other timings show how long a silence the administrator expects.
+  const tolerated = times.deadtime?.value ?? Math.max(3 * oldKeepalive, 2 * (times.warntime?.value ?? 0));
+  const isLong = tolerated > RECOMMENDED.deadtime;
+  const keepalive = isLong ? oldKeepalive : Math.min(oldKeepalive, RECOMMENDED.keepalive);
+  const deadtime = isLong ? oldDeadtime : Math.min(oldDeadtime, RECOMMENDED.deadtime);
+  findings.note(
+    times.deadtime?.place ?? whole,
+    isLong
+      ? longTimeoutNote(`the deadtime of ${formatDuration(deadtime)}`)
+      : `fast failover is enabled, with keepalive ${formatDuration(keepalive)} and deadtime ${formatDuration(deadtime)} (docs/failover-time.md)`,
+  );
   const result = {
     keepalive,
     warntime: times.warntime?.value ?? Math.round(deadtime / 2),
     deadtime,
-    initdead: times.initdead?.value ?? defaultInitdead(deadtime),
+    initdead: times.initdead?.value ?? defaultInitdead(oldDeadtime),
   };
   if (result.warntime <= keepalive || result.warntime >= deadtime) {
     const better = Math.round((keepalive + deadtime) / 2);
@@ -163,12 +176,10 @@ function convertTimes({ file, times }: HaCf, findings: Findings): Readonly<Recor
     findings.note(times.initdead?.place ?? whole, message);
     result.initdead = deadtime;
   }
-  const absent = TIMES.filter((name) => times[name] === undefined);
-  if (absent.length > 0) {
-    const list = absent.map((name) => `${name} ${formatDuration(result[name])}`).join(', ');
-    findings.note(whole, `using Heartbeat's defaults for timings that are not set: ${list}`);
-  }
-  return Object.fromEntries(TIMES.map((name) => [name, formatDuration(result[name])]));
+  return {
+    ...(!isLong && RECOMMENDED_ATTRIBUTES.heartbeat),
+    ...Object.fromEntries(TIMES.map((name) => [name, formatDuration(result[name])])),
+  };
 }
 
 /** Heartbeat's default initdead: deadtime if that exceeds 10 s, otherwise twice deadtime but at least 12 s. */

@@ -119,7 +119,7 @@ describe('a comment without #', () => {
 
   it.each([
     ['deadtime 12 <== twelve seconds', { deadtime: 12_000 }],
-    ['keepalive 1 (one)', { keepalive: 1_000 }],
+    ['keepalive 0.2 (a fifth)', { keepalive: 200 }],
     ['udpport 700 // not 694', { port: 700 }],
     ['ping 10.0.0.253 <- router 10.0.0.252', { ping: ['10.0.0.254', '10.0.0.253'] }],
     ['ping_group routers 10.0.0.253 -- both', { ping: ['10.0.0.254', '10.0.0.253'] }],

@@ -92,16 +92,21 @@ describe('ha.cf', () => {
     ]);
   });
 
-  it("writes Heartbeat's defaults, with a note", () => {
-    const result = runImport(HA_CF.replace(/^(keepalive|deadtime|warntime|initdead).*$/gm, ''), undefined);
-    expect(imported(result).heartbeat).toMatchObject({
-      keepalive: 1_000,
-      warntime: 15_000,
-      deadtime: 30_000,
-      initdead: 30_000,
-    });
+  it.each([
+    ['', { fastFailover: true, keepalive: 500, warntime: 5_000, deadtime: 10_000, initdead: 30_000 }],
+    ['keepalive 2\ndeadtime 8', { fastFailover: true, keepalive: 500, deadtime: 8_000 }],
+    ['keepalive 200ms', { fastFailover: true, keepalive: 200, deadtime: 10_000 }],
+    ['keepalive 2\ndeadtime 20', { keepalive: 2_000, deadtime: 20_000 }],
+    ['warntime 20', { keepalive: 1_000, warntime: 20_000, deadtime: 30_000, initdead: 30_000 }],
+    ['keepalive 5', { keepalive: 5_000, warntime: 15_000, deadtime: 30_000 }],
+  ])('enables fast failover unless the timeouts are long: %j', (lines, expected) => {
+    const text = HA_CF.replace(/^(keepalive|deadtime|warntime|initdead).*$/gm, '') + lines;
+    const result = runImport(text, undefined);
+    const { heartbeat } = imported(result);
+    expect(heartbeat).toMatchObject(expected);
+    expect(heartbeat.fastFailover === true).toBe('fastFailover' in expected);
     expect(notesOf(result).join('\n')).toContain(
-      "using Heartbeat's defaults for timings that are not set: keepalive 1s, warntime 15s, deadtime 30s, initdead 30s",
+      'fastFailover' in expected ? 'fast failover is enabled' : 'fast failover stays off',
     );
   });
 

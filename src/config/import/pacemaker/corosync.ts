@@ -8,12 +8,13 @@ export interface Setting {
 }
 
 export interface Corosync {
+  readonly state: 'read' | 'invalid' | 'not-given';
   /** The settings outside `nodelist`, by their path, such as `totem.token`. */
   readonly settings: ReadonlyMap<string, Setting>;
   readonly nodes: readonly ReadonlyMap<string, Setting>[];
 }
 
-export const NO_COROSYNC: Corosync = { settings: new Map(), nodes: [] };
+export const NO_COROSYNC: Corosync = { state: 'not-given', settings: new Map(), nodes: [] };
 
 /** The settings that are converted, or that only concern Corosync's own transport and logs. */
 const HANDLED =
@@ -30,7 +31,7 @@ export function readCorosync({ file, text }: SourceText, findings: Findings): Co
       { file, line },
       `${message}. Use the file that Corosync reads, usually /etc/corosync/corosync.conf`,
     );
-    return NO_COROSYNC;
+    return { ...NO_COROSYNC, state: 'invalid' };
   };
   for (const [index, raw] of text.split(/\r\n|\n|\r/).entries()) {
     const line = raw.trim();
@@ -55,5 +56,5 @@ export function readCorosync({ file, text }: SourceText, findings: Findings): Co
       { file, line: undefined },
       `these settings are not converted, so Picket's defaults apply: ${ignored.join(', ')}`,
     );
-  return { settings, nodes };
+  return { state: 'read', settings, nodes };
 }

@@ -1,13 +1,16 @@
 /** Builds each node's fence methods from the STONITH devices, the fencing levels and the command line. */
 import { listed } from '#src/conditions/format.ts';
 import { findNode } from '#src/config/node-names.ts';
+import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import type { SecretFile } from '../fencing.ts';
 import type { Findings } from '../findings.ts';
 import type { XmlText } from '../xml-text.ts';
+import { withBuiltInIpmi } from './built-in-ipmi.ts';
 import type { CibNode, Cluster } from './cluster.ts';
 import { childrenOf, type Element, Refusal } from './document.ts';
 import { convertDevice, type Device, isHeuristic, isSbd } from './fence-devices.ts';
 import type { Location } from './locations.ts';
+import type { Membership } from './membership.ts';
 import { createNames } from './names.ts';
 import type { Primitive } from './resources.ts';
 import { isTrue, matcherOf, scoreOf } from './values.ts';
@@ -47,7 +50,7 @@ export function convertFencing(
   cluster: Cluster,
   locations: ReadonlyMap<Primitive, Location>,
   options: FencingOptions,
-  hasWitness: boolean,
+  { hasWitness, hasLongTimeouts }: Membership,
   findings: Findings,
 ): Fencing {
   const { nodes, report, properties } = cluster;
@@ -137,18 +140,22 @@ export function convertFencing(
     report.note(
       settings,
       `${listed(bare)} cannot be fenced, so a failover waits until an operator runs picket confirm-down`,
+      { impact: 'stays-down' },
     );
   const wasEnabled = isTrue(properties.get('fencing-enabled'), true);
   if (!wasEnabled && used.some((device) => devices.includes(device)))
     report.note(
       settings,
       'fencing is disabled in Pacemaker, but Picket will use these devices. Test them before the switch (docs/fencing.md#read-the-power-state-manually)',
+      { impact: 'behavior' },
     );
 
   const nameOf = createNames<Device>();
   const name = (device: Device): string => nameOf(device, device.id);
   const fileOf = (device: Device): string => `fence-${name(device)}.passwd`;
   const definitions = used.map((device) => {
+    const element = stonith.find(({ id }) => id === device.id)?.element;
+    const { agent, attributes } = element === undefined ? device : withBuiltInIpmi(device, element, report);
     const script =
       device.password === undefined
         ? {}
@@ -157,9 +164,9 @@ export function convertFencing(
       name: 'fencedevice',
       attributes: {
         name: name(device),
-        agent: device.agent,
+        agent,
         community: device.community,
-        ...device.attributes,
+        ...attributes,
         ...script,
       },
     };
@@ -167,7 +174,9 @@ export function convertFencing(
   return {
     elements: [
       ...(used.length > 0 ? [{ name: 'fencedevices', children: definitions }] : []),
-      ...(selfFences ? [{ name: 'watchdog' }] : []),
+      ...(selfFences
+        ? [{ name: 'watchdog', attributes: hasLongTimeouts ? {} : RECOMMENDED_ATTRIBUTES.watchdog }]
+        : []),
       ...(bare.length > 0 ? [{ name: 'fence_daemon', attributes: { allow_none: 'yes' } }] : []),
     ],
     ofNodes: new Map([...levels].map(([node, own]) => [node, nodeElements(node, own, selfFences, name)])),

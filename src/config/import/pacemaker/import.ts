@@ -2,6 +2,7 @@
 import { createFindings, type Findings } from '../findings.ts';
 import type { SourceText } from '../ha-cf-lines.ts';
 import type { ImportResult } from '../import.ts';
+import { withRecommended } from '../recommended-rm.ts';
 import { writeXml } from '../xml-text.ts';
 import { readCluster } from './cluster.ts';
 import { NO_COROSYNC, readCorosync } from './corosync.ts';
@@ -62,7 +63,7 @@ async function convert(
   const membership = convertMembership(cluster, corosync, options, findings);
   const health = readHealth(cluster, resources);
   const locations = readLocations(cluster, resources, [...health.values()]);
-  const fencing = convertFencing(cluster, locations, options, membership.hasWitness, findings);
+  const fencing = convertFencing(cluster, locations, options, membership, findings);
   const rm = report.attempt(() =>
     convertServices(cluster, resources, { health, locations, definitions, canFence: fencing.canFence }),
   );
@@ -81,7 +82,7 @@ async function convert(
     ...convertQuorumPolicy(cluster, membership.hasWitness, fencing.selfFences),
     { name: 'clusternodes', children: nodes },
     ...fencing.elements,
-    rm,
+    withRecommended(rm, findings, setup.cib.file),
   ];
   return {
     xml: writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children }),

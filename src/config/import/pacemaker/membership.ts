@@ -1,10 +1,10 @@
 /** Converts the nodes, links and quorum device, from corosync.conf and the command line. */
 import { canonicalIp } from '#src/config/address.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
-import { RECOMMENDED } from '#src/config/recommended.ts';
+import { RECOMMENDED, RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { GivenAddress } from '../addresses.ts';
-import { type Findings, hinted } from '../findings.ts';
+import { type Findings, hinted, longTimeoutNote } from '../findings.ts';
 import type { XmlText } from '../xml-text.ts';
 import type { Cluster } from './cluster.ts';
 import type { Corosync } from './corosync.ts';
@@ -25,10 +25,11 @@ export interface Membership {
   /** `<clusternode>` by name, without its fencing. */
   readonly nodes: ReadonlyMap<string, XmlText>;
   readonly hasWitness: boolean;
+  /** Whether Corosync tolerates a longer silence than Picket's recommended settings do. */
+  readonly hasLongTimeouts: boolean;
 }
 
 const DEFAULT_LINK = 'link0';
-const DEFAULT_DEADTIME_MS = 10_000;
 
 export function convertMembership(
   cluster: Cluster,
@@ -92,21 +93,25 @@ export function convertMembership(
     };
     return [name, { name: 'clusternode', attributes, children }];
   });
-  if (missing.length > 0 && !options.isTrial) {
+  // An invalid corosync.conf has its own error, and may contain the addresses once it is corrected.
+  if (missing.length > 0 && !options.isTrial && corosync.state !== 'invalid') {
     const cause =
-      corosync.nodes.length === 0
+      corosync.state === 'not-given'
         ? 'a CIB has no node addresses. Add --corosync FILE, or'
-        : 'Picket does not resolve host names. Add';
+        : entries.includes(undefined)
+          ? `corosync.conf ${corosync.nodes.length === 0 ? 'has no nodelist' : 'does not list every node'}. Add`
+          : 'Picket does not resolve host names. Add';
     cluster.report.refuse(cluster.section('nodes') ?? cluster.configuration, `${cause} ${missing.join(' ')}`);
   }
   const witness = witnessOf(cluster, corosync, options, findings);
-  const token = Number(corosync.settings.get('totem.token')?.value);
+  const token = corosync.settings.get('totem.token');
+  const deadtime = Number(token?.value) > RECOMMENDED.deadtime ? seconds(Number(token?.value)) : undefined;
+  if (token !== undefined && deadtime !== undefined)
+    findings.note(token.place, longTimeoutNote(`the token timeout of ${deadtime}`));
   const heartbeat = {
     name: 'heartbeat',
     attributes: {
-      fast_failover: 'yes',
-      keepalive: `${RECOMMENDED.keepalive}ms`,
-      deadtime: token > DEFAULT_DEADTIME_MS ? seconds(token) : undefined,
+      ...(deadtime === undefined ? RECOMMENDED_ATTRIBUTES.heartbeat : { deadtime }),
       auth: `${options.directory}/authkey`,
     },
     children: links.map((name) => ({ name: 'link', attributes: { name } })),
@@ -115,6 +120,7 @@ export function convertMembership(
     elements: [heartbeat, ...witness],
     nodes: new Map(nodes),
     hasWitness: witness.length > 0,
+    hasLongTimeouts: deadtime !== undefined,
   };
 }
 
@@ -136,7 +142,8 @@ function witnessOf(
     settings.get('quorum.device.net.algorithm')?.value === 'lms' && nodes.length > 2
       ? String(nodes.length - 1)
       : undefined;
-  return [{ name: 'witness', attributes: { address: canonicalIp(address) ?? '198.18.255.1', votes } }];
+  const own = nodes.length === 2 ? RECOMMENDED_ATTRIBUTES.witness : { votes };
+  return [{ name: 'witness', attributes: { address: canonicalIp(address) ?? '198.18.255.1', ...own } }];
 }
 
 /** Returns `<cman>` unless the cluster has only two votes, and therefore no minority. */
@@ -155,6 +162,7 @@ export function convertQuorumPolicy(
     report.note(
       section('crm_config') ?? configuration,
       `no-quorum-policy="${policy}" is not converted${selfFences ? ', because the nodes fence themselves' : ''}. A node without quorum ${outcome}`,
+      { impact: 'behavior' },
     );
   }
   return [{ name: 'cman', attributes: { no_quorum_policy: converted } }];
