@@ -48,7 +48,10 @@ export async function compare(
     const actual = await simulatePicket(config, counterparts, before, incident);
     for (const deviation of resources.flatMap((one) => deviationOf(one, incident, expected, actual) ?? [])) {
       const line = `${describeIncident(incident)}: ${deviation.resource} ${deviation.detail}`;
-      const note = notes.find((one) => explains(one, deviation, incident));
+      const impact = isUnusedStorage(deviation.resource, counterparts, expected)
+        ? 'restarts'
+        : deviation.impact;
+      const note = notes.find((one) => explains(one, { ...deviation, impact }, incident));
       if (note === undefined) unnoted.push(line);
       else noted.push(`${line} [${note.message}]`);
     }
@@ -111,6 +114,21 @@ function deviationOf(
   return wanted > 0 && starts > allowed + found - wanted
     ? { resource, impact: 'restarts', detail: `has ${starts} starts instead of ${allowed}` }
     : undefined;
+}
+
+/**
+ * Whether the resource is storage in the service of a user that Pacemaker does not run either. No client loses anything
+ * if such storage is down, so the note that the two restart and stop together is sufficient.
+ */
+function isUnusedStorage(
+  id: string,
+  counterparts: ReadonlyMap<string, Counterpart>,
+  expected: Outcome,
+): boolean {
+  const { services, resource } = counterparts.get(id) as Counterpart;
+  const isStopped = ([other, one]: readonly [string, Counterpart]): boolean =>
+    one.services[0] === services[0] && expected.nodesOf(other).length < expected.nodesOf(id).length;
+  return ['drbd', 'lvm', 'clvm'].includes(resource.type) && [...counterparts].some(isStopped);
 }
 
 /** A note explains the consequence of another resource's failure only if it is about that resource too. */

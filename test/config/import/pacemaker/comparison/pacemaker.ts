@@ -147,7 +147,8 @@ function settle(initial: XmlNode, ...event: readonly string[]): Settled {
       }),
     );
     actions.push(...executed);
-    cib = next;
+    // crm_simulate has validated and upgraded the CIB. Repeating that would take half of its time.
+    cib = { ...next, attributes: { ...next.attributes, 'validate-with': 'none' } };
     if (executed.length === 0) return { cib, actions, ...outcomeOf(result, actions) };
   }
   throw new Error(`Pacemaker has not settled after ${MAX_TRANSITIONS} transitions ${event.join(' ')}`);

@@ -6,7 +6,7 @@ import type { SimHost } from '#src/sim/host.ts';
 import { createSimulatedCluster, type SimulatedCluster } from '#src/sim/whatif/cluster.ts';
 import { happen } from '#src/sim/whatif/happen.ts';
 import { isNews } from '#src/sim/whatif/timeline.ts';
-import { bringUp } from '#src/sim/whatif/today.ts';
+import { awaited, bringUp, speaker } from '#src/sim/whatif/today.ts';
 import { usualTimes } from '#src/sim/whatif/usual-times.ts';
 import { thorough } from '#test/thorough.ts';
 import type { Incident, Outcome } from './outcome.ts';
@@ -58,6 +58,7 @@ export async function simulatePicket(
       await inject(cluster, counterparts, incident);
     }
     await settle(cluster, CALM);
+    if (incident.kind === 'standby') await stopRemaining(cluster, incident.node);
     const results = new Map(
       [...counterparts].map(([id, { services, resource }]) => [
         id,
@@ -149,6 +150,14 @@ async function inject(
   }
   for (const end = world.now + patience; world.now < end && activityOf(cluster) === initial; )
     await world.run(POLL);
+}
+
+/** Pacemaker's standby also stops what cannot move. Picket does that when the command is repeated with `--stop`. */
+async function stopRemaining(cluster: SimulatedCluster, node: string): Promise<void> {
+  const daemon = speaker(cluster);
+  if (!daemon?.status().services.some(({ owner }) => owner === node)) return;
+  await awaited(cluster, daemon.restrict({ verb: 'standby', node, stop: true }));
+  await settle(cluster, CALM);
 }
 
 function crash(cluster: SimulatedCluster, service: string, resource: ResourceConfig, host: SimHost): void {
