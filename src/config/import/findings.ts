@@ -18,6 +18,8 @@ export interface Difference {
 export interface Remark extends Place, Difference {
   /** A sentence or two. Never contains a password. */
   readonly message: string;
+  /** The ID that `message` begins with, before a colon. */
+  readonly subject?: string;
 }
 
 export interface Findings {
@@ -25,7 +27,7 @@ export interface Findings {
   readonly notes: readonly Remark[];
   /** If there are any problems, nothing is written. */
   readonly problems: readonly Remark[];
-  note(place: Place, message: string, difference?: Difference): void;
+  note(place: Place, message: string, details?: Omit<Remark, keyof Place | 'message'>): void;
   problem(place: Place, message: string): void;
 }
 
@@ -42,7 +44,7 @@ export function createFindings(): Findings {
   return {
     notes,
     problems,
-    note: ({ file, line }, message, difference) => void notes.push({ file, line, message, ...difference }),
+    note: ({ file, line }, message, details) => void notes.push({ file, line, message, ...details }),
     problem: ({ file, line }, message) => void problems.push({ file, line, message }),
   };
 }

@@ -1,8 +1,9 @@
 /** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
 import { basename, dirname, join } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
-import { formatRemark, type Remark } from '#src/config/import/findings.ts';
+import { formatRemark, hinted, type Remark } from '#src/config/import/findings.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
+import { byImpact, noteLines } from '#src/config/import/note-text.ts';
 import { REPLACES_PACEMAKER } from '#src/config/import/pacemaker/marker.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
@@ -13,6 +14,7 @@ import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../run.ts';
 import { print, printError, printFile } from '../terminal.ts';
 import { fromHeartbeat } from './heartbeat.ts';
+import { printNotes } from './notes.ts';
 import type { ImportCommandOptions } from './options.ts';
 import { fromPacemaker } from './pacemaker.ts';
 import { CONFIG_DIRECTORY } from './source.ts';
@@ -68,7 +70,7 @@ function check(xml: string, name: string, notes: Remark[], problems: Remark[], w
     // The path contains the IDs of the CIB, which identify the resource even if the file is not written.
     const message = withPath ? `${path}: ${problem.message}` : problem.message;
     const list = severity === 'error' ? problems : notes;
-    list.push({ file: name, line, message: hint === undefined ? message : `${message} (${hint})` });
+    list.push({ file: name, line, message: hinted(message, hint), ...(withPath && { subject: path }) });
   }
 }
 
@@ -105,20 +107,22 @@ function report(
   const paths = ok ? created.map(({ path }) => path) : [];
   if (json === true) {
     const text = ok && output === undefined ? { xml } : {};
-    print(JSON.stringify({ ok, files: paths, notes, problems, ...text }));
+    print(JSON.stringify({ ok, files: paths, notes: byImpact(notes), problems, ...text }));
     return;
   }
+  const { changes, others } = noteLines(notes);
   if (!ok) {
     for (const finding of problems) printError(`error: ${oneLine(formatRemark(finding))}`);
-    const count = notes.length === 1 ? '1 note' : `${notes.length} notes`;
-    const others = notes.length === 0 ? '' : ` (${count} will be shown afterward)`;
+    const count = changes.length + others.length;
+    const later = count === 0 ? '' : ` (${count} ${count === 1 ? 'note' : 'notes'} will be shown afterward)`;
     printError(
-      `nothing was written. Fix ${problems.length} ${problems.length === 1 ? 'error' : 'errors'} first${others}`,
+      `nothing was written. Fix ${problems.length} ${problems.length === 1 ? 'error' : 'errors'} first${later}`,
     );
     return;
   }
   if (output === undefined) printFile(xml ?? '');
-  for (const finding of notes) printError(`note: ${oneLine(formatRemark(finding))}`);
+  printNotes('Changes of behavior:', changes);
+  printNotes(changes.length === 0 ? undefined : 'Other notes:', others);
   if (output === undefined) {
     for (const { name } of secrets)
       printError(

@@ -3,12 +3,14 @@
 import { formatRemark } from '#src/config/import/findings.ts';
 import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
+import { noteLines } from '#src/config/import/note-text.ts';
 import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacemaker/import.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { CliError } from '../run.ts';
 import { printError } from '../terminal.ts';
+import { printNotes } from './notes.ts';
 import type { ImportCommandOptions } from './options.ts';
 import { CONFIG_DIRECTORY, readAddress, readSource, readText } from './source.ts';
 
@@ -46,8 +48,9 @@ export async function trialConfig(
   if (xml === undefined) throw new CliError(`${cib.file} cannot be converted, so nothing was simulated`);
   const links =
     corosync === undefined ? ' Without --corosync FILE, one link and no quorum device are assumed.' : '';
+  printNotes('Changes of behavior:', noteLines(notes).changes);
   printError(
-    `Simulating ${cib.file} as Picket would run it. picket config import --cib lists the differences (${notes.length}).${links}`,
+    `Simulating ${cib.file} as Picket would run it. picket config import --cib lists all notes.${links}`,
   );
   return xml;
 }

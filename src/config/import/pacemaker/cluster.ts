@@ -35,49 +35,18 @@ const OTHER_SECTIONS: Readonly<Record<string, string>> = {
   acls: 'not converted. Every user can read the status, and members of the "picket" group can run all commands',
 };
 
-/** The properties that other files convert, and those that only record facts. */
-const HANDLED = [
-  ...[
-    'cluster-name',
-    'symmetric-cluster',
-    'fencing-enabled',
-    'fencing-action',
-    'no-quorum-policy',
-    'stop-all-resources',
-    'placement-strategy',
-  ],
-  ...[
-    'maintenance-mode',
-    'have-watchdog',
-    'dc-version',
-    'cluster-infrastructure',
-    'last-lrm-refresh',
-    'expected-quorum-votes',
-  ],
-  ...['default-resource-stickiness', 'default-action-timeout'],
-];
-
 /** Throws Refusal. */
 export function readCluster(configuration: Element, report: Report): Cluster {
   const section = (name: string): Element | undefined => childrenOf(configuration, name)[0];
   for (const element of configuration.children.filter(
     ({ name, children }) => !SECTIONS.includes(name) && children.length > 0,
   ))
-    if (Object.hasOwn(OTHER_SECTIONS, element.name)) report.note(element, OTHER_SECTIONS[element.name] ?? '');
+    if (Object.hasOwn(OTHER_SECTIONS, element.name)) report.note(element, OTHER_SECTIONS[element.name] ?? '', { impact: 'behavior' });
     else report.refuse(element, 'this section is unknown, so it cannot be converted');
   const nodes = readNodes(section('nodes') ?? configuration, report);
-  const given = pairsOf([section('crm_config')], 'cluster_property_set', nodes);
-  const properties = new Map(
-    [...given].map(([name, value]) => [name.replace(/^stonith-/, 'fencing-'), value]),
+  const properties = pairsOf([section('crm_config')], 'cluster_property_set', nodes, (name) =>
+    name.replace(/^stonith-/, 'fencing-'),
   );
-  const ignored = [...given.keys()].filter(
-    (name) => !HANDLED.includes(name.replace(/^stonith-/, 'fencing-')),
-  );
-  if (ignored.length > 0)
-    report.note(
-      section('crm_config') ?? configuration,
-      `these properties are not converted, so Picket's defaults apply: ${ignored.join(', ')}`,
-    );
   return { configuration, nodes, properties, report, section };
 }
 
@@ -96,11 +65,13 @@ function readNodes(section: Element, report: Report): readonly CibNode[] {
       report.note(
         element,
         `${name} is in standby, but Picket will start services on it. Bring it online before the switch`,
+{ impact: 'behavior' },
       );
     if (isTrue(own.get('maintenance')))
       report.note(
         element,
         `${name} is in maintenance, which is not converted. Picket will manage its services`,
+{ impact: 'behavior' },
       );
     return {
       name,

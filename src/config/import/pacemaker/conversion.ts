@@ -25,5 +25,8 @@ export type Converted = readonly [
 export function noteIgnored({ primitive, cluster }: Conversion, rest: object): void {
   const names = Object.keys(rest);
   if (names.length > 0)
-    cluster.report.note(primitive.element, `these parameters are not converted: ${names.join(', ')}`);
+    cluster.report.note(primitive.element, `these parameters are not converted: ${names.join(', ')}`, {
+      impact: 'behavior',
+      resources: [primitive.id],
+    });
 }

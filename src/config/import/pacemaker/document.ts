@@ -1,6 +1,7 @@
 /** Parses the configuration section of a CIB, and reports findings about its elements by their IDs. */
 import { parseTree, type XmlNode, XmlSyntaxError } from '#src/config/xml/tree.ts';
 import type { Difference, Findings } from '../findings.ts';
+import { tracked } from './reads.ts';
 
 export type Element = XmlNode;
 
@@ -24,6 +25,8 @@ export interface Report {
 /** These limits are far above any real configuration. */
 const MAX_ELEMENTS = 200_000;
 const MAX_DEPTH = 40;
+/** The elements that have their settings in attributes, as opposed to `<nvpair>` children. */
+const HAS_SETTINGS = ['op', 'rsc_location', 'rsc_colocation', 'rsc_order', 'resource_set'];
 
 export function idOf({ name, attributes }: Element): string {
   return attributes['id'] ?? `<${name}>`;
@@ -39,7 +42,7 @@ export function createReport(file: string, findings: Findings): Report {
     const message = `${idOf(element)}: ${text}`;
     // A group, a set or a default can cause the same finding once for each of its resources.
     const key = JSON.stringify([message, difference]);
-    if (!seen.has(key)) findings[kind]({ file, line: element.line }, message, difference);
+    if (!seen.has(key)) findings[kind]({ file, line: element.line }, message, { subject: idOf(element), ...difference });
     seen.add(key);
   };
   const refuse = add('problem');
@@ -109,7 +112,8 @@ function resolveReferences(root: Element): Element {
     const target = reference === undefined ? element : byId.get(`${element.name} ${reference}`);
     if (target === undefined) throw new Refusal(element, `id-ref "${reference}" does not exist`);
     const children = target.children.map((child) => resolve(child, depth + 1));
-    return { ...target, attributes: { ...target.attributes, ...own }, children };
+    const resolved = { ...target, attributes: { ...target.attributes, ...own }, children };
+    return HAS_SETTINGS.includes(resolved.name) ? tracked(resolved) : resolved;
   };
   return resolve(root, 0);
 }

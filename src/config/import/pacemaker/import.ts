@@ -13,6 +13,7 @@ import { readLocations } from './locations.ts';
 import { convertMembership, convertQuorumPolicy, type MembershipOptions } from './membership.ts';
 import { readResources } from './resources.ts';
 import { convertServices, readHealth } from './services.ts';
+import { noteUnread } from './unread.ts';
 
 export interface PacemakerSetup {
   readonly cib: SourceText;
@@ -84,6 +85,8 @@ async function convert(
     ...fencing.elements,
     withRecommended(rm, findings, setup.cib.file),
   ];
+  // A refusal ends the reading of an element, so its other settings would be reported too.
+  if (findings.problems.length === 0) noteUnread(cluster, resources.primitives);
   return {
     xml: writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children }),
     secrets: fencing.secrets,

@@ -16,19 +16,8 @@ export interface Operation {
   readonly onFail: string | undefined;
 }
 
-const HANDLED = [
-  'id',
-  'name',
-  'interval',
-  'timeout',
-  'on-fail',
-  'role',
-  'enabled',
-  'description',
-  'record-pending',
-  'OCF_CHECK_LEVEL',
-  'depth',
-];
+/** The operations whose timeouts can be converted. */
+const TIMED = ['start', 'stop', 'monitor', 'migrate_to'];
 
 /** `start` and `stop` are always included, because op_defaults applies to them. Throws Refusal. */
 export function operationsOf(primitive: Primitive, cluster: Cluster): readonly Operation[] {
@@ -37,34 +26,33 @@ export function operationsOf(primitive: Primitive, cluster: Cluster): readonly O
   const implied = ['start', 'stop'].map(
     (name): Element => ({ ...element, attributes: { id: primitive.id, name }, children: [] }),
   );
+  const defaultTimeout = cluster.properties.get('default-action-timeout');
   const operations = new Map<string, Operation>();
   for (const op of [...listed, ...implied]) {
     const { name = '', role = '' } = op.attributes;
     const interval = durationOf(op, 'interval', op.attributes['interval']) ?? 0;
     const contexts = cluster.nodes.map((node) => ({ ...node, agent, operation: { name, interval } }));
-    const settings = new Map([
-      ...pairsOf([op, cluster.section('op_defaults')], 'meta_attributes', contexts),
-      ...pairsOf([op], 'instance_attributes', contexts),
-      ...Object.entries(op.attributes),
-    ]);
-    const depth = Number.parseInt(settings.get('OCF_CHECK_LEVEL') ?? '', 10) || 0;
-    const ignored = [...settings.keys()].filter((key) => !HANDLED.includes(key));
-    if (ignored.length > 0)
-      cluster.report.note(
-        element,
-        `these settings of its operations are not converted: ${ignored.join(', ')}`,
-      );
-    if (!isTrue(settings.get('enabled'), true))
-      cluster.report.note(op, 'the operation is disabled, so Picket uses the timing of the agent');
+    const meta = pairsOf([op, cluster.section('op_defaults')], 'meta_attributes', contexts);
+    const parameters = pairsOf([op], 'instance_attributes', contexts);
+    // All sources are read, so that a value that is merely overridden is not reported as unread.
+    const [level, enabled, limit = defaultTimeout, onFail] = ['OCF_CHECK_LEVEL', 'enabled', 'timeout', 'on-fail'].map((key) =>
+      [op.attributes[key], parameters.get(key), meta.get(key)].find((value) => value !== undefined),
+    );
+    const depth = Number.parseInt(level ?? '', 10) || 0;
+    if (!isTrue(enabled, true))
+      cluster.report.note(element, `its ${name} operation is disabled, so Picket uses the timing of the agent`, {
+        impact: 'behavior',
+      });
     // Picket always probes at startup and on the other nodes, with the timeout of the regular monitor.
     const isProbe = name === 'monitor' && (interval === 0 || role === 'Stopped');
-    if (isProbe || !isTrue(settings.get('enabled'), true) || operations.has(`${name} ${depth}`)) continue;
-    const timeout = durationOf(
-      op,
-      'timeout',
-      settings.get('timeout') ?? cluster.properties.get('default-action-timeout'),
-    );
-    operations.set(`${name} ${depth}`, { name, interval, timeout, depth, onFail: settings.get('on-fail') });
+    if (isProbe || !isTrue(enabled, true) || operations.has(`${name} ${depth}`)) continue;
+    const timeout = durationOf(op, 'timeout', limit);
+    if (limit !== undefined && timeout === undefined && TIMED.includes(name))
+      cluster.report.note(
+        element,
+        'Pacemaker treats timeout="INFINITY" as unset, and so does the import. If the operation needs a long time, set its timeout in cluster.xml',
+      );
+    operations.set(`${name} ${depth}`, { name, interval, timeout, depth, onFail });
   }
   return [...operations.values()];
 }

@@ -32,31 +32,6 @@ export interface Resources {
 
 const MAX_PRIMITIVES = 5_000;
 
-/** The meta-attributes that are converted, or that describe what Picket always does. */
-const HANDLED_META = [
-  ...[
-    'target-role',
-    'is-managed',
-    'maintenance',
-    'resource-stickiness',
-    'migration-threshold',
-    'failure-timeout',
-    'priority',
-    'allow-migrate',
-  ],
-  ...[
-    'promotable',
-    'promoted-max',
-    'master-max',
-    'promoted-node-max',
-    'master-node-max',
-    'clone-max',
-    'clone-node-max',
-    'globally-unique',
-  ],
-  ...['interleave', 'notify', 'ordered', 'collocated', 'provides', 'remote-node', 'description'],
-];
-
 /** Throws Refusal. */
 export function readResources(cluster: Cluster): Resources {
   const { nodes, report, section } = cluster;
@@ -73,13 +48,6 @@ export function readResources(cluster: Cluster): Resources {
     const agent = { class: kind.toLowerCase(), provider, type };
     const contexts = nodes.map((node) => ({ ...node, agent }));
     const owners = [element, template, ...parents];
-    for (const owner of [...owners, section('rsc_defaults')].filter((one) => one !== undefined)) {
-      const ignored = [...pairsOf([owner], 'meta_attributes', contexts).keys()].filter(
-        (name) => !HANDLED_META.includes(name),
-      );
-      if (ignored.length > 0)
-        report.note(owner, `these meta-attributes are not converted: ${ignored.join(', ')}`);
-    }
     const clone = parents.find(({ name }) => name !== 'group');
     return {
       id: idOf(element),

@@ -1,5 +1,6 @@
 /** Evaluates rules and attribute sets. Picket has no rules, so only those whose result cannot change are converted. */
 import { childrenOf, type Element, Refusal } from './document.ts';
+import { TrackedPairs } from './reads.ts';
 import { durationOf, scoreOf } from './values.ts';
 
 export type Pairs = ReadonlyMap<string, string>;
@@ -68,8 +69,9 @@ export function pairsOf(
   owners: readonly (Element | undefined)[],
   tag: string,
   contexts: readonly RuleContext[],
+  rename = (name: string): string => name,
 ): Pairs {
-  const pairs = new Map<string, string>();
+  const pairs = new Map<string, Element>();
   for (const set of owners.flatMap((owner) =>
     childrenOf(owner, tag).toSorted((a, b) => rankOf(b) - rankOf(a)),
   )) {
@@ -88,12 +90,12 @@ export function pairsOf(
         set,
         'this is the syntax of Pacemaker 0.6. Update it with: cibadmin --upgrade --force',
       );
-    for (const { attributes } of childrenOf(set, 'nvpair')) {
-      const { name = '', value } = attributes;
-      if (value !== undefined && value !== '#default' && !pairs.has(name)) pairs.set(name, value);
+    for (const pair of childrenOf(set, 'nvpair')) {
+      const { name = '', value = '#default' } = pair.attributes;
+      if (value !== '#default' && !pairs.has(rename(name))) pairs.set(rename(name), pair);
     }
   }
-  return pairs;
+  return new TrackedPairs(pairs);
 }
 
 function rankOf({ attributes }: Element): number {

@@ -36,9 +36,9 @@ const UNITS: Readonly<Record<string, Millis>> = {
   hr: 3_600_000,
 };
 
-/** Accepts a number with a unit, or an ISO 8601 period. Throws Refusal. */
+/** Accepts a number with a unit, or an ISO 8601 period. Like Pacemaker, this treats INFINITY as unset. Throws Refusal. */
 export function durationOf(element: Element, name: string, text: string | undefined): Millis | undefined {
-  if (text === undefined) return undefined;
+  if (text === undefined || /^\s*\+?INFINITY\s*$/i.test(text)) return undefined;
   const [, number, unit = ''] =
     /^\s*(\d{1,12}(?:\.\d+)?)\s*(ms|msec|s|sec|m|min|h|hr)?\s*$/i.exec(text) ?? [];
   if (number !== undefined) return Math.round(Number(number) * (UNITS[unit.toLowerCase()] ?? 0));
