@@ -179,9 +179,9 @@ test('a CIB is simulated and imported, and picket check points to the importer',
     code: 1,
     stderr: expect.stringContaining('picket config import --cib'),
   });
-  expect((await runCli('picket', ['simulate', '--all', source])).stdout).toMatch(
-    /alpha crashes\s+- down: service:web/,
-  );
+  const simulated = await runCli('picket', ['simulate', '--all', source]);
+  expect(simulated.stdout).toMatch(/alpha crashes\s+- down: service:web/);
+  expect(simulated.stderr).toMatch(/^Changes of behavior:\nnote: .* alpha and beta cannot be fenced/);
   const bmcs = [
     '--bmc',
     'alpha=10.9.0.1',

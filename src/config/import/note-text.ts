@@ -11,7 +11,9 @@ export function byImpact(notes: readonly Remark[]): readonly Remark[] {
 }
 
 /** Returns one line for each distinct note, separately for the changes of behavior and for the other notes. */
-export function noteLines(notes: readonly Remark[]): Readonly<Record<'changes' | 'others', readonly string[]>> {
+export function noteLines(
+  notes: readonly Remark[],
+): Readonly<Record<'changes' | 'others', readonly string[]>> {
   const { changes = [], others = [] } = Object.groupBy(byImpact(notes), ({ impact }) =>
     impact === undefined ? 'others' : 'changes',
   );

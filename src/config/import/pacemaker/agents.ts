@@ -3,7 +3,7 @@ import { canonicalIp } from '#src/config/address.ts';
 import type { Leaf } from '../resource-tree.ts';
 import type { Conversion, Converted } from './conversion.ts';
 import { Refusal } from './document.ts';
-import { convertGuest } from './guests.ts';
+import { convertGuest, isGuest, losesMigration } from './guests.ts';
 import { actionsOf } from './operations.ts';
 import { isOcf, runsEverywhere } from './resources.ts';
 import { convertStorage, isDrbd } from './storage.ts';
@@ -49,11 +49,15 @@ export function convertPrimitive(conversion: Conversion): Leaf | undefined {
   if ([...parameters.values()].includes('lrm://'))
     throw new Refusal(element, 'a parameter is stored with cibsecret. Put its value into a copy of the CIB');
   const own = { ...conversion, primitive };
-  const converted = isOcf(primitive, 'VirtualDomain', 'Xen')
-    ? convertGuest(own)
-    : (convertStorage(own) ?? convertOther(own));
+  const converted = isGuest(primitive) ? convertGuest(own) : (convertStorage(own) ?? convertOther(own));
   if (converted === 'omitted') return undefined;
   const [type, attributes, timed = ['start', 'stop', 'monitor']] = converted;
+  if (losesMigration(primitive, type))
+    conversion.cluster.report.note(
+      element,
+      'Picket migrates only <vm> live, so every move stops and starts this resource, and its failback is turned off. If it is a libvirt guest, replace it with <vm> (docs/guests.md)',
+      { impact: 'restarts', resources: [primitive.id] },
+    );
   return { type, name: type, attributes, children: actionsOf(conversion.operations, ...timed) };
 }
 

@@ -41,7 +41,8 @@ export function readCluster(configuration: Element, report: Report): Cluster {
   for (const element of configuration.children.filter(
     ({ name, children }) => !SECTIONS.includes(name) && children.length > 0,
   ))
-    if (Object.hasOwn(OTHER_SECTIONS, element.name)) report.note(element, OTHER_SECTIONS[element.name] ?? '', { impact: 'behavior' });
+    if (Object.hasOwn(OTHER_SECTIONS, element.name))
+      report.note(element, OTHER_SECTIONS[element.name] ?? '', { impact: 'behavior' });
     else report.refuse(element, 'this section is unknown, so it cannot be converted');
   const nodes = readNodes(section('nodes') ?? configuration, report);
   const properties = pairsOf([section('crm_config')], 'cluster_property_set', nodes, (name) =>
@@ -65,13 +66,13 @@ function readNodes(section: Element, report: Report): readonly CibNode[] {
       report.note(
         element,
         `${name} is in standby, but Picket will start services on it. Bring it online before the switch`,
-{ impact: 'behavior' },
+        { impact: 'behavior' },
       );
     if (isTrue(own.get('maintenance')))
       report.note(
         element,
         `${name} is in maintenance, which is not converted. Picket will manage its services`,
-{ impact: 'behavior' },
+        { impact: 'behavior' },
       );
     return {
       name,

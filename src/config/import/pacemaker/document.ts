@@ -42,7 +42,8 @@ export function createReport(file: string, findings: Findings): Report {
     const message = `${idOf(element)}: ${text}`;
     // A group, a set or a default can cause the same finding once for each of its resources.
     const key = JSON.stringify([message, difference]);
-    if (!seen.has(key)) findings[kind]({ file, line: element.line }, message, { subject: idOf(element), ...difference });
+    if (!seen.has(key))
+      findings[kind]({ file, line: element.line }, message, { subject: idOf(element), ...difference });
     seen.add(key);
   };
   const refuse = add('problem');

@@ -35,14 +35,23 @@ export function operationsOf(primitive: Primitive, cluster: Cluster): readonly O
     const meta = pairsOf([op, cluster.section('op_defaults')], 'meta_attributes', contexts);
     const parameters = pairsOf([op], 'instance_attributes', contexts);
     // All sources are read, so that a value that is merely overridden is not reported as unread.
-    const [level, enabled, limit = defaultTimeout, onFail] = ['OCF_CHECK_LEVEL', 'enabled', 'timeout', 'on-fail'].map((key) =>
+    const [level, enabled, limit = defaultTimeout, onFail] = [
+      'OCF_CHECK_LEVEL',
+      'enabled',
+      'timeout',
+      'on-fail',
+    ].map((key) =>
       [op.attributes[key], parameters.get(key), meta.get(key)].find((value) => value !== undefined),
     );
     const depth = Number.parseInt(level ?? '', 10) || 0;
     if (!isTrue(enabled, true))
-      cluster.report.note(element, `its ${name} operation is disabled, so Picket uses the timing of the agent`, {
-        impact: 'behavior',
-      });
+      cluster.report.note(
+        element,
+        `its ${name} operation is disabled, so Picket uses the timing of the agent`,
+        {
+          impact: 'behavior',
+        },
+      );
     // Picket always probes at startup and on the other nodes, with the timeout of the regular monitor.
     const isProbe = name === 'monitor' && (interval === 0 || role === 'Stopped');
     if (isProbe || !isTrue(enabled, true) || operations.has(`${name} ${depth}`)) continue;

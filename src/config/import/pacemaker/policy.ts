@@ -3,6 +3,7 @@ import type { XmlText } from '../xml-text.ts';
 import type { Cluster } from './cluster.ts';
 import { childrenOf } from './document.ts';
 import type { Member, Service } from './grouping.ts';
+import { losesMigration } from './guests.ts';
 import { seconds } from './operations.ts';
 import { pairsOf } from './rules.ts';
 import { addScores, durationOf, INFINITY, isTrue, scoreOf } from './values.ts';
@@ -31,11 +32,12 @@ export function placementOf(
       ),
     )
     .reduce(addScores, 0);
+  const restartsToMove = members.some(({ primitive, leaf }) => losesMigration(primitive, leaf?.type));
   const [[best = 0] = [], [second] = []] = ranks;
   return {
     domain:
       restricted || ranks.length > 1 ? { restricted, ranks: ranks.map(([, nodes]) => nodes) } : undefined,
-    failsBack: second !== undefined && best > addScores(second, stickiness),
+    failsBack: !restartsToMove && second !== undefined && best > addScores(second, stickiness),
   };
 }
 

@@ -32,12 +32,13 @@ export function isUnreadPair(pair: XmlNode): boolean {
 
 /** The values of `<nvpair>` elements. A lookup by name reads one of them, and a loop over the entries reads all. */
 export class TrackedPairs extends Map<string, string> {
-  readonly #sources: ReadonlyMap<string, XmlNode>;
+  readonly #sources: ReadonlyMap<string, readonly XmlNode[]>;
 
-  constructor(sources: ReadonlyMap<string, XmlNode>) {
-    super([...sources].map(([name, { attributes }]) => [name, attributes['value'] ?? '']));
+  /** The first element of each name applies, and overrides the others. */
+  constructor(sources: ReadonlyMap<string, readonly XmlNode[]>) {
+    super([...sources].map(([name, [pair]]) => [name, pair?.attributes['value'] ?? '']));
     this.#sources = sources;
-    for (const pair of sources.values()) if (!isPairRead.has(pair)) isPairRead.set(pair, false);
+    for (const [pair] of sources.values()) if (pair !== undefined && !isPairRead.has(pair)) isPairRead.set(pair, false);
   }
 
   override get(name: string): string | undefined {
@@ -56,7 +57,6 @@ export class TrackedPairs extends Map<string, string> {
   }
 
   #record(name: string): void {
-    const pair = this.#sources.get(name);
-    if (pair !== undefined) isPairRead.set(pair, true);
+    for (const pair of this.#sources.get(name) ?? []) isPairRead.set(pair, true);
   }
 }

@@ -40,7 +40,9 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
   }
 
   function order(source: Element, { attributes }: Element, first: Side, then: Side): void {
-    const given = { ...source.attributes, ...attributes };
+    const given = Object.fromEntries(
+      ['kind', 'score', 'symmetrical'].map((name) => [name, attributes[name] ?? source.attributes[name]]),
+    );
     const kind = given['kind'] ?? (scoreOf(given['score'] ?? '1') === 0 ? 'Optional' : 'Mandatory');
     const [firsts, thens] = [resources.membersOf(first.id, source), resources.membersOf(then.id, source)];
     const [isStop, thenStops] = [first.how, then.how].map(

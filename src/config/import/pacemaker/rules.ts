@@ -71,7 +71,7 @@ export function pairsOf(
   contexts: readonly RuleContext[],
   rename = (name: string): string => name,
 ): Pairs {
-  const pairs = new Map<string, Element>();
+  const pairs = new Map<string, Element[]>();
   for (const set of owners.flatMap((owner) =>
     childrenOf(owner, tag).toSorted((a, b) => rankOf(b) - rankOf(a)),
   )) {
@@ -92,7 +92,10 @@ export function pairsOf(
       );
     for (const pair of childrenOf(set, 'nvpair')) {
       const { name = '', value = '#default' } = pair.attributes;
-      if (value !== '#default' && !pairs.has(rename(name))) pairs.set(rename(name), pair);
+      const same = pairs.get(rename(name)) ?? [];
+      if (value === '#default') continue;
+      same.push(pair);
+      pairs.set(rename(name), same);
     }
   }
   return new TrackedPairs(pairs);

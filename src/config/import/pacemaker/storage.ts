@@ -42,7 +42,7 @@ function convertDrbd(conversion: Conversion): Converted | 'omitted' {
     cluster.report.note(element, `Picket reads only /etc/drbd.conf. Include ${drbdconf} there`);
   cluster.report.note(
     element,
-    `replace the handlers of DRBD ${resource} with Picket's (docs/drbd.md). Its operation timeouts are not converted, because a promotion must be able to wait for a fence`,
+    "replace the handlers of this DRBD resource with Picket's (docs/drbd.md). Its operation timeouts are not converted, because a promotion must be able to wait for a fence",
   );
   return ['drbd', { name, resource, shared: runsEverywhere(primitive) ? 'yes' : undefined }, []];
 }

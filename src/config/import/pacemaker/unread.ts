@@ -5,13 +5,16 @@ import { isUnreadPair, unreadAttributes } from './reads.ts';
 import type { Primitive } from './resources.ts';
 import { isTrue } from './values.ts';
 
-/** Facts, and the tuning of Pacemaker's own daemons. */
+/** Facts, and the tuning and debugging of Pacemaker's own daemons. */
 const WITHOUT_EFFECT = [
   ...['description', 'comment', 'notify', 'interleave', 'record-pending', 'depth'],
   ...['cluster-name', 'cluster-infrastructure', 'dc-version', 'dc-deadtime', 'last-lrm-refresh'],
   ...['expected-quorum-votes', 'have-watchdog', 'maintenance-mode', 'placement-strategy', 'enable-acl'],
   ...['cluster-recheck-interval', 'cluster-delay', 'cluster-ipc-limit', 'election-timeout', 'load-threshold'],
   ...['pe-error-series-max', 'pe-warn-series-max', 'pe-input-series-max', 'concurrent-fencing'],
+  ...['transition-delay', 'crmd-transition-delay', 'trace_ra', 'trace_file'],
+  // These are read whenever they apply.
+  ...['promoted-max', 'master-max'],
 ];
 
 /** The values that describe what Picket always does. */
