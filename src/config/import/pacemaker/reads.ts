@@ -38,7 +38,8 @@ export class TrackedPairs extends Map<string, string> {
   constructor(sources: ReadonlyMap<string, readonly XmlNode[]>) {
     super([...sources].map(([name, [pair]]) => [name, pair?.attributes['value'] ?? '']));
     this.#sources = sources;
-    for (const [pair] of sources.values()) if (pair !== undefined && !isPairRead.has(pair)) isPairRead.set(pair, false);
+    for (const [pair] of sources.values())
+      if (pair !== undefined && !isPairRead.has(pair)) isPairRead.set(pair, false);
   }
 
   override get(name: string): string | undefined {
