@@ -14,9 +14,9 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
+import { colocated, frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
 import { hasFailedToMigrate, isMigrating, keepsFailingToMigrate } from '#src/resources/rules/migrating.ts';
-import type { NodeRank } from '#src/resources/rules/placement.ts';
+import { type NodeRank, OUTSIDE_DOMAIN, preferenceOf } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { heldByCancellation } from './canceled-drain.ts';
@@ -137,7 +137,14 @@ export function createDrain(deps: DrainDeps): Drain {
     const held = heldByCancellation(services.index, service, { id: node, name: nameOf(node) }, standby);
     if (held !== undefined && !standby.isPreview) return stays(held.why, held.ends);
     const others = services.moveRanks(service.id).filter((rank) => rank.node !== node);
-    if (others.some(({ eligible }) => eligible)) return { kind: 'move' };
+    const targets = others.filter(({ eligible }) => eligible);
+    if (targets.length > 0) {
+      const mayStop = standby.stop === true || standby.reboot?.reset !== undefined;
+      const bound = mayStop ? undefined : confinedWith(service, node, targets);
+      if (bound === undefined) return { kind: 'move' };
+      const why = `${bound} must run on the same node, and its failover domain allows no other`;
+      return stays(why, advise`${bound} is stopped; to stop it, run: ${picket('disable', bound)}`);
+    }
     // The command itself would end the retry delays.
     if (standby.isPreview && others.some(({ retryAt }) => retryAt !== undefined)) return { kind: 'move' };
     if (others.some(({ passing }) => passing)) return { kind: 'busy' };
@@ -145,6 +152,20 @@ export function createDrain(deps: DrainDeps): Drain {
     if (followsDependency(service, node, standby, others)) return { kind: 'busy' };
     const why = `no other node can take it: ${others.map(describeRank).join('; ')}`;
     return stays(why, advise`another node can take it; to stop it instead, run: ${picket('disable', id)}`);
+  }
+
+  /** A running service that could not follow to any of the targets, so that the move would only be undone. */
+  function confinedWith(
+    service: ServiceConfig,
+    node: NodeId,
+    targets: readonly NodeRank[],
+  ): string | undefined {
+    return colocated(services.index, service).find((other) => {
+      const { state, owner } = services.entry(other.id) ?? {};
+      const domain = deps.config().domains.find(({ name }) => name === other.domain);
+      if (state !== 'started' || owner !== node || domain?.restricted !== true) return false;
+      return targets.every((target) => preferenceOf(target.node, domain) === OUTSIDE_DOMAIN);
+    })?.id;
   }
 
   /** Whether the service only waits for a dependency that is about to move, and will then move with it. */

@@ -13,7 +13,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil, returnsTo } from '#src/resources/flapping.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';
-import { frozenAbove } from '#src/resources/rules/dependents.ts';
+import { frozenAbove, groupedDependencies } from '#src/resources/rules/dependents.ts';
 import {
   awaited,
   best,
@@ -166,10 +166,21 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return rank({ service, nodes, domains, entry, now: clock.wall(), avoid, way, around });
   }
 
+  /** The service without the dependencies that would move along with it. */
+  function detached(service: ServiceConfig, moves: (id: string) => boolean = () => true): ServiceConfig {
+    const moving = groupedDependencies(index(), service).filter(moves);
+    return moving.length === 0
+      ? service
+      : { ...service, depend: service.depend.filter((id) => !moving.includes(id)) };
+  }
+
   /** Why the node cannot take the service itself, ignoring its keep_together group. Undefined if it can. */
   function refusal(service: ServiceConfig, node: PlacementNode): NodeRank | undefined {
     const around = (): Surroundings => ({
-      objections: [...objections(relations(), service, node.id), ...storageObjections(service, node.id)],
+      objections: [
+        ...objections(relations(), detached(service), node.id),
+        ...storageObjections(service, node.id),
+      ],
       company: 0,
       strands: 0,
     });
@@ -187,7 +198,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
         const pinned = entry.frozen ? 'it is frozen' : frozenAbove(index(), other.id);
         const about = `${other.id} (same keep_together group): `;
         if (pinned !== undefined) return [{ kind: 'together', message: about + pinned, passing: false }];
-        const refused = refusal(other, node);
+        const refused = refusal(other, { ...node, notReady: node.notReady ?? whyUnready(other)(node.id) });
         if (refused === undefined) return [];
         const summary = about + summaries(refused).join('; ');
         return [{ kind: 'together', message: about + refused.reasons.join('; '), summary, passing: false }];
@@ -291,12 +302,13 @@ export function createPlacement(deps: PlacingDeps): Placement {
       return rankOn(service, nodes, () => ALONE, options);
     }
     const about = relations();
+    const own = withGroup ? detached(service, (other) => index().entry(other)?.state === 'started') : service;
     const waiting = index()
       .together(service)
       .filter((other) => isWaiting(other));
     const around = (at: NodeId): Surroundings => {
       const node = nodes.find((one) => one.id === at);
-      const found = [...objections(about, service, at), ...storageObjections(service, at)];
+      const found = [...objections(about, own, at), ...storageObjections(service, at)];
       if (withGroup && node !== undefined) found.push(...groupObjections(service, node));
       const together = withGroup ? undefined : togetherObjection(about, service, at);
       if (together !== undefined) found.push(together);

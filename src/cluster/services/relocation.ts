@@ -15,14 +15,19 @@ import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil } from '#src/resources/flapping.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { canceledMove, movesPausedUntil } from '#src/resources/rules/canceled-move.ts';
-import { dependencyStopReason, frozenAbove, stopWaves } from '#src/resources/rules/dependents.ts';
+import {
+  dependencyStopReason,
+  frozenAbove,
+  groupedDependencies,
+  stopWaves,
+} from '#src/resources/rules/dependents.ts';
 import {
   type FailbackInput,
   failbackMove,
   nextFailbackAt,
   wouldReturn,
 } from '#src/resources/rules/failback.ts';
-import { failureStanding, nextRetryAt } from '#src/resources/rules/failed-starts.ts';
+import { failureStanding, nextRetryAt, unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { best, type NodeRank } from '#src/resources/rules/placement.ts';
 import { isOnItsWay, type Obstacle } from '#src/resources/rules/relations.ts';
@@ -365,16 +370,26 @@ export function createRelocation(deps: MovingDeps): Relocation {
   function gatherElsewhere(): boolean {
     for (const service of index().waiting()) {
       const others = companions(service.id);
-      if (others.length === 0 || best(deps.ranks(service.id)) !== 0) continue;
-      const [target] = deps.ranks(service.id, { withGroup: true });
-      if (target?.eligible !== true || target.lastResort) continue;
+      if (others.length === 0 || deps.ranks(service.id).some(({ eligible, passing }) => eligible || passing))
+        continue;
+      const target = deps
+        .ranks(service.id, { withGroup: true })
+        .find(({ node, eligible, lastResort }) => eligible && !lastResort && !isFutile(service, node));
+      if (target === undefined) continue;
       for (const other of others) {
         const why = `kept together with ${service.id}, which cannot run on the current node`;
-        apply(other, { type: 'relocate', target: 0, why });
+        apply(other, { type: 'relocate', target: target.node, why });
       }
       return true;
     }
     return false;
+  }
+
+  /** A dependent that starts nowhere would otherwise restart its group on another node after every failure timeout. */
+  function isFutile(service: ServiceConfig, node: NodeId): boolean {
+    const entry = index().entry(service.id);
+    if (entry === undefined || groupedDependencies(index(), service).length === 0) return false;
+    return unrefutedFailures(entry).some((failure) => failure.node === node && failure.atStart === true);
   }
 
   function failBack(): void {
@@ -399,10 +414,19 @@ export function createRelocation(deps: MovingDeps): Relocation {
       .some((other) => {
         const entry = index().entry(other.id);
         const isThere = entry?.owner === from;
+        if (keepsGroupAway(other, to)) return true;
         if (!runs(entry)) return isThere;
         if ((retryAt(entry, to) ?? 0) > deps.clock.wall()) return true;
         return index().compare(other, service) < 0 && wouldReturn(other, domains, from, to);
       });
+  }
+
+  /** Whether a dependent has taken its group off the node, because it failed there or an operator moved it. */
+  function keepsGroupAway(service: ServiceConfig, node: NodeId): boolean {
+    const entry = index().entry(service.id);
+    if (entry === undefined || groupedDependencies(index(), service).length === 0) return false;
+    const isPlaced = entry.targetBy === 'operator' && (deps.memberSince.get(node) ?? 0) <= entry.since;
+    return isPlaced || entry.failedOn.some((failure) => failure.node === node);
   }
 
   /** Since when each member has been fit for the service. A member whose network is not stable is omitted. */

@@ -136,6 +136,13 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
     .map(([, wave]) => wave.toSorted((a, b) => a.priority - b.priority));
 }
 
+/** Returns the hard dependencies in the service's own `keep_together` group, which move when the service does. */
+export function groupedDependencies(index: ServiceIndex, service: ServiceConfig): readonly string[] {
+  const { keepTogether, dependMode, depend } = service;
+  if (keepTogether === undefined || dependMode !== 'hard') return [];
+  return depend.filter((id) => index.find(id)?.keepTogether === keepTogether);
+}
+
 /**
  * Returns the service and all services that must share its node, through hard dependencies in either direction or
  * through `keep_together`. Per-node instances are excluded, because they never move.
