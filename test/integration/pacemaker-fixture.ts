@@ -32,18 +32,23 @@ export async function importEverywhere(hosts: SystemdHosts): Promise<string> {
   return output;
 }
 
-/** Resolves with the state that `picket adopt` reported for the first service on each node. */
-export async function switchToPicket(hosts: SystemdHosts): Promise<(string | undefined)[]> {
+/** Resolves with the distinct states that `picket adopt` reported on each node. */
+export async function switchToPicket(hosts: SystemdHosts): Promise<string[]> {
   const [maintenance = '', stop = '', adopt = '', start = ''] = await commandsIn('Switch without downtime');
   await hosts.shell('n1', maintenance, SLOW);
   await everywhere(hosts, stop);
   const lists = await everywhere(hosts, adopt);
   await everywhere(hosts, start);
-  return lists.map((text) => /^\w+:\w+ +(\w+)/m.exec(text)?.[1]);
+  return lists.map((text) =>
+    [...new Set([...text.matchAll(/^\w+:\w+ +(\w+)/gm)].map(([, state]) => state))].join(),
+  );
 }
 
 export function runsOn(hosts: SystemdHosts, node: string): Promise<unknown> {
-  return hosts.statusWhen('n2', `the service on ${node}`, ({ services }) =>
-    services.some(({ state, owner }) => state === 'started' && owner === node),
+  return hosts.statusWhen(
+    'n2',
+    `the services on ${node}`,
+    ({ services }) =>
+      services.length > 0 && services.every(({ state, owner }) => state === 'started' && owner === node),
   );
 }

@@ -5,7 +5,7 @@ import type { Conversion, Converted } from './conversion.ts';
 import { Refusal } from './document.ts';
 import { convertGuest, isGuest, losesMigration } from './guests.ts';
 import { actionsOf } from './operations.ts';
-import { isOcf, runsEverywhere } from './resources.ts';
+import { isOcf, type Primitive, runsEverywhere } from './resources.ts';
 import { convertStorage, isDrbd } from './storage.ts';
 
 const BUILT_IN = 'not needed, because Picket manages the lock manager and lvmlockd itself';
@@ -19,6 +19,10 @@ const OMITTED: readonly (readonly [agents: RegExp, why: string])[] = [
   ],
 ];
 
+/** The units and init scripts of the daemons that require Corosync. */
+const COROSYNC_SERVICES =
+  /(?:^|\/)(?:cman|dlm|(?:lvm2-)?(?:clvmd?|lvmlockd|lvmlocks|lvmlocking)|lvm2-cluster-activation)(?:\.service)?$/;
+
 /** Old configurations have these meta-attributes among their parameters, where agents ignore them. */
 const MISPLACED_META = /^(?:target[-_]role|is[-_]managed|allow[-_]migrate|resource[-_]stickiness)$/;
 
@@ -29,8 +33,9 @@ export function convertPrimitive(conversion: Conversion): Leaf | undefined {
     [...conversion.primitive.parameters].filter(([name]) => !MISPLACED_META.test(name)),
   );
   const primitive = { ...conversion.primitive, parameters };
-  const why = agent.class === 'ocf' ? OMITTED.find(([agents]) => agents.test(agent.type))?.[1] : undefined;
-  if (why !== undefined) return void conversion.cluster.report.note(element, why);
+  const why = whyOmitted(agent);
+  if (why !== undefined)
+    return void conversion.cluster.report.note(element, why, { resources: [primitive.id] });
   if (meta.has('remote-node') || isOcf(primitive, 'remote'))
     throw new Refusal(
       element,
@@ -59,6 +64,11 @@ export function convertPrimitive(conversion: Conversion): Leaf | undefined {
       { impact: 'restarts', resources: [primitive.id] },
     );
   return { type, name: type, attributes, children: actionsOf(conversion.operations, ...timed) };
+}
+
+function whyOmitted(agent: Primitive['agent']): string | undefined {
+  if (agent.class === 'ocf') return OMITTED.find(([agents]) => agents.test(agent.type))?.[1];
+  return COROSYNC_SERVICES.test(agent.type) ? BUILT_IN : undefined;
 }
 
 function convertOther({ primitive, name }: Conversion): Converted {

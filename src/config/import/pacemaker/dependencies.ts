@@ -1,9 +1,10 @@
 /** Converts the relations between different services to `depend`, `keep_together` and `keep_apart`. */
 import { listed } from '#src/conditions/format.ts';
 import { type Avoidance, convertAntiColocations } from './anti-colocations.ts';
-import { type Element, idOf, type Report } from './document.ts';
-import { connect, sortAfter } from './graph.ts';
-import { isEmpty, type Service } from './grouping.ts';
+import type { Element, Report } from './document.ts';
+import { connect, reachable, sortAfter } from './graph.ts';
+import { isEmpty, resourcesOf, type Service } from './grouping.ts';
+import { migratesLive } from './guests.ts';
 import type { Relation } from './relations.ts';
 
 export interface Links extends Avoidance {
@@ -11,6 +12,8 @@ export interface Links extends Avoidance {
   readonly isSoft: boolean;
   /** The representative of its `keep_together` group. */
   readonly together: Service | undefined;
+  /** All services that must share its node, including itself. */
+  readonly colocated: readonly Service[];
 }
 
 interface Edge {
@@ -23,6 +26,8 @@ interface Edge {
 interface Dependency extends Edge {
   readonly isHard: boolean;
 }
+
+type Dependencies = ReadonlyMap<Service, readonly Dependency[]>;
 
 export function linkServices(
   services: readonly Service[],
@@ -41,90 +46,186 @@ export function linkServices(
     ({ kind, from, to }) => kind === 'with' && !from.everywhere && !to.everywhere,
   );
   const groupOf = connect(colocations.map(({ from, to }) => [from, to]));
-  const direct = Map.groupBy(
-    edges.flatMap((edge) => dependencyOf(edge, groupOf, report) ?? []),
-    ({ from }) => from,
+  const dependencies = resolve(services, dependenciesOf(edges, groupOf, report), report);
+  const ancestors = new Map(services.map((one) => [one, ancestorsOf([one], dependencies, true)]));
+  const dependsOn = (from: Service, to: Service): boolean => ancestors.get(from)?.has(to) === true;
+  const affected = (service: Service): readonly string[] =>
+    resourcesOf(services.filter((one) => dependsOn(one, service)));
+  for (const { kind, from, to, source } of edges)
+    if (kind === 'optional' && !ancestorsOf([from], dependencies).has(to) && !isEmpty(from) && !isEmpty(to))
+      report.note(
+        source,
+        'this optional order is not converted. To start one service earlier, give it a higher priority',
+        { impact: 'behavior', resources: resourcesOf([from]) },
+      );
+  for (const { kind, from, to, source } of [...dependencies.values()].flat())
+    if (kind === 'with' && !isEmpty(from))
+      report.note(
+        source,
+        `it has no order, but ${from.main.id} now starts after ${to.main.id}, and restarts with it`,
+        {
+          impact: 'restarts',
+          resources: affected(from),
+        },
+      );
+
+  const isLive = (service: Service): boolean =>
+    service.members.at(-1)?.leaf?.type === 'vm' &&
+    migratesLive(service.main) &&
+    !dependencies.get(service)?.some(({ to, isHard }) => isHard && !to.everywhere);
+  /** In a `keep_together` group, a dependent moves its dependencies, but also keeps them off the nodes that it cannot use. */
+  function movesBoth({ from, to }: Edge): boolean {
+    const [upper, lower] = dependsOn(from, to) ? [from, to] : [to, from];
+    if (!dependsOn(upper, lower) || isEmpty(upper)) return true;
+    const resources = affected(upper);
+    if (upper.allowed.length < lower.allowed.length)
+      report.note(
+        upper.main.element,
+        'it allows fewer nodes than its dependencies, which fail over without it. A standby moves them to such a node only with --stop',
+        { impact: 'behavior', resources },
+      );
+    else if (isLive(lower))
+      report.note(
+        upper.main.element,
+        'it restarts when the guest that it depends on migrates. If it cannot run on the node of that guest, it stays down until you move the guest',
+        { impact: 'stays-down', resources },
+      );
+    else return true;
+    return false;
+  }
+  const kept = services.filter((service) => !isEmpty(service));
+  const setOf = connect(colocations.filter(movesBoth).map(({ from, to }) => [from, to]));
+  const [sets, groups] = [Map.groupBy(kept, setOf), Map.groupBy(kept, groupOf)];
+  function togetherOf(service: Service): Service | undefined {
+    const set = sets.get(setOf(service)) ?? [];
+    return set.length < 2 ? undefined : (set.find(({ main }) => main.group !== undefined) ?? set[0]);
+  }
+  const avoidanceOf = convertAntiColocations(all, groupOf, report);
+  return new Map(
+    kept.map((service) => [
+      service,
+      {
+        ...modeOf(dependencies.get(service) ?? [], groupOf, affected, report),
+        together: togetherOf(service),
+        colocated: groups.get(groupOf(service)) ?? [service],
+        ...avoidanceOf(service),
+      },
+    ]),
   );
+}
+
+function dependenciesOf(
+  edges: readonly Edge[],
+  groupOf: (service: Service) => Service,
+  report: Report,
+): Dependencies {
+  const orders = edges
+    .filter(({ kind }) => kind === 'after')
+    .map(({ from, to, ...edge }) => ({
+      ...edge,
+      from,
+      to,
+      isHard: to.everywhere
+        ? from.allowed.every((node) => to.allowed.includes(node))
+        : groupOf(from) === groupOf(to),
+    }));
+  const ordered = Map.groupBy(orders, ({ from }) => from);
+  const onClones = edges.flatMap((edge) => {
+    const { kind, from, to, source } = edge;
+    if (kind !== 'with') return [];
+    if (from.everywhere && !to.everywhere && !isEmpty(from))
+      report.refuse(source, 'it confines a clone to the node of another resource. Remove the clone');
+    // The opposite order already keeps two clones on the same nodes.
+    const isImplied = from.everywhere && ancestorsOf([to], ordered).has(from);
+    return to.everywhere && !isImplied ? { ...edge, isHard: true } : [];
+  });
+  return Map.groupBy([...orders, ...onClones], ({ from }) => from);
+}
+
+/** Includes the services themselves. */
+function ancestorsOf(
+  services: readonly Service[],
+  dependencies: Dependencies,
+  hardOnly = false,
+): ReadonlySet<Service> {
+  return reachable(
+    services,
+    (one) => dependencies.get(one)?.flatMap(({ to, isHard }) => (isHard || !hardOnly ? to : [])) ?? [],
+  );
+}
+
+/** Returns the dependencies without omitted services, and without those that others imply. */
+function resolve(services: readonly Service[], direct: Dependencies, report: Report): Dependencies {
   const { sorted, cycle } = sortAfter(services, (service) => direct.get(service)?.map(({ to }) => to) ?? []);
-  if (cycle[0] !== undefined)
+  const resolved = new Map<Service, readonly Dependency[]>();
+  if (cycle[0] !== undefined) {
     report.refuse(
       cycle[0].main.element,
-      `the services of ${listed(cycle.map(({ main }) => main.id))} would have a circular dependency. Colocate them, or remove one of their orders`,
+      `the services of ${listed(cycle.map(({ main }) => main.id))} would have a circular dependency. Remove one of their orders`,
     );
-
+    return resolved;
+  }
+  function essential(all: readonly Dependency[]): readonly Dependency[] {
+    const distinct = [...Map.groupBy(all, ({ to }) => to).values()].flatMap(
+      (same) => same.find(({ isHard }) => isHard) ?? same.slice(0, 1),
+    );
+    if (distinct.length < 2) return distinct;
+    const [anyhow, hard] = [false, true].map((hardOnly) => {
+      const counted = (list: readonly Dependency[] = []) =>
+        list.flatMap(({ to, isHard }) => (isHard || !hardOnly ? to : []));
+      return ancestorsOf(
+        counted(distinct).flatMap((one) => counted(resolved.get(one))),
+        resolved,
+        hardOnly,
+      );
+    });
+    return distinct.filter(({ to, isHard }) => !(isHard ? hard : anyhow)?.has(to));
+  }
   // An omitted service passes its own dependencies on to its dependents.
-  const resolved = new Map<Service, readonly Dependency[]>();
   for (const service of sorted) {
     const found = (direct.get(service) ?? []).flatMap((one) =>
       isEmpty(one.to)
         ? (resolved.get(one.to) ?? []).map(({ to, isHard }) => ({ ...one, to, isHard: isHard && one.isHard }))
         : one,
     );
-    const byTarget = [...Map.groupBy(found, ({ to }) => to).values()];
+    resolved.set(service, essential(found));
+  }
+  // A service cannot have both modes, so a hard dependency waits for the soft ones in its place.
+  for (const service of sorted.toReversed()) {
+    const own = resolved.get(service) ?? [];
+    const base = own.find(({ to, isHard }) => isHard && to.everywhere === service.everywhere)?.to;
+    if (base === undefined || isEmpty(service)) continue;
+    const passed = own.filter(({ to, isHard }) => !isHard && !ancestorsOf([to], resolved).has(base));
+    if (passed.length === 0) continue;
     resolved.set(
       service,
-      byTarget.flatMap((same) => same.find(({ isHard }) => isHard) ?? same.slice(0, 1)),
+      own.filter((one) => !passed.includes(one)),
+    );
+    resolved.set(
+      base,
+      essential([...(resolved.get(base) ?? []), ...passed.map((one) => ({ ...one, from: base }))]),
     );
   }
-  const dependsOn = (from: Service, to: Service): boolean =>
-    resolved.get(from)?.some((one) => one.to === to) === true;
-  for (const { kind, from, to, source } of edges)
-    if (kind === 'optional' && !dependsOn(from, to) && !isEmpty(from) && !isEmpty(to))
-      report.note(
-        source,
-        'this optional order is not converted. To start one service earlier, give it a higher priority',
-      );
-
-  const unordered = colocations.filter(({ from, to }) => !dependsOn(from, to) && !dependsOn(to, from));
-  const kept = new Set(unordered.map(({ from }) => groupOf(from)));
-  const avoidanceOf = convertAntiColocations(all, groupOf, report);
-  return new Map(
-    services
-      .filter((service) => !isEmpty(service))
-      .map((service) => [
-        service,
-        {
-          ...modeOf(resolved.get(service) ?? [], groupOf, report),
-          together: kept.has(groupOf(service)) ? groupOf(service) : undefined,
-          ...avoidanceOf(service),
-        },
-      ]),
-  );
-}
-
-function dependencyOf(
-  edge: Edge,
-  groupOf: (service: Service) => Service,
-  report: Report,
-): Dependency | undefined {
-  const { kind, from, to, source } = edge;
-  if (kind === 'with' && to.everywhere) return { ...edge, isHard: true };
-  if (kind === 'with' && from.everywhere && !isEmpty(from))
-    report.refuse(source, 'it confines a clone to the node of another resource. Remove the clone');
-  if (kind !== 'after') return undefined;
-  return {
-    ...edge,
-    isHard: to.everywhere
-      ? from.allowed.every((node) => to.allowed.includes(node))
-      : groupOf(from) === groupOf(to),
-  };
+  return resolved;
 }
 
 /** All dependencies of a service have the same mode, so a soft one becomes hard if there is also a hard one. */
 function modeOf(
   dependencies: readonly Dependency[],
   groupOf: (service: Service) => Service,
+  affected: (service: Service) => readonly string[],
   report: Report,
 ): Pick<Links, 'depend' | 'isSoft'> {
   const isSoft = dependencies.length > 0 && dependencies.every(({ isHard }) => !isHard);
   const places = new Set(dependencies.flatMap(({ to }) => (to.everywhere ? [] : groupOf(to))));
   for (const { from, to, source, isHard } of dependencies) {
-    const [subject, target] = [from, to].map(({ main }) => idOf(main.group ?? main.element));
+    const [subject, target] = [from, to].map(({ main }) => main.id);
     if (isHard || isEmpty(from)) continue;
     if (isSoft)
       report.note(
         source,
         `${subject} starts only while ${target} is running, but is not stopped together with it`,
+        { impact: 'behavior', resources: affected(from) },
       );
     else if (from.everywhere || places.size > 1 || !from.allowed.some((node) => to.allowed.includes(node)))
       report.refuse(
@@ -135,6 +236,10 @@ function modeOf(
       report.note(
         source,
         `${subject} must now run on the same node as ${target}, because it also has a dependency on its own node`,
+        {
+          impact: to.allowed.every((node) => from.allowed.includes(node)) ? 'restarts' : 'stays-down',
+          resources: affected(from),
+        },
       );
   }
   return { depend: dependencies.map(({ to }) => to), isSoft };

@@ -1,14 +1,17 @@
-/** Combines the primitives that must run on the same node into services, and sorts each service's resources. */
+/**
+ * Forms the services. Pacemaker recovers each primitive separately, so each one becomes a service. Only storage with a
+ * single user joins the service of that user, because a guest needs its disks there to migrate live.
+ */
 import { listed } from '#src/conditions/format.ts';
 import type { Leaf } from '../resource-tree.ts';
 import type { Cluster } from './cluster.ts';
-import { idOf } from './document.ts';
 import { connect, reachable, sortAfter } from './graph.ts';
-import { migratesLive } from './guests.ts';
 import type { Location } from './locations.ts';
 import type { Operation } from './operations.ts';
-import type { Relation } from './relations.ts';
+import { predecessorsOf } from './orders.ts';
+import { colocationsOf, type Relation } from './relations.ts';
 import { type Primitive, runsEverywhere } from './resources.ts';
+import { storageLayer } from './storage.ts';
 import { isTrue } from './values.ts';
 
 export interface Member extends Location {
@@ -33,70 +36,93 @@ export function isEmpty({ members }: Service): boolean {
   return members.every(({ leaf }) => leaf === undefined);
 }
 
+/** The IDs of the primitives that these services run. */
+export function resourcesOf(services: Iterable<Service>): readonly string[] {
+  return [...services].flatMap(({ members }) =>
+    members.flatMap(({ primitive, leaf }) => (leaf ? primitive.id : [])),
+  );
+}
+
 export function formServices(
   cluster: Cluster,
   members: ReadonlyMap<Primitive, Member>,
   relations: readonly Relation[],
 ): readonly Service[] {
-  const stopped = findStopped(cluster, members, relations);
-  const typeOf = (primitive: Primitive): string | undefined => members.get(primitive)?.leaf?.type;
-  // A service can migrate live only if it contains nothing but the guest and its disks.
-  const blocksMigration = (guest: Primitive, other: Primitive): boolean =>
-    typeOf(guest) === 'vm' && migratesLive(guest) && !['drbd', 'clvm'].includes(typeOf(other) ?? '');
-  const belongTogether = ({ kind, subject, target }: Relation): boolean =>
-    kind === 'with' &&
-    stopped.has(subject) === stopped.has(target) &&
-    (runsEverywhere(subject) || runsEverywhere(target)
-      ? subject.clone?.element === target.clone?.element
-      : !blocksMigration(subject, target) && !blocksMigration(target, subject));
-  const rootOf = connect(relations.filter(belongTogether).map(({ subject, target }) => [subject, target]));
-  const inner = Map.groupBy(
-    relations.filter(({ subject, target }) => rootOf(subject) === rootOf(target)),
-    ({ subject }) => rootOf(subject),
+  const placeOf = colocationsOf(relations);
+  const stopped = findStopped(cluster, members, relations, placeOf);
+  const before = predecessorsOf(relations);
+  const orders = Map.groupBy(
+    relations.filter(({ kind }) => kind === 'after'),
+    ({ target }) => target,
   );
-  return [...Map.groupBy(members.keys(), rootOf)].map(([root, primitives]) => {
-    const sorted = startOrderOf(cluster, primitives, inner.get(root) ?? []).flatMap(
-      (one) => members.get(one) ?? [],
-    );
-    const kept = sorted.flatMap(({ primitive, leaf }) => (leaf === undefined ? [] : primitive));
-    const main =
-      kept.find((one) => typeOf(one) === 'vm') ?? kept.findLast(({ group }) => group) ?? kept.at(-1) ?? root;
-    const allowed = cluster.nodes.flatMap(({ name }) =>
-      sorted.every((member) => member.allowed.has(name)) ? name : [],
-    );
-    const service = {
-      members: sorted,
-      main,
+  const after = (one: Primitive): readonly Primitive[] =>
+    orders.get(one)?.map(({ subject }) => subject) ?? [];
+
+  /** The user through which all other users reach the storage, if the two can form one service. */
+  function soleUser(storage: Member): Primitive | undefined {
+    const { primitive } = storage;
+    if (storage.leaf === undefined || storageLayer(primitive) === undefined) return undefined;
+    const indirect = reachable(after(primitive).flatMap(after), after);
+    const [user, other] = new Set(after(primitive).filter((one) => !indirect.has(one)));
+    const member = user && members.get(user);
+    if (user === undefined || member === undefined || other !== undefined) return undefined;
+    const isAlike = placeOf(user) === placeOf(primitive) && stopped.has(user) === stopped.has(primitive);
+    return isAlike && canContain(member, storage) ? user : undefined;
+  }
+
+  const rootOf = connect(
+    [...members.values()].flatMap((member) => {
+      const user = soleUser(member);
+      return user === undefined ? [] : [[member.primitive, user] as const];
+    }),
+  );
+  const services = [...Map.groupBy(members.keys(), rootOf)].map(([root, primitives]): Service => {
+    const { sorted } = sortAfter(primitives, (one) => before(one).filter((other) => rootOf(other) === root));
+    return {
+      members: sorted.flatMap((one) => members.get(one) ?? []),
+      main: sorted.at(-1) ?? root,
       everywhere: runsEverywhere(root),
       stopped: stopped.has(root),
-      allowed,
+      allowed: [...(members.get(root)?.allowed ?? [])],
     };
-    if (kept.length > 0) review(cluster, service, kept);
-    return service;
   });
+  const kept = services.filter((service) => !isEmpty(service));
+  for (const service of kept) review(cluster, service);
+  for (const [group, parts] of Map.groupBy(kept, ({ main }) => main.group))
+    if (group !== undefined && parts.length > 1)
+      cluster.report.note(
+        group,
+        'its members become separate services, so that each is recovered separately. Commands take the name of a member instead of the group',
+      );
+  return services;
 }
 
-function review(
-  { report }: Cluster,
-  { members, main, everywhere, allowed, stopped }: Service,
-  kept: readonly Primitive[],
-): void {
-  const parts = [
-    ...new Set(kept.map(({ clone, group, element }) => idOf(clone?.element ?? group ?? element))),
-  ];
-  const limit = main.clone?.limit ?? 0;
-  if (parts.length > 1)
+function canContain(user: Member, storage: Member): boolean {
+  if (user.leaf === undefined || [...user.allowed].join() !== [...storage.allowed].join()) return false;
+  if (user.leaf.type === 'vm') return ['drbd', 'lvm', 'clvm'].includes(storage.leaf?.type ?? '');
+  return storageLayer(user.primitive) !== undefined && policyOf(user) === policyOf(storage);
+}
+
+function policyOf({ primitive: { meta }, operations }: Member): string {
+  const { onFail = 'restart' } = operations.find(({ name }) => name === 'monitor') ?? {};
+  const stops = operations.find(({ name }) => name === 'stop')?.onFail ?? 'fence';
+  return [onFail, stops, meta.get('migration-threshold'), meta.get('failure-timeout')].join();
+}
+
+function review({ report, nodes }: Cluster, service: Service): void {
+  const { members, main, everywhere, allowed, stopped } = service;
+  const resources = resourcesOf([service]);
+  const limit = Math.min(...members.map(({ primitive }) => primitive.clone?.limit ?? 0));
+  if (members.length > 1)
     report.note(
       main.element,
-      `${listed(parts)} become one service, which restarts and fails over as a whole`,
+      'it forms one service with the storage that only it uses, so they restart and stop together',
+      { impact: 'restarts', resources },
     );
-  if (allowed.length === 0)
-    report.refuse(main.element, `${listed(parts)} must run together, but no node allows all of them`);
-  else if (members.some((member) => member.allowed.size > allowed.length))
-    report.note(
-      main.element,
-      `the service is restricted to ${listed(allowed)}, although some of its resources could run elsewhere`,
-    );
+  if (allowed.length === 1 && nodes.length > 1)
+    report.note(main.element, `its constraints allow only ${listed(allowed)}, so it cannot fail over`, {
+      resources,
+    });
   if (everywhere && !stopped && limit < allowed.length)
     report.refuse(
       main.clone?.element ?? main.element,
@@ -104,51 +130,24 @@ function review(
     );
 }
 
-function startOrderOf(
-  { report }: Cluster,
-  primitives: readonly Primitive[],
-  relations: readonly Relation[],
-): readonly Primitive[] {
-  const sort = (...kinds: readonly Relation['kind'][]) => {
-    const before = Map.groupBy(
-      relations.filter(({ kind }) => kinds.includes(kind)),
-      ({ subject }) => subject,
-    );
-    return sortAfter(primitives, (one) => before.get(one)?.map(({ target }) => target) ?? []);
-  };
-  // Without an order, a resource still starts after the one that it is colocated with, which is usually its storage.
-  const preferred = [sort('after', 'optional', 'with'), sort('after', 'optional')].find(
-    ({ cycle }) => cycle.length === 0,
-  );
-  if (preferred !== undefined) return preferred.sorted;
-  const { sorted, cycle } = sort('after');
-  if (cycle[0] !== undefined)
-    report.refuse(cycle[0].element, `the order of ${listed(cycle.map(({ id }) => id))} is circular`);
-  for (const { kind, source } of relations)
-    if (kind === 'optional')
-      report.note(
-        source,
-        'this optional order may not hold, because the orders of its service contradict each other',
-      );
-  return sorted;
-}
-
 /** Also restricts each member to the nodes of the members that it is colocated with. */
 function findStopped(
   { nodes, properties, report }: Cluster,
   members: ReadonlyMap<Primitive, Member>,
   relations: readonly Relation[],
+  placeOf: (primitive: Primitive) => Primitive,
 ): ReadonlySet<Primitive> {
-  const dependents = (...kinds: readonly Relation['kind'][]) => {
-    const byTarget = Map.groupBy(
-      relations.filter(({ kind }) => kinds.includes(kind)),
-      ({ target }) => target,
-    );
+  const dependents = (test: (relation: Relation) => boolean) => {
+    const byTarget = Map.groupBy(relations.filter(test), ({ target }) => target);
     return (target: Primitive) => byTarget.get(target)?.map(({ subject }) => subject) ?? [];
   };
   const all = [...members.values()];
   const where = (test: (member: Member) => boolean) => all.filter(test).map(({ primitive }) => primitive);
-  const colocated = dependents('with');
+  const colocated = dependents(
+    ({ kind, subject, target }) =>
+      kind === 'with' ||
+      (kind === 'after' && !runsEverywhere(subject) && placeOf(subject) === placeOf(target)),
+  );
   const banned = nodes.map(({ name }) =>
     reachable(
       where(({ allowed }) => !allowed.has(name)),
@@ -161,7 +160,10 @@ function findStopped(
     /^stopped$/i.test(meta.get('target-role') ?? '') ||
     (clone?.promotable === true && /^(?:unpromoted|slave)$/i.test(meta.get('target-role') ?? ''));
   const homeless = new Set(where(({ primitive }) => banned.every((set) => set.has(primitive))));
-  const stopped = reachable([...where(isDisabled), ...homeless], dependents('with', 'after'));
+  const stopped = reachable(
+    [...where(isDisabled), ...homeless],
+    dependents(({ kind }) => kind === 'with' || kind === 'after'),
+  );
   for (const member of all) {
     const { primitive, leaf } = member;
     member.allowed = new Set(
@@ -173,7 +175,10 @@ function findStopped(
     const why = homeless.has(primitive)
       ? 'its constraints allow no node. Once enabled, it may run on any node'
       : 'it depends on a stopped resource';
-    report.note(primitive.group ?? primitive.element, `it is imported as disabled, because ${why}`);
+    report.note(primitive.group ?? primitive.element, `it is imported as disabled, because ${why}`, {
+      impact: 'behavior',
+      resources: [primitive.id],
+    });
   }
   return stopped;
 }

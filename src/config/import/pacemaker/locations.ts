@@ -4,7 +4,7 @@ import { childrenOf, type Element, idOf, Refusal } from './document.ts';
 import type { HealthSource } from './health.ts';
 import type { Primitive, Resources } from './resources.ts';
 import { holds, type RuleContext } from './rules.ts';
-import { addScores, isTrue, matcherOf, scoreOf } from './values.ts';
+import { addScores, INFINITY, isTrue, matcherOf, scoreOf } from './values.ts';
 
 export interface Location {
   /** The score on each node that a constraint applies to. */
@@ -29,6 +29,9 @@ export function readLocations(
 
   /** With resource-discovery="exclusive", a resource may run only on these nodes. */
   const exclusive = new Map<Primitive, readonly string[]>();
+
+  /** The agent's own promotion score outweighs these negative scores, so they only rank the nodes. */
+  const rankings: (readonly [Location, node: string, score: number])[] = [];
 
   /** Returns undefined if the constraint does not apply to the node. `failed` is assumed to reach no target. */
   function scoreOn(constraint: Element, node: CibNode, failed?: HealthSource): number | undefined {
@@ -66,6 +69,7 @@ export function readLocations(
       report.note(
         constraint,
         'this constraint was left by a move or ban command, and becomes permanent. If that is not intended, clear it and import again',
+        { impact: 'behavior' },
       );
     const subjects = subjectsOf(constraint, resources);
     const roles = [constraint, ...constraint.children].map(({ attributes }) => attributes['role']);
@@ -73,6 +77,7 @@ export function readLocations(
       throw new Refusal(constraint, 'Picket places only the Primary of DRBD. Use the role Promoted');
     if (childrenOf(constraint, 'lifetime').length > 0)
       throw new Refusal(constraint, 'Picket has no constraints that expire. Remove its <lifetime>');
+    const isPromotion = roles.includes('Promoted') || roles.includes('Master');
     const scores = nodes.map((node) => scoreOn(constraint, node));
     const needs = health.filter((source) =>
       nodes.some((node, index) => (scoreOn(constraint, node, source) ?? 0) < (scores[index] ?? 0)),
@@ -100,12 +105,11 @@ export function readLocations(
         for (const source of needs) location?.needs.add(source);
         for (const [index, { name }] of nodes.entries()) {
           const score = scores[index];
-          // The preferences of a service's resources are added up later, so a group's must be counted only once.
-          if (score !== undefined)
-            location?.scores.set(
-              name,
-              addScores(location.scores.get(name) ?? 0, position > 0 ? Math.min(score, 0) : score),
-            );
+          if (score === undefined || location === undefined) continue;
+          // The preferences of colocated resources are added up later, so a group's must be counted only once.
+          if (isPromotion && member.clone?.promotable && score < 0 && score > -INFINITY)
+            rankings.push([location, name, position > 0 ? 0 : score]);
+          else add(location, name, position > 0 ? Math.min(score, 0) : score);
         }
       }
   }
@@ -122,7 +126,12 @@ export function readLocations(
           : [],
       ),
     );
+  for (const ranking of rankings) add(...ranking);
   return locations;
+}
+
+function add({ scores }: Location, node: string, score: number): void {
+  scores.set(node, addScores(scores.get(node) ?? 0, score));
 }
 
 /** Returns the members of each resource that the constraint applies to. */

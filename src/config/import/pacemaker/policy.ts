@@ -1,6 +1,8 @@
 /** Converts the scores and meta-attributes of a service's resources to its failover domain, failback and recovery. */
+import type { Difference } from '../findings.ts';
 import type { XmlText } from '../xml-text.ts';
 import type { Cluster } from './cluster.ts';
+import type { Links } from './dependencies.ts';
 import { childrenOf } from './document.ts';
 import type { Member, Service } from './grouping.ts';
 import { losesMigration } from './guests.ts';
@@ -16,15 +18,27 @@ export interface Domain {
   readonly ranks: readonly (readonly string[])[];
 }
 
+/** A service that follows a dependency has no choice of node. Any other service chooses for all that share its node. */
+function representedBy(service: Service, { depend, isSoft, colocated }: Links): readonly Service[] {
+  if (service.everywhere || (!isSoft && depend.some(({ everywhere }) => !everywhere))) return [];
+  return colocated.filter((one) => one === service || service.stopped || !one.stopped);
+}
+
 /** The domain is undefined if all nodes are allowed and equal. */
 export function placementOf(
-  { members, allowed, everywhere }: Service,
+  service: Service,
+  links: Links,
   cluster: Cluster,
 ): { readonly domain: Domain | undefined; readonly failsBack: boolean } {
-  const scoreOn = (node: string): number =>
-    everywhere ? 0 : members.map(({ scores }) => Math.max(0, scores.get(node) ?? 0)).reduce(addScores, 0);
-  const ranks = [...Map.groupBy(allowed, scoreOn)].sort(([a], [b]) => b - a);
-  const restricted = allowed.length < cluster.nodes.length;
+  const members = representedBy(service, links).flatMap((one) => one.members);
+  // Each resource that cannot run on the node outweighs all preferences.
+  const scoreOn = (node: string): number => {
+    const able = members.filter(({ allowed }) => allowed.has(node));
+    const preference = able.map(({ scores }) => scores.get(node) ?? 0).reduce(addScores, 0);
+    return preference - 4 * INFINITY * (members.length - able.length);
+  };
+  const ranks = [...Map.groupBy(service.allowed, scoreOn)].sort(([a], [b]) => b - a);
+  const restricted = service.allowed.length < cluster.nodes.length;
   const stickiness = members
     .map(({ primitive }) =>
       scoreOf(
@@ -37,7 +51,7 @@ export function placementOf(
   return {
     domain:
       restricted || ranks.length > 1 ? { restricted, ranks: ranks.map(([, nodes]) => nodes) } : undefined,
-    failsBack: !restartsToMove && second !== undefined && best > addScores(second, stickiness),
+    failsBack: !restartsToMove && second !== undefined && best > second + stickiness,
   };
 }
 
@@ -45,13 +59,19 @@ const ON_FAIL_NOTES: Readonly<Record<string, string>> = {
   ignore: 'the resource is restarted',
   block: 'the service is stopped and disabled',
   fence: 'the service moves to another node, and no node is fenced',
-  standby: 'only this service moves to another node',
+  standby: 'only this service and those that are colocated with it move to another node',
   demote: 'the service is restarted',
 };
 
+const ON_FAIL_IMPACTS: ReadonlyMap<string, Difference['impact']> = new Map([
+  ['ignore', 'restarts'],
+  ['demote', 'restarts'],
+  ['block', 'stays-down'],
+] as const);
+
 /** `canFence` is whether Pacemaker and the new configuration can both fence every node. Throws Refusal. */
-export function recoveryOf({ members: all }: Service, cluster: Cluster, canFence: boolean): Attributes {
-  const members = all.filter(({ leaf }) => leaf !== undefined);
+export function recoveryOf(service: Service, links: Links, cluster: Cluster, canFence: boolean): Attributes {
+  const members = service.members.filter(({ leaf }) => leaf !== undefined);
   const onFail = (operation: string): readonly string[] =>
     members.flatMap(({ operations }) =>
       operations.flatMap(({ name, onFail: value }) =>
@@ -68,7 +88,10 @@ export function recoveryOf({ members: all }: Service, cluster: Cluster, canFence
         durationOf(element, 'failure-timeout', meta.get('failure-timeout')) ?? 0,
     ),
   );
-  const priority = Math.min(10_000, Math.max(...numbers('priority')));
+  const priorities = [service, ...representedBy(service, links)].flatMap((one) =>
+    one.members.map(({ primitive }) => scoreOf(primitive.meta.get('priority'))),
+  );
+  const priority = Math.min(10_000, Math.max(...priorities));
   const responses = onFail('monitor');
   const disables = responses.includes('stop') || responses.includes('block');
   const relocates = threshold === 1 || responses.includes('fence') || responses.includes('standby');
@@ -83,11 +106,13 @@ export function recoveryOf({ members: all }: Service, cluster: Cluster, canFence
 }
 
 function review({ primitive, operations }: Member, { report, properties, nodes }: Cluster): void {
-  const { element, group, template, meta } = primitive;
+  const { id, element, group, template, meta } = primitive;
+  const difference = { impact: 'behavior', resources: [id] } as const;
   if (!isTrue(meta.get('is-managed'), true) || isTrue(meta.get('maintenance')))
     report.note(
       group ?? element,
       'it is unmanaged in Pacemaker, but Picket will manage it, and start it if it is stopped. To prevent the start, set autostart="no"',
+      difference,
     );
   for (const { name, onFail = 'restart' } of operations) {
     const isConverted =
@@ -98,7 +123,10 @@ function review({ primitive, operations }: Member, { report, properties, nodes }
       (name === 'monitor' && Object.hasOwn(ON_FAIL_NOTES, onFail) && ON_FAIL_NOTES[onFail]) ||
       "Picket's default applies";
     if (!isConverted)
-      report.note(element, `on-fail="${onFail}" of its ${name} operation has no equivalent, so ${instead}`);
+      report.note(element, `on-fail="${onFail}" of its ${name} operation has no equivalent, so ${instead}`, {
+        impact: name === 'monitor' ? (ON_FAIL_IMPACTS.get(onFail) ?? 'behavior') : 'behavior',
+        resources: [id],
+      });
   }
   const [utilization] = [element, template, group].flatMap((owner) => childrenOf(owner, 'utilization'));
   if (utilization === undefined || (properties.get('placement-strategy') ?? 'default') === 'default') return;
@@ -114,5 +142,6 @@ function review({ primitive, operations }: Member, { report, properties, nodes }
     report.note(
       element,
       'its utilization is not converted. To limit the guests on a node to its memory, set overcommit="1.0" in <rm>',
+      difference,
     );
 }

@@ -1,7 +1,9 @@
 /** Expands groups, orders and colocations, including their sets, into relations between two primitives. */
+import type { Difference } from '../findings.ts';
 import type { Cluster } from './cluster.ts';
 import { childrenOf, type Element, idOf, Refusal } from './document.ts';
-import type { Primitive, Resources } from './resources.ts';
+import { connect } from './graph.ts';
+import { type Primitive, type Resources, runsEverywhere } from './resources.ts';
 import { pairsOf } from './rules.ts';
 import { INFINITY, isTrue, scoreOf } from './values.ts';
 
@@ -21,11 +23,30 @@ interface Side {
 }
 
 const MAX_RELATIONS = 200_000;
+const PRIMARY_ONLY =
+  'Picket can place a resource only relative to the Primary of DRBD. Use the role Promoted';
+
+function differenceFor(primitives: readonly Primitive[]): Difference {
+  return { impact: 'behavior', resources: primitives.map(({ id }) => id) };
+}
+
+/** Returns a function that maps all primitives that must share a node to the same one of them. */
+export function colocationsOf(relations: readonly Relation[]): (primitive: Primitive) => Primitive {
+  return connect(
+    relations
+      .filter(
+        ({ kind, subject, target }) => kind === 'with' && runsEverywhere(subject) === runsEverywhere(target),
+      )
+      .map(({ subject, target }) => [subject, target]),
+  );
+}
 
 /** Throws Refusal if there are too many. */
 export function readRelations(cluster: Cluster, resources: Resources): readonly Relation[] {
   const { report } = cluster;
   const relations: Relation[] = [];
+  /** Anti-colocations with the Secondary of DRBD, which a colocation with its Primary must imply. */
+  const redundant: { readonly source: Element; readonly sides: readonly Primitive[] }[] = [];
 
   function add(
     kind: Relation['kind'],
@@ -52,6 +73,7 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       report.note(
         source,
         'not converted, so these resources may start concurrently. To prevent that, set max_parallel="1" in <rm>',
+        differenceFor([...firsts, ...thens]),
       );
       return;
     }
@@ -61,11 +83,11 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
           source,
           'Picket can only start resources in an order and stop them in reverse. Rewrite it as a symmetrical order of two starts',
         );
-      report.note(source, 'this optional order of a stop is not converted');
+      report.note(source, 'this optional order of a stop is not converted', differenceFor(thens));
       return;
     }
     if (kind === 'Mandatory' && !isTrue(given['symmetrical'], true))
-      report.note(source, 'it is treated as symmetrical');
+      report.note(source, 'it is treated as symmetrical', { ...differenceFor(thens), impact: 'restarts' });
     add(
       kind === 'Mandatory' ? 'after' : 'optional',
       source,
@@ -84,6 +106,7 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       report.note(
         source,
         'not converted, because Picket has only mandatory colocations. Use failover domains to express the preference',
+        differenceFor(subjects),
       );
       return;
     }
@@ -97,12 +120,10 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       [target, targets],
     ] as const) {
       if (!members.some(({ clone }) => clone?.promotable) || how === 'Promoted' || how === 'Master') continue;
-      if (score < 0 || how === 'Unpromoted' || how === 'Slave')
-        throw new Refusal(
-          source,
-          'Picket can place a resource only relative to the Primary of DRBD. Use the role Promoted',
-        );
-      report.note(source, 'it is treated as a colocation with the Primary of DRBD');
+      const isSecondary = how === 'Unpromoted' || how === 'Slave';
+      if (score < 0 && isSecondary) return void redundant.push({ source, sides: [...subjects, ...targets] });
+      if (score < 0 || isSecondary) throw new Refusal(source, PRIMARY_ONLY);
+      report.note(source, 'it is treated as a colocation with the Primary of DRBD', differenceFor(subjects));
     }
     add(score > 0 ? 'with' : 'apart', source, subjects, targets);
   }
@@ -117,6 +138,14 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       report.note(
         element,
         'require-all="false" is not converted, so all of the earlier resources must be running',
+        {
+          impact: 'stays-down',
+          resources: sets
+            .slice(1)
+            .flatMap(({ children }) => children)
+            .flatMap((one) => resources.membersOf(idOf(one), element))
+            .map(({ id }) => id),
+        },
       );
     if (childrenOf(element, 'lifetime').length > 0)
       throw new Refusal(element, 'Picket has no constraints that expire. Remove its <lifetime>');
@@ -155,6 +184,9 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       report.refuse(element, 'Picket has no tickets, and manages only one site');
     else if (element.name !== 'rsc_location')
       report.refuse(element, `<${element.name}> is not a known constraint`);
+  const placeOf = colocationsOf(relations);
+  for (const { source, sides } of redundant)
+    if (new Set(sides.map(placeOf)).size > 1) report.refuse(source, PRIMARY_ONLY);
   return relations;
 }
 

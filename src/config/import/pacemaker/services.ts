@@ -10,6 +10,7 @@ import { type HealthSource, healthSourceOf } from './health.ts';
 import type { Location } from './locations.ts';
 import { createNames } from './names.ts';
 import { operationsOf } from './operations.ts';
+import { completeOrders } from './orders.ts';
 import { type Domain, placementOf, recoveryOf } from './policy.ts';
 import { readRelations } from './relations.ts';
 import type { Primitive, Resources } from './resources.ts';
@@ -59,7 +60,8 @@ export function convertServices(
     });
   }
   refuseSharedAddresses([...members.values()], report);
-  const relations = readRelations(cluster, resources);
+  const kept = [...members.values()].flatMap(({ primitive, leaf }) => (leaf === undefined ? [] : primitive));
+  const relations = completeOrders(kept, readRelations(cluster, resources), report);
   const services = linkServices(formServices(cluster, members, relations), relations, report);
   const writer = createWriter(cluster, canFence);
   const elements = [...services].flatMap(
@@ -96,8 +98,8 @@ function createWriter(cluster: Cluster, canFence: boolean) {
     createNames<string>(),
   ];
   const domains = new Map<string, Domain>();
-  const nameOf = (service: Service): string =>
-    serviceName(service, idOf(service.main.group ?? service.main.element));
+  const nameOf = (service: Service): string => serviceName(service, service.main.id);
+  const togetherName = createNames<Service>();
   const idOfService = (service: Service): string => {
     const guest = soleGuest(service);
     return guest === undefined ? `service:${nameOf(service)}` : `vm:${guest.attributes?.['name']}`;
@@ -114,8 +116,9 @@ function createWriter(cluster: Cluster, canFence: boolean) {
   }
 
   return {
-    service(service: Service, { depend, isSoft, together, apart }: Links): XmlText {
-      const { domain, failsBack } = placementOf(service, cluster);
+    service(service: Service, links: Links): XmlText {
+      const { depend, isSoft, together, apart } = links;
+      const { domain, failsBack } = placementOf(service, links, cluster);
       const list = (names: readonly string[]): string | undefined =>
         [...new Set(names)].join(' ') || undefined;
       const settings = {
@@ -125,7 +128,7 @@ function createWriter(cluster: Cluster, canFence: boolean) {
         auto_failback: failsBack ? 'on' : undefined,
         depend: list(depend.map(idOfService)),
         depend_mode: isSoft ? 'soft' : undefined,
-        keep_together: together && nameOf(together),
+        keep_together: together && togetherName(together, idOf(together.main.group ?? together.main.element)),
         keep_apart: list(
           apart.map((pair) => groupName(pair.map(idOfService).sort().join(), pair.map(nameOf).join('-'))),
         ),
@@ -134,7 +137,7 @@ function createWriter(cluster: Cluster, canFence: boolean) {
             [...needs].flatMap(({ check }) => check?.attributes?.['name'] ?? []),
           ),
         ),
-        ...recoveryOf(service, cluster, canFence),
+        ...recoveryOf(service, links, cluster, canFence),
       };
       const guest = soleGuest(service);
       if (guest !== undefined) return { ...guest, attributes: { ...guest.attributes, ...settings } };

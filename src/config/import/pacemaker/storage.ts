@@ -7,6 +7,24 @@ import { isTrue } from './values.ts';
 /** File systems that several nodes may mount without a lock manager. */
 const SHAREABLE = /^(?:nfs4?|cifs|smb3|glusterfs|ceph|lustre|tmpfs|overlay(?:fs)?|none|fuse.*)$/;
 
+/** The agents that provide storage, in the order in which they are usually stacked. */
+const LAYERS = [
+  ['iscsi'],
+  ['drbd'],
+  ['Raid1', 'mdraid'],
+  ['crypt'],
+  ['LVM', 'LVM-activate'],
+  ['Filesystem', 'ZFS'],
+];
+
+/** Higher layers use lower ones. Returns undefined if the primitive provides no storage. */
+export function storageLayer(primitive: Primitive): number | undefined {
+  const layer = LAYERS.findIndex((types) =>
+    isDrbd(primitive) ? types.includes('drbd') : isOcf(primitive, ...types),
+  );
+  return layer < 0 ? undefined : layer;
+}
+
 export function isDrbd(primitive: Primitive): boolean {
   return isOcf(primitive, 'drbd') || primitive.agent.type === 'drbddisk';
 }
@@ -34,6 +52,7 @@ function convertDrbd(conversion: Conversion): Converted | 'omitted' {
     cluster.report.note(
       element,
       `not converted, because it is never promoted. To keep DRBD ${resource} replicating, enable drbd.service`,
+      { impact: 'behavior', resources: [primitive.id] },
     );
     return 'omitted';
   }

@@ -41,9 +41,15 @@ nodelist {
 quorum {\n  device {\n    model: net\n    net {\n      host: 10.0.0.3\n    }\n  }\n}\n`;
 
 describe('a DRBD cluster', () => {
-  test('becomes one service with the order, preference, timeout and ping rule of the CIB', async () => {
+  test('keeps the order, preference, timeout and ping rule of the CIB', async () => {
     const { services, domains, health } = imported(await importCib(WEB));
-    expect(services).toMatchObject([{ id: 'service:web', needs: ['gateway'], autoFailback: 'on' }]);
+    const member = { keepTogether: 'web', needs: ['gateway'] };
+    expect(services).toMatchObject([
+      { id: 'service:disk', keepTogether: 'web', autoFailback: 'on' },
+      { id: 'service:address', depend: ['service:disk'], ...member },
+      { id: 'service:data', depend: ['service:address'], ...member },
+      { id: 'service:server', depend: ['service:data'], ...member },
+    ]);
     const resources = services.flatMap(startOrder);
     expect(resources.map(({ type }) => type)).toEqual(['drbd', 'ip', 'fs', 'systemd']);
     expect(resources[3]?.actions).toMatchObject([{ name: 'start', timeout: 300_000 }]);
