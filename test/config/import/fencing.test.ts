@@ -8,6 +8,7 @@ import type { ImportOptions, ImportResult } from '#src/config/import/import.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { BMC_PASSWORD, startBmc } from '#test/fencing/support/bmc.ts';
 import { realPorts } from '#test/fencing/support/world.ts';
+import { cib, importCib, primitive } from './pacemaker/samples.ts';
 import { HA_CF, imported, notesOf, problemsOf, runImport } from './samples.ts';
 
 const WITHOUT = HA_CF.replace(/^stonith_host.*\n/gm, '');
@@ -244,3 +245,25 @@ it('an imported device controls a real BMC, with the password from its file', as
   await callAgent(realPorts(), device, 'off', 'alpha');
   expect(await bmc.power()).toBe('off');
 });
+
+it.for([{}, { lanplus: 'true' }])(
+  'fence_ipmilan with %j still controls a real BMC as the built-in client',
+  async (more) => {
+    const bmc = await startBmc();
+    onTestFinished(bmc.stop);
+    const directory = await mkdtemp(join(tmpdir(), 'picket-import-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const { ipport } = bmc.fence().attributes;
+    const login = { ipaddr: '127.0.0.1', ipport, login: 'admin', passwd: BMC_PASSWORD };
+    const text = cib(
+      primitive('bmc', 'stonith:fence_ipmilan', { ...login, ...more, pcmk_host_list: 'alpha' }),
+    );
+    const result = await importCib(text, { bmcs: [], noFencing: true, directory });
+    for (const { name, text } of result.secrets)
+      await writeFile(join(directory, name), text, { mode: 0o600 });
+    const device = imported(result).nodes[0]?.fence[0]?.devices[0];
+    if (device?.agent !== 'fence_ipmi') throw new Error('the device was not replaced');
+    await callAgent(realPorts(), device, 'off', 'alpha');
+    expect(await bmc.power()).toBe('off');
+  },
+);

@@ -16,7 +16,7 @@ const LANPLUS: ReadonlyMap<string, string | undefined> = new Map([
 /** The parameters, and their values, that have the same effect in the built-in client without ipmitool. */
 const EQUIVALENT: readonly (readonly [name: RegExp, value: RegExp])[] = [
   [/^(?:username|login|passw(?:or)?d_script)$/, /^[^"\s](?:.*\S)?$/],
-  [/^ipport$/, /^[1-9]\d{0,3}$/],
+  [/^ipport$/, /^[1-9]\d{0,4}$/],
   [/^lanplus$/, /^(?:1|yes|on|true|0|no|off|false)$/i],
   [/^cipher$/, /^(?:3|17)$/],
   [/^privlvl$/, /^(?:operator|administrator)$/i],

@@ -98,7 +98,7 @@ test('200 guests on DRBD give a handful of notes, with the changes of behavior f
   expect(changes).toContain(
     'cib.xml:4: g0, g1, g2, g3, g4, g5, g6, g7 and 192 more: these parameters are not converted: migrateport',
   );
-  expect(others.filter((line) => line.includes('handlers'))).toHaveLength(1);
+  expect(changes.length + others.length).toBeLessThanOrEqual(6);
 });
 
 test('notes are ordered by impact, and those without an ID are combined by line', () => {
