@@ -13,6 +13,8 @@ export interface Difference {
   readonly impact?: 'stays-down' | 'restarts' | 'behavior';
   /** The IDs of the affected primitives. */
   readonly resources?: readonly string[];
+  /** The IDs of the primitives whose failure has that impact. Absent if the cause is a move or the loss of a node. */
+  readonly causes?: readonly string[];
 }
 
 export interface Remark extends Place, Difference {

@@ -14,6 +14,8 @@ export interface Links extends Avoidance {
   readonly together: Service | undefined;
   /** All services that must share its node, including itself. */
   readonly colocated: readonly Service[];
+  /** The IDs of the primitives that stop with it, including its own. */
+  readonly affected: readonly string[];
 }
 
 interface Edge {
@@ -66,6 +68,7 @@ export function linkServices(
         {
           impact: 'restarts',
           resources: affected(from),
+          causes: resourcesOf(ancestors.get(to) ?? []),
         },
       );
 
@@ -87,15 +90,27 @@ export function linkServices(
     else if (isLive(lower))
       report.note(
         upper.main.element,
-        'it restarts when the guest that it depends on migrates. If it cannot run on the node of that guest, it stays down until you move the guest',
+        'if it cannot run on the node of the guest that it depends on, it stays down until you move that guest',
         { impact: 'stays-down', resources },
       );
     else return true;
+    if (isLive(lower))
+      report.note(upper.main.element, 'it restarts when the guest that it depends on migrates', {
+        impact: 'restarts',
+        resources,
+      });
     return false;
   }
   const kept = services.filter((service) => !isEmpty(service));
   const setOf = connect(colocations.filter(movesBoth).map(({ from, to }) => [from, to]));
   const [sets, groups] = [Map.groupBy(kept, setOf), Map.groupBy(kept, groupOf)];
+  for (const set of sets.values())
+    for (const guest of set.every(isLive) ? [] : set.filter(isLive))
+      report.note(
+        guest.main.element,
+        'it is kept together with a resource that cannot migrate live, so a move may restart it. To keep its live migration, remove keep_together',
+        { impact: 'restarts', resources: affected(guest) },
+      );
   function togetherOf(service: Service): Service | undefined {
     const set = sets.get(setOf(service)) ?? [];
     return set.length < 2 ? undefined : (set.find(({ main }) => main.group !== undefined) ?? set[0]);
@@ -108,6 +123,7 @@ export function linkServices(
         ...modeOf(dependencies.get(service) ?? [], groupOf, affected, report),
         together: togetherOf(service),
         colocated: groups.get(groupOf(service)) ?? [service],
+        affected: affected(service),
         ...avoidanceOf(service),
       },
     ]),

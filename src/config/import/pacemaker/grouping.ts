@@ -117,7 +117,7 @@ function review({ report, nodes }: Cluster, service: Service): void {
     report.note(
       main.element,
       'it forms one service with the storage that only it uses, so they restart and stop together',
-      { impact: 'restarts', resources },
+      { impact: 'restarts', resources, causes: resources },
     );
   if (allowed.length === 1 && nodes.length > 1)
     report.note(main.element, `its constraints allow only ${listed(allowed)}, so it cannot fail over`, {

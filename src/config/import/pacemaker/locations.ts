@@ -93,6 +93,12 @@ export function readLocations(
       );
     if (scores.every((score) => score === undefined) && needs.length === 0)
       report.note(constraint, 'it applies to no node, and is not converted');
+    if (needs.some(({ check }) => check === undefined))
+      report.note(
+        constraint,
+        'its ping agent is not converted, so these resources remain on a node that has lost its connectivity',
+        { impact: 'stays-down', resources: subjects.flat().map((one) => one.id) },
+      );
     const discovery = constraint.attributes['resource-discovery'] ?? 'always';
     if (discovery !== 'always')
       report.note(constraint, 'Picket may still probe these resources on other nodes');

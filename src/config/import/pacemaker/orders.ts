@@ -32,7 +32,8 @@ export function completeOrders(
     if (follows(subject, target) || follows(target, subject)) return;
     added.set(subject, [...(added.get(subject) ?? []), { kind: 'after', subject, target, source }]);
     const affected = primitives.filter((one) => placeOf(one) === placeOf(subject) && follows(one, subject));
-    report.note(source, message, { impact: 'restarts', resources: affected.map(({ id }) => id) });
+    const causes = [...reachable([target], before)].map(({ id }) => id);
+    report.note(source, message, { impact: 'restarts', resources: affected.map(({ id }) => id), causes });
   }
 
   for (const relation of relations)

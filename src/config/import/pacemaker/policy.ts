@@ -78,7 +78,7 @@ export function recoveryOf(service: Service, links: Links, cluster: Cluster, can
         name === operation && value !== undefined ? value : [],
       ),
     );
-  for (const member of members) review(member, cluster);
+  for (const member of members) review(member, links, cluster);
   const numbers = (name: string): readonly number[] =>
     members.map(({ primitive }) => scoreOf(primitive.meta.get(name)));
   const threshold = Math.min(INFINITY, ...numbers('migration-threshold').filter((count) => count > 0));
@@ -105,7 +105,11 @@ export function recoveryOf(service: Service, links: Links, cluster: Cluster, can
   };
 }
 
-function review({ primitive, operations }: Member, { report, properties, nodes }: Cluster): void {
+function review(
+  { primitive, operations }: Member,
+  { affected }: Links,
+  { report, properties, nodes }: Cluster,
+): void {
   const { id, element, group, template, meta } = primitive;
   const difference = { impact: 'behavior', resources: [id] } as const;
   if (!isTrue(meta.get('is-managed'), true) || isTrue(meta.get('maintenance')))
@@ -125,7 +129,8 @@ function review({ primitive, operations }: Member, { report, properties, nodes }
     if (!isConverted)
       report.note(element, `on-fail="${onFail}" of its ${name} operation has no equivalent, so ${instead}`, {
         impact: name === 'monitor' ? (ON_FAIL_IMPACTS.get(onFail) ?? 'behavior') : 'behavior',
-        resources: [id],
+        resources: affected,
+        causes: [id],
       });
   }
   const [utilization] = [element, template, group].flatMap((owner) => childrenOf(owner, 'utilization'));

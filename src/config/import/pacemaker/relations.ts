@@ -87,7 +87,11 @@ export function readRelations(cluster: Cluster, resources: Resources): readonly 
       return;
     }
     if (kind === 'Mandatory' && !isTrue(given['symmetrical'], true))
-      report.note(source, 'it is treated as symmetrical', { ...differenceFor(thens), impact: 'restarts' });
+      report.note(
+        source,
+        'it is treated as symmetrical, so the later resource also restarts and stops with the earlier one',
+        { ...differenceFor(thens), impact: 'restarts', causes: firsts.map(({ id }) => id) },
+      );
     add(
       kind === 'Mandatory' ? 'after' : 'optional',
       source,

@@ -80,6 +80,9 @@ export const CLUSTERS: Readonly<Record<string, string>> = {
   ),
   'a group with a minor last member': cluster([group('shop', guest('a'), unit('notifier'))]),
   'a member that stops on failure': cluster([group('shop', unit('db'), unit('report', 'on-fail="stop"'))]),
+  'a member that moves its group on failure': cluster([
+    group('shop', unit('db'), monitored('web', 'systemd:web', {}, { 'migration-threshold': '1' })),
+  ]),
   'a dependent that is banned from a node': cluster(
     [guest('a'), unit('backup')],
     [on('backup', 'a'), location('backup', 'beta', '-INFINITY')],

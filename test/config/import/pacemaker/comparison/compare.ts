@@ -48,10 +48,13 @@ export async function compare(
     const actual = await simulatePicket(config, counterparts, before, incident);
     for (const deviation of resources.flatMap((one) => deviationOf(one, incident, expected, actual) ?? [])) {
       const line = `${describeIncident(incident)}: ${deviation.resource} ${deviation.detail}`;
-      const impact = isUnusedStorage(deviation.resource, counterparts, expected)
-        ? 'restarts'
-        : deviation.impact;
-      const note = notes.find((one) => explains(one, { ...deviation, impact }, incident));
+      const isUnused =
+        deviation.impact === 'stays-down' && isUnusedStorage(deviation.resource, counterparts, expected);
+      const note = notes.find(
+        (one) =>
+          one.resources?.includes(deviation.resource) &&
+          (isUnused ? one.causes?.includes(deviation.resource) : explains(one, deviation, incident)),
+      );
       if (note === undefined) unnoted.push(line);
       else noted.push(`${line} [${note.message}]`);
     }
@@ -131,8 +134,8 @@ function isUnusedStorage(
   return ['drbd', 'lvm', 'clvm'].includes(resource.type) && [...counterparts].some(isStopped);
 }
 
-/** A note explains the consequence of another resource's failure only if it is about that resource too. */
-function explains({ impact, resources = [] }: Remark, deviation: Deviation, incident: Incident): boolean {
-  const involved = [deviation.resource, ...(incident.kind === 'failure' ? [incident.resource] : [])];
-  return impact === deviation.impact && involved.every((one) => resources.includes(one));
+/** A note about the failure of a resource explains nothing else, and no other note explains such a failure. */
+function explains({ impact, causes }: Remark, deviation: Deviation, incident: Incident): boolean {
+  if (impact !== deviation.impact) return false;
+  return incident.kind === 'failure' ? causes?.includes(incident.resource) === true : causes === undefined;
 }

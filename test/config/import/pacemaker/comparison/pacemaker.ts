@@ -22,6 +22,9 @@ interface Settled extends Outcome {
 
 /** The score that DRBD's agent sets for an UpToDate copy. */
 const PROMOTION_SCORE = '10000';
+/** With an older feature set, the scheduler ignores the fail counts that crm_simulate writes. */
+const FEATURE_SET = '3.1.0';
+const WITHOUT_MIGRATION = /^(?!ocf:)|:(?:IPaddr2?|Filesystem|LVM-activate)$/;
 const MAX_TRANSITIONS = 8;
 /** Without these settings, Pacemaker manages all nodes and resources, as Picket does. crm_simulate cannot unfence. */
 const REMOVED = /^(?:(?:maintenance-mode|maintenance|standby|is-managed(?:-default)?)=.*|\w+=unfencing)$/;
@@ -116,11 +119,11 @@ function withStatus(cib: XmlNode, attributes: ReadonlyMap<string, string>): XmlN
       ),
     );
   });
-  const { 'dc-uuid': _, ...own } = cib.attributes;
+  const { 'dc-uuid': _, 'execution-date': __, ...own } = cib.attributes;
   const versions = { admin_epoch: '0', epoch: '1', num_updates: '0' };
   return element(
     'cib',
-    { ...versions, ...own, 'have-quorum': '1' },
+    { ...versions, ...own, 'have-quorum': '1', crm_feature_set: FEATURE_SET },
     ...cib.children,
     element('status', {}, ...states),
   );
@@ -149,7 +152,9 @@ function settle(initial: XmlNode, ...event: readonly string[]): Settled {
     actions.push(...executed);
     // crm_simulate has validated and upgraded the CIB. Repeating that would take half of its time.
     cib = { ...next, attributes: { ...next.attributes, 'validate-with': 'none' } };
-    if (executed.length === 0) return { cib, actions, ...outcomeOf(result, actions) };
+    // The monitor of a failure that is ignored is rescheduled forever.
+    if (count > 0 && executed.every(({ op }) => op === 'monitor' || op === 'cancel'))
+      return { cib, actions, ...outcomeOf(result, actions) };
   }
   throw new Error(`Pacemaker has not settled after ${MAX_TRANSITIONS} transitions ${event.join(' ')}`);
 }
@@ -182,6 +187,11 @@ function outcomeOf(result: XmlNode, actions: Settled['actions']): Outcome {
       .filter(({ attributes }) => attributes['multi_state'] === 'true')
       .flatMap((clone) => descendants(clone, 'resource').map(idOf)),
   );
+  // The scheduler plans a migration for any agent. If the agent has no such action, it fails and causes a restart.
+  const cannotMigrate = (resource: string): boolean =>
+    descendants(status, 'resource').some(
+      (one) => idOf(one) === resource && WITHOUT_MIGRATION.test(one.attributes['resource_agent'] ?? ''),
+    );
   return {
     nodesOf: (resource) =>
       descendants(status, 'resource')
@@ -191,6 +201,10 @@ function outcomeOf(result: XmlNode, actions: Settled['actions']): Outcome {
         )
         .flatMap((one) => find(one, 'node').map(({ attributes }) => attributes['name'] ?? '')),
     startsOf: (resource) =>
-      actions.filter((one) => one['resource'] === resource && one['op'] === 'start').length,
+      actions.filter(
+        (one) =>
+          one['resource'] === resource &&
+          (one['op'] === 'start' || (one['op'] === 'migrate_from' && cannotMigrate(resource))),
+      ).length,
   };
 }
