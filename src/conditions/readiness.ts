@@ -6,6 +6,7 @@ interface Outcome {
   readonly state: string;
   readonly down: readonly string[];
   readonly bound: readonly string[];
+  readonly yielding?: readonly string[] | undefined;
   readonly causes: readonly { readonly kind?: string; readonly text: string; readonly startsAnyway?: true }[];
 }
 
@@ -33,7 +34,10 @@ export function readinessSummary({
       bound === 0
         ? ''
         : ` (${bound} node-bound ${bound === 1 ? 'service does' : 'services do'} not fail over)`;
-    return `Failover ready: ${nodes.length === 2 ? 'either' : 'any one'} node can fail${except}`;
+    const yielding = [...new Set(nodes.flatMap((one) => one.yielding ?? []))];
+    const price =
+      yielding.length === 0 ? '' : `; ${firstOf(yielding, MAX_SERVICES)} would yield and stay stopped`;
+    return `Failover ready: ${nodes.length === 2 ? 'either' : 'any one'} node can fail${except}${price}`;
   }
   const [cause] = worst.flatMap(({ causes }) => causes);
   const text = `Failover readiness is ${state === 'checking' ? 'still being checked' : 'unknown'}`;

@@ -20,6 +20,11 @@ export const STATES = {
   'service.unstable': ['error', 'services', 'A service is flapping: it starts but keeps failing.'],
   'service.partial': ['error', 'services', 'A resource of a started service is not running properly.'],
   'service.unmanaged': ['warning', 'services', 'A service is frozen.'],
+  'service.yielded': [
+    'warning',
+    'services',
+    'A service is stopped because of `yields_to`, until a node is free.',
+  ],
   'service.in-transition': ['warning', 'services', 'A service is being started, stopped or recovered.'],
   'fence.unarmed': ['error', 'fencing', 'No other member can fence a node.'],
   'fence.partly-armed': ['error', 'fencing', 'Only some members can fence a node.'],

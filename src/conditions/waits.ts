@@ -612,10 +612,11 @@ export const WAITS = {
   'service.start-delayed': {
     severity: 'info',
     area: 'services',
-    meaning: 'A start waits until Picket has verified that no other node runs the service.',
+    meaning:
+      'A start or a migration waits until no other node runs the service, or until other services have yielded.',
     render: ({ service, cause }: Named<'service' | 'cause'>) => ({
       summary: `${service} is ${cause}`,
-      ends: ['Picket has verified that no other node is running it'],
+      ends: ['Picket has verified that no other node is running it, and that no service must yield to it'],
     }),
   },
   'service.stop-delayed': {

@@ -1,4 +1,5 @@
 /** Checks service relations and required health checks for unknown names and unsatisfiable constraints. */
+import { connect } from './connect.ts';
 import { apartGroups, commonApartGroup } from './keep-apart.ts';
 import type { HealthCheck, ServiceConfig } from './model.ts';
 import { serviceNear } from './no-service.ts';
@@ -10,7 +11,9 @@ export function checkRelations(entries: readonly ServiceEntry[], health: readonl
   const byId = new Map(entries.map((entry) => [entry.service.id, entry]));
   const groups = groupsOf(entries);
   const guess = createGuesses(entries);
+  const companions = createCompanions(entries, byId);
   for (const entry of entries) {
+    checkYields(entry, byId, guess, companions);
     checkDepend(entry, byId, guess);
     checkNeeds(entry, health);
     checkGroups(entry, byId, groups);
@@ -50,6 +53,39 @@ function checkDepend(
   }
   if (service.depend.length === 0 && attributes.text('depend_mode') === 'soft') {
     attributes.warning('depend_mode', 'depend_mode has no effect without depend');
+  }
+}
+
+/** Returns a function that maps all services that must share a node to the same ID. */
+function createCompanions(entries: readonly ServiceEntry[], byId: ById): (id: string) => string {
+  return connect(
+    entries.flatMap(({ service: { id, depend, dependMode, keepTogether }, everywhere }) => {
+      const needed = dependMode === 'hard' ? depend.filter((one) => byId.get(one)?.everywhere === false) : [];
+      const others = keepTogether === undefined ? needed : [...needed, `keep_together ${keepTogether}`];
+      return everywhere ? [] : others.map((other) => [id, other] as const);
+    }),
+  );
+}
+
+function checkYields(
+  { service, attributes, everywhere }: ServiceEntry,
+  byId: ById,
+  guess: (id: string) => string | undefined,
+  groupOf: (id: string) => string,
+): void {
+  const error = (message: string, hint?: string): void => attributes.error('yields_to', message, hint);
+  const useDomains = 'to keep the services on different nodes, use restricted failover domains';
+  for (const id of service.yieldsTo ?? []) {
+    const other = byId.get(id);
+    if (id === service.id) error('a service cannot yield to itself', 'name the more important service');
+    else if (other === undefined) error(`unknown service "${id}"`, guess(id));
+    else if (everywhere) error('a service with instances="all" cannot yield', useDomains);
+    else if (other.everywhere) error(`${id} has instances="all", so no service can yield to it`, useDomains);
+    else if (groupOf(id) === groupOf(service.id))
+      error(
+        `depend or keep_together requires this service to run on the same node as ${id}`,
+        'remove one of the conflicting constraints',
+      );
   }
 }
 
@@ -99,7 +135,7 @@ function checkGroups({ service, attributes, everywhere }: ServiceEntry, byId: By
   }
 }
 
-/** Each cycle is reported once, at the service that comes first in the file. */
+/** A service waits for its dependencies and for those to which it yields. Each cycle is reported once. */
 function checkCycles(entries: readonly ServiceEntry[], byId: ById): void {
   const seen = new Set<ServiceEntry>();
   for (const first of entries) {
@@ -118,7 +154,8 @@ function checkCycles(entries: readonly ServiceEntry[], byId: ById): void {
     };
     enter(first);
     for (let last = trail.at(-1); last !== undefined; last = trail.at(-1)) {
-      const id = last.entry.service.depend[last.next];
+      const { depend, yieldsTo } = last.entry.service;
+      const id = depend[last.next] ?? yieldsTo?.[last.next - depend.length];
       last.next += 1;
       if (id === undefined) {
         trail.pop();
@@ -140,6 +177,12 @@ function reportCycle(entries: readonly ServiceEntry[]): void {
   if (ids.length <= 2) return;
   const shown =
     ids.length <= LONGEST_CYCLE ? ids : [...ids.slice(0, LONGEST_CYCLE - 1), '...', ids.at(-1) ?? ''];
+  const yielder = entries.find(({ service }, at) => service.yieldsTo?.includes(ids[at + 1] ?? ''));
+  if (yielder !== undefined) {
+    const hint = 'remove one of these relations; for services of equal importance, use keep_apart';
+    yielder.attributes.error('yields_to', `circular yields_to or depend: ${shown.join(' -> ')}`, hint);
+    return;
+  }
   const message = `circular dependency: ${shown.join(' -> ')}`;
   entries.at(-1)?.attributes.error('depend', message, 'none of these services could start');
 }

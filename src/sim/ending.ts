@@ -12,6 +12,7 @@ import { directive, rebootKey, standbyKey } from '#src/cluster/ledger/directive-
 import { lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import type { StateCode } from '#src/conditions/states.ts';
 import type { FenceDevice } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord, toLedger } from '#src/membership/ledger.ts';
@@ -263,11 +264,11 @@ function isKeptOff(world: World, id: string): boolean {
   return (
     hasNoNode(world, id) ||
     (hasNoEligibleNode(world, id, awaitsOperator) &&
-      isReported(world, id, 'service.no-node', 'service.dependency-off'))
+      isReported(world, id, 'service.no-node', 'service.dependency-off', 'service.yielded'))
   );
 }
 
-function isReported({ hosts }: World, service: string, ...codes: readonly Code[]): boolean {
+function isReported({ hosts }: World, service: string, ...codes: readonly (Code | StateCode)[]): boolean {
   const conditions = hosts.flatMap(({ daemon }) => daemon?.status().conditions ?? []);
   return conditions.some((one) => one.service === service && hasCode(one, ...codes));
 }

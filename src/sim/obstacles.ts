@@ -1,7 +1,7 @@
 /** Derives from the simulated world whether a service has no node to run on, so that L1 need not believe the status. */
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { conflicts } from './rules/stop-invariants.ts';
+import { conflicts, yields } from './rules/stop-invariants.ts';
 import type { World } from './world-type.ts';
 
 /** `awaitsOperator` returns the nodes on which a frozen or failed service may still run, and undefined for any other. */
@@ -30,7 +30,11 @@ export function hasNoEligibleNode(
 
   function isBlocked(node: number): boolean {
     const residents = config.services.filter((one) => occupied(one.id).includes(node));
-    const needed = new Set([...residents, ...group].map((one) => one.id));
+    const gives = (one: ServiceConfig): boolean => group.some((member) => yields(config, one, member));
+    // A yielder is an obstacle only if it needs an operator.
+    if (residents.some((one) => gives(one) && awaitsOperator(one.id) !== undefined)) return true;
+    const staying = residents.filter((one) => !gives(one));
+    const needed = new Set([...staying, ...group].map((one) => one.id));
     return (
       !memory.fits([...needed], node) ||
       group.some(
@@ -38,7 +42,9 @@ export function hasNoEligibleNode(
           !mayRunOn(member, config, node) ||
           occupied(member.id).some((other) => other !== node) ||
           lacksDependency(member, node) ||
-          residents.some((other) => other !== member && conflicts(member, other)),
+          staying.some(
+            (other) => other !== member && (conflicts(member, other) || yields(config, member, other)),
+          ),
       )
     );
   }

@@ -14,6 +14,10 @@ export interface Requests {
   sample(): void;
   /** When a stop or move of the service was last requested. This is now while a request may still take effect. */
   lastStop(service: string): Millis;
+  /** Like `lastStop`, for the commands that may name a node for the service. */
+  lastMove(service: string): Millis;
+  /** Whether the service was disabled successfully before `since`, and has not been requested to run again. */
+  isTurnedOff(service: string, since: Millis): boolean;
   /** Like `lastStop`, for a standby, reboot or shutdown of the node. */
   lastEvacuation(node: number): Millis;
   /** Records that a fence device is cutting the node's power. */
@@ -42,6 +46,10 @@ const STOPS: readonly ServiceVerb[] = ['stop', 'disable'];
 /** These commands succeed only after the new start, which they must not exempt from L3. */
 const MOVES: readonly ServiceVerb[] = ['restart', 'relocate', 'migrate'];
 
+function withoutKind(id: string): string {
+  return id.replace(/^\w+:/, '');
+}
+
 function membersOf({ daemon }: SimHost): readonly number[] {
   return daemon?.activeView?.members.map(({ id }) => id) ?? [];
 }
@@ -58,6 +66,8 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
   const last = new Map<string, Millis>();
   /** When a fence device last cut each node's power. */
   const fences = new Map<number, Millis>();
+  /** When each service was disabled. */
+  const disabled = new Map<string, Millis>();
   const isWhole = (): boolean => hosts().every((host) => membersOf(host).length === hosts().length);
   const isOpen = (subject: string): boolean =>
     [...open].some((one) => one.subject === subject && !one.isVoid());
@@ -148,6 +158,16 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       service(command) {
         const result = service(command);
         const isMove = MOVES.includes(command.verb);
+        const name = withoutKind(command.service);
+        if (isMove || command.verb === 'enable') {
+          disabled.delete(name);
+          if (isMove || command.node !== undefined) void record(`move ${name}`, result, () => false);
+        } else if (command.verb === 'disable') {
+          disabled.set(name, Infinity);
+          const done = ({ code }: CommandResult): void =>
+            void (code === 'SUCCESS' && isWhole() && disabled.has(name) && disabled.set(name, now()));
+          void result.then(done, () => {});
+        }
         if (!isMove && !STOPS.includes(command.verb)) return result;
         return record(command.service, result, (answer) => isMove && answer?.code === 'SUCCESS');
       },
@@ -196,6 +216,8 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
 
   return {
     watch,
+    lastMove: (service) => lastOf(`move ${withoutKind(service)}`),
+    isTurnedOff: (service, since) => (disabled.get(withoutKind(service)) ?? Infinity) < since,
     sample() {
       for (const request of open) {
         if (request.isVoid()) open.delete(request);
@@ -208,7 +230,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     },
     lastStop(id) {
       // A command may omit the kind of the service, and the node of an instance.
-      const names = [id, id.replace(/@.*/, '')].flatMap((name) => [name, name.replace(/^\w+:/, '')]);
+      const names = [id, id.replace(/@.*/, '')].flatMap((name) => [name, withoutKind(name)]);
       return Math.max(...names.map(lastOf));
     },
     lastEvacuation: (node) => lastOf(`node ${node}`),

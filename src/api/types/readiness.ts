@@ -46,6 +46,12 @@ export const NodeReadiness = object({
   state,
   down: list(text(), 'Running services that would stay down, except those in `bound`'),
   bound: list(text(), 'Running services that cluster.xml binds to this node; they do not affect `state`'),
+  yielding: optional(
+    list(
+      text(),
+      'Running services that would stay stopped because of `yields_to`; they do not affect `state`',
+    ),
+  ),
   causes: list(ReadinessCause),
   moves: optional(
     list(

@@ -259,6 +259,7 @@ export const ServiceStatus = object({
   frozenBy: optional(Said),
   displacedFrom: optional(text('Node whose standby moved the guest, and to which it has yet to return')),
   disabledBy: optional(Said),
+  yieldedTo: optional(list(text(), 'The service is stopped because it yields to these, and no node is free')),
   only: optional(text('The node of this instance, for a service with instances="all"')),
   hasGuest: optional(flag('The service contains a libvirt guest')),
   partial: optional(list(ServicePartStatus, 'Independent resources that are down while the service runs')),

@@ -96,6 +96,8 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
     const isAboutData = one.causes?.every(({ kind }) => kind === 'data') === true;
     return isReduced || (isAboutData && conditions.some((other) => isResync(other, status)));
   }
+  if (hasCode(one, 'service.yielded'))
+    return away.length > 0 || nodes.some(({ standby }) => standby !== undefined);
   if (isResync(one, status)) return true;
   if (one.area === 'cluster.xml') return kinds.includes('config-apply') || kinds.includes('node-change');
   if (hasCode(one, 'node.other-key') && kinds.includes('key-rotate')) return true;

@@ -175,7 +175,7 @@ function noTargetObjection(
  */
 export function commonCode(ranks: readonly NodeRank[]): ResultCode {
   const [first, ...more] = new Set(ranks.map(({ obstacle }) => obstacle).filter((one) => one !== 'member'));
-  const isRelation = first === 'exclusive' || first === 'depend' || first === 'apart' || first === 'together';
+  const isRelation = ['exclusive', 'depend', 'apart', 'yields', 'together'].includes(first ?? '');
   return isRelation && more.length === 0 ? obstacleCode(first) : 'DOMAIN';
 }
 
@@ -185,6 +185,7 @@ function obstacleCode(obstacle: Obstacle | undefined): ResultCode {
       return 'EXCL';
     case 'depend':
     case 'apart':
+    case 'yields':
     case 'together':
       return 'DEPEND';
     case 'domain':

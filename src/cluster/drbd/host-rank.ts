@@ -1,4 +1,5 @@
 /** Determines from the ledger which of two members that have lost their DRBD connection is the better one to keep. */
+
 import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
@@ -7,6 +8,7 @@ import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { withInherited } from '#src/config/inherited.ts';
 import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -27,8 +29,10 @@ export function whyUnhealthy(
 ): string | undefined {
   const [network] = services.flatMap(({ id }) => cutOffFromClients(ledger, node, id) ?? []);
   const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
-  const findings = services.flatMap(({ needs }) =>
-    needs.map((check) => healthFinding(healthRecord(ledger, node), boot, check)),
+  const findings = services.flatMap((service) =>
+    withInherited(config.services, service).needs.map((check) =>
+      healthFinding(healthRecord(ledger, node), boot, check),
+    ),
   );
   return network ?? findings.find((finding) => finding?.known === true)?.words;
 }

@@ -13,6 +13,7 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
+import { withInherited } from '#src/config/inherited.ts';
 import type { ClusterConfig, HealthCheck, ServiceConfig } from '#src/config/model.ts';
 import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
@@ -23,7 +24,7 @@ export interface ClusterHealthDeps {
   readonly view: View;
   readonly ledger: Ledger;
   readonly submit: (values: ReadonlyMap<string, unknown>) => Promise<boolean>;
-  readonly config: () => Pick<ClusterConfig, 'health' | 'nodes'>;
+  readonly config: () => Pick<ClusterConfig, 'nodes' | 'health' | 'services'>;
   readonly clock: Clock;
   /** Called when a node's health has changed, or a finding may now be acted on. */
   readonly changed: () => void;
@@ -144,7 +145,8 @@ export function createClusterHealth(deps: ClusterHealthDeps): ClusterHealth {
       const mayRecover = clock.now() < (recoversBy.get(`${check}@${node}`) ?? -Infinity);
       return finding && { ...finding, ...(isFresh && { known: false }), ...(mayRecover && { mayRecover }) };
     },
-    since: (node, service) => healthySince(recordOf(node), service),
+    since: (node, service) =>
+      healthySince(recordOf(node), withInherited(deps.config().services, service).needs),
     networks: (node, { id }) => networksOf(recordOf(node), bootOf(node), id),
     storageFault: (node, { id }) => storageFaultOf(recordOf(node), bootOf(node), id)?.why,
     unfencing(node) {

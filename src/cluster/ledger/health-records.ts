@@ -10,7 +10,6 @@ import {
   record,
   text,
 } from '#src/api/types/schema.ts';
-import type { ServiceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -101,7 +100,7 @@ export function healthFinding(
   return state.ok ? undefined : { words: `health check ${check}: ${state.why}`, known: true };
 }
 
-/** Since when the node has met all of the service's needs, wall-clock ms. 0 if the service has none. */
-export function healthySince(record: HealthRecord | undefined, service: ServiceConfig): Millis {
-  return Math.max(0, ...service.needs.map((check) => record?.checks[check]?.since ?? 0));
+/** Since when the node has met all of the needs, wall-clock ms. 0 if there are none. */
+export function healthySince(record: HealthRecord | undefined, needs: readonly string[]): Millis {
+  return Math.max(0, ...needs.map((check) => record?.checks[check]?.since ?? 0));
 }

@@ -14,6 +14,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
+import { displacedBy, yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { type Cause, fixedBy, type Survey } from './survey.ts';
 
@@ -21,6 +22,8 @@ export interface Takeover {
   /** The services that are running and would be interrupted, except those in `bound`. */
   readonly affected: readonly string[];
   readonly bound: readonly string[];
+  /** The running services that would stay stopped because they yield, on any node. */
+  readonly yielding: readonly string[];
   /** Why some of the affected services would stay down. Every such service is listed in at least one cause. */
   readonly causes: readonly ReadinessCause[];
   /** The affected services that placement would start, with their new nodes. */
@@ -43,6 +46,7 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const memory = new Map([...survivors].map((node) => [node, condensedMemory(current, index, node)]));
   const survey: Survey = { ...current, memory: (node) => memory.get(node) };
   const starting: string[] = [];
+  const displaced = new Set<ServiceConfig>();
   const overcommitted: WithoutMemory[] = [];
   const placement = createPlacement({
     ...survey.ports,
@@ -75,6 +79,10 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
     doubtAbout: () => undefined,
     apply(id, event) {
       if (event.type !== 'start') return;
+      for (const one of displacedBy(index, [index.find(id) ?? []].flat(), event.node)) {
+        displaced.add(one);
+        update(index, one.id, released(survey.entry(one)));
+      }
       // Unless cluster.xml enforces the memory rule, placement starts a guest that does not fit.
       if (shortage(survey, index, event.node, [id]) > 0) overcommitted.push({ id, node: event.node });
       update(index, id, { state: 'starting', owner: event.node });
@@ -89,21 +97,32 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const bound = running.filter((service) => isBound(survey, index, service, failed));
   const affected = running.filter((service) => !bound.includes(service));
   const unplaced = affected.filter((service) => hung.includes(service) || ownerOf(index, service) === 0);
-  const moves = affected
-    .filter((service) => !unplaced.includes(service))
+  const bystanders = [...displaced].filter(
+    (one) => !interrupted.includes(one) && isRunning(survey.entry(one)),
+  );
+  const yielding = [
+    ...bystanders.filter((one) => ownerOf(index, one) === 0),
+    ...(index.important.length === 0 ? [] : unplaced).filter(
+      (one) => !hung.includes(one) && !survey.entry(one).frozen && placement.ranks(one.id).some(yieldsOn),
+    ),
+  ];
+  const moves = [...affected, ...bystanders]
+    .filter((service) => !unplaced.includes(service) && !yielding.includes(service))
     .map((service) => ({ service: service.id, node: nameOfNode(config.nodes, ownerOf(index, service)) }));
   const ids = affected.map(({ id }) => id);
   // A service that is down already may start or not, but that is no loss.
   const short = overcommitted.filter(({ id }) => ids.includes(id));
-  const refusals = unplaced.flatMap((service) =>
-    [...new Set(rootsOf(index, service, unplaced))].flatMap((root) => {
-      const { id } = service;
-      const ranks = placement.ranks(root.id);
-      if (!survey.entry(root).frozen)
-        short.push(...ranks.filter(isShortOfMemory).map(({ node }) => ({ id, node })));
-      return whyDown(survey, root, ranks).map((cause) => ({ cause, id }));
-    }),
-  );
+  const refusals = unplaced
+    .filter((service) => !yielding.includes(service))
+    .flatMap((service) =>
+      [...new Set(rootsOf(index, service, unplaced))].flatMap((root) => {
+        const { id } = service;
+        const ranks = placement.ranks(root.id);
+        if (!survey.entry(root).frozen)
+          short.push(...ranks.filter(isShortOfMemory).map(({ node }) => ({ id, node })));
+        return whyDown(survey, root, ranks).map((cause) => ({ cause, id }));
+      }),
+    );
   const cutOff = affected
     .filter((service) => !unplaced.includes(service))
     .flatMap((service) =>
@@ -119,7 +138,13 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
       return cause === undefined ? [] : { cause, id: service.id };
     });
   const causes = [...memoryCauses(survey, index, short), ...merged([...refusals, ...cutOff, ...doubts])];
-  return { affected: ids, bound: bound.map(({ id }) => id), causes, moves };
+  return {
+    affected: ids,
+    bound: bound.map(({ id }) => id),
+    yielding: yielding.map(({ id }) => id),
+    causes,
+    moves,
+  };
 }
 
 function networkCauses(survey: Survey, service: ServiceConfig, id: NodeId): readonly Cause[] {
@@ -171,6 +196,8 @@ function shortage(survey: Survey, index: ServiceIndex, node: NodeId, services: r
  */
 function condensedMemory(survey: Survey, index: ServiceIndex, node: NodeId): NodeMemory | undefined {
   const memory = survey.memory(node);
+  // A guest that yields releases its memory, so it cannot be merged with the others.
+  if (index.important.length > 0) return memory;
   const waiting = index.waiting().map(({ id }) => id);
   if (memory === undefined || shortage(survey, index, node, waiting) === 0) return undefined;
   const staying = index.on(node).map(({ id }) => id);

@@ -42,7 +42,8 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
   const members = config.nodes.filter(({ id }) => survey.members.includes(id));
   return members.map((node): NodeReadiness => {
     const survivors = survey.members.filter((id) => id !== node.id);
-    const { affected, bound, moves, causes: ofServices } = takeover(survey, node.id);
+    const { affected, bound, yielding, moves, causes: ofServices } = takeover(survey, node.id);
+    const outcome = { bound, ...(yielding.length > 0 && { yielding }) };
     const isAlone = survivors.length === 0;
     const quorum = isAlone ? [] : quorumCauses(input, node.id, survivors);
     const blocking = isAlone
@@ -60,10 +61,10 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     if (known.length === 0) {
       const unknown = all.filter((cause) => cause.unknown);
       if (unknown.length > 0)
-        return { node: node.name, state: 'unknown', down: [], bound, causes: unknown, moves };
+        return { node: node.name, state: 'unknown', down: [], ...outcome, causes: unknown, moves };
       const causes = all.filter(({ pending }) => pending);
       const state = causes.length > 0 || input.isEarly ? 'checking' : 'ready';
-      return { node: node.name, state, down: [], bound, causes, moves };
+      return { node: node.name, state, down: [], ...outcome, causes, moves };
     }
     const stopsAll = quorum.some(({ pending }) => !pending) && config.quorum.noQuorumPolicy !== 'freeze';
     const staysUnfenced = known.some(
@@ -78,7 +79,7 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     const down = candidates.filter((id) =>
       known.some(({ services }) => services.length === 0 || (services.includes(id) && !open.has(id))),
     );
-    return { node: node.name, state: 'not-ready', down, bound, causes: known, moves };
+    return { node: node.name, state: 'not-ready', down, ...outcome, causes: known, moves };
   });
 }
 

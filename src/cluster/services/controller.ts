@@ -27,6 +27,7 @@ import type { ServiceEvent, StepResult } from '#src/resources/rules/service-even
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { isSettledWithout, mayRunOn, newEntry, pausedOn } from '#src/resources/rules/service-record.ts';
 import { stepOrHold } from '#src/resources/rules/unmanaged.ts';
+import { displacedBy, stuckYielder } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { needsCleanup } from './clean-up.ts';
 import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
@@ -175,6 +176,12 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
       const dependents = stopsFirst(index(), id, node, (other) => runner.mayRunOn(other, node));
       return dependents.length > 0 ? dependents : (deps.shutdown?.stopsFirst(id, node) ?? []);
     },
+    yielders(id, node) {
+      const service = index().find(id);
+      if (service === undefined) return { ids: [], stuck: undefined };
+      const ids = displacedBy(index(), [service], node).map((one) => one.id);
+      return { ids, stuck: stuckYielder(index(), service, node) };
+    },
     isLeaving: (node) => deps.leaving().has(node) || deps.toLeave().has(node),
     apply,
     evaluate: () => evaluate(true),
@@ -311,6 +318,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     placedAt = clock.wall();
     if (deps.shutdown?.advance() !== true) moving.atOnce();
     placing.place(own);
+    moving.giveWay();
     runner.release();
     // Reviewing every service after each reply would be too expensive during a hundred starts.
     if (review !== undefined) return;

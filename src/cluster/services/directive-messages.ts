@@ -15,13 +15,15 @@ export function begun(name: string, { moving, stays }: Left): CommandResult {
   return result('SUCCESS', `${name} is in standby${where}${remaining(stays)}`);
 }
 
-export function emptied(name: string, { moving, stays }: Left): CommandResult {
+export function emptied(name: string, { moving, stays, yielded = [] }: Left): CommandResult {
   if (moving.length > 0) {
     const text = `${toMove(moving)} (see picket status)`;
     return result('FAIL', `${name} is in standby${remaining(stays)}; ${text}`);
   }
   if (stays.length > 0) return result('FAIL', `${name} is in standby${remaining(stays)}`);
-  return result('SUCCESS', `${name} is in standby and has been drained`);
+  const note =
+    yielded.length === 0 ? '' : `. Stopped until a node is free (yields_to): ${firstOf(yielded, SHOWN)}`;
+  return result('SUCCESS', `${name} is in standby and has been drained${note}`);
 }
 
 export function remains({ moving, stays }: Left): string {

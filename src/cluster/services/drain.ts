@@ -18,6 +18,7 @@ import { colocated, frozenAbove, waitsForFailed } from '#src/resources/rules/dep
 import { hasFailedToMigrate, isMigrating, keepsFailingToMigrate } from '#src/resources/rules/migrating.ts';
 import { type NodeRank, OUTSIDE_DOMAIN, preferenceOf } from '#src/resources/rules/placement.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
+import { yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { heldByCancellation } from './canceled-drain.ts';
 import { disableWhenClean, needsCleanup } from './clean-up.ts';
@@ -37,6 +38,8 @@ export interface Left {
   readonly moving: readonly string[];
   /** Services that do not move, and why. */
   readonly stays: readonly Stays[];
+  /** Services that are stopped because they yield on the remaining nodes. */
+  readonly yielded?: readonly string[];
 }
 
 export interface Stays {
@@ -77,7 +80,8 @@ export const LONGEST_WAIT_MS: Millis = 15 * 60_000;
 type Standby = Pick<DirectiveRecord, 'stop' | 'reboot'> & { readonly isPreview?: true };
 
 type Plan =
-  | { readonly kind: 'away' | 'busy' | 'move' }
+  | { readonly kind: 'away' | 'busy' }
+  | { readonly kind: 'move'; readonly yields?: true }
   | ({ readonly kind: 'stays' } & Omit<Stays, 'service'>);
 
 export function createDrain(deps: DrainDeps): Drain {
@@ -150,6 +154,7 @@ export function createDrain(deps: DrainDeps): Drain {
     if (others.some(({ passing }) => passing)) return { kind: 'busy' };
     if (standby.stop === true) return { kind: 'move' };
     if (followsDependency(service, node, standby, others)) return { kind: 'busy' };
+    if (others.some(yieldsOn)) return { kind: 'move', yields: true };
     const why = `no other node can take it: ${others.map(describeRank).join('; ')}`;
     return stays(why, advise`another node can take it; to stop it instead, run: ${picket('disable', id)}`);
   }
@@ -231,7 +236,7 @@ export function createDrain(deps: DrainDeps): Drain {
       const group = [service.id, ...services.companions(service.id)];
       evacuations.begin(service, node);
       deps.returns.remember(service, node);
-      services.move(service.id, { why: `${name} is in standby`, must });
+      services.move(service.id, { why: `${name} is in standby`, must: must || plan.yields === true });
       for (const id of group) if (services.entry(id)?.state !== 'started') moves.set(id, node);
     }
   }
@@ -282,7 +287,10 @@ export function createDrain(deps: DrainDeps): Drain {
         staying.push({ service: service.id, why: blocked, ends: toRun(unblock) });
       else if (plan.kind !== 'away') moving.push(service.id);
     }
-    return { moving, stays: staying };
+    const yielded = (services.index.important.length === 0 ? [] : services.index.waiting()).flatMap(
+      ({ id }) => (services.ranks(id).some(yieldsOn) ? id : []),
+    );
+    return { moving, stays: staying, ...(yielded.length > 0 && { yielded }) };
   }
 
   // An earlier coordinator may have begun these moves.

@@ -14,6 +14,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 import { needsEnable, wantsStart } from '#src/resources/rules/service-record.ts';
+import { yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { Evacuation, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceController } from './controller.ts';
 import { type Perform, withRetries } from './migration-runner.ts';
@@ -78,8 +79,11 @@ export function createEvacuations(
     return standby?.stop !== true && standby?.reboot?.reset === undefined;
   }
 
-  function applies(entry: ServiceEntry, from: NodeId): boolean {
-    return entry.evacuation?.from === from && !needsEnable(entry) && takesBack(from);
+  function applies(id: string, entry: ServiceEntry, from: NodeId): boolean {
+    if (entry.evacuation?.from !== from || needsEnable(entry) || !takesBack(from)) return false;
+    // A service that yields is meant to stay down, so it does not move back.
+    const ranks = wantsStart(entry) ? services.ranks(id) : [];
+    return ranks.some(({ eligible, passing }) => eligible || passing) || !ranks.some(yieldsOn);
   }
 
   function verificationOf(id: string): Verification | undefined {
@@ -145,7 +149,8 @@ export function createEvacuations(
 
   function progress(service: ServiceConfig, from: NodeId): Progress | undefined {
     const entry = services.entry(service.id);
-    if (entry === undefined || !applies(entry, from) || hasArrived(service.id, entry, from)) return undefined;
+    if (entry === undefined || !applies(service.id, entry, from) || hasArrived(service.id, entry, from))
+      return undefined;
     if (runsElsewhere(entry, from)) return { kind: 'moving' };
     const failed = entry.evacuation?.failed;
     if (entry.owner === from && (failed === undefined || entry.state !== 'started')) return undefined;
@@ -206,7 +211,7 @@ export function createEvacuations(
         const { from } = entry.evacuation;
         // A move that is in progress when the standby ends may still need to be undone.
         const isMoving = (): boolean => isOnItsWay(entry) || progress(service, from)?.kind === 'moving';
-        if (!applies(entry, from) || (directives.standby(from) === undefined && !isMoving()))
+        if (!applies(service.id, entry, from) || (directives.standby(from) === undefined && !isMoving()))
           record(service.id, undefined);
         else if (mustReturn(entry, from)) moveBack(service, from);
         else if (runsElsewhere(entry, from) && !hasArrived(service.id, entry, from))

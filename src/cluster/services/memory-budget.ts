@@ -1,4 +1,5 @@
 /** Applies the memory rule (resources/rules/memory.ts) to placement, if cluster.xml sets `overcommit`. */
+
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
@@ -7,6 +8,7 @@ import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/ru
 import type { Objection } from '#src/resources/rules/relations.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
+import { displacedBy } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 export interface MemoryFacts {
@@ -121,7 +123,14 @@ export function createMemoryBudget(
       .filter((id) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0);
     // A running service can stay where it is, so it yields to all services that are already on their way.
     const isRunning = own.owner !== 0;
-    const expected = expectedOn(node, isRunning ? undefined : service);
+    const present = expectedOn(node, isRunning ? undefined : service);
+    const yielding = displacedBy(
+      index(),
+      moving.flatMap((id) => index().find(id) ?? []),
+      node,
+    );
+    const expected: ServiceIndex['entry'] = (id) =>
+      yielding.some((one) => one.id === id) ? undefined : present(id);
     const memory = isRunning ? withRunningSizes(deps.memory(node)) : deps.memory(node);
     // The services in question are not treated as present merely because they are expected.
     const others: ServiceIndex['entry'] = (id) =>
@@ -130,7 +139,8 @@ export function createMemoryBudget(
     if (found === undefined) return [];
     const staying: ServiceIndex['entry'] = (id) => {
       const entry = index().entry(id);
-      return entry !== undefined && isLeaving(entry, node) ? undefined : entry;
+      const isGone = entry !== undefined && (isLeaving(entry, node) || yielding.some((one) => one.id === id));
+      return isGone ? undefined : entry;
     };
     const passing = shortage(node, moving, staying, memory) === undefined;
     return [{ kind: 'memory', message: shortageText(found), passing }];

@@ -1,8 +1,8 @@
 /**
  * Sends the commands that result from the services' entries to the members, and determines their outcome. A reply is
  * accepted only while its command is the latest for that service. A stop waits for the service's dependents on that
- * node. A start waits until no other member may be running the service. That is checked here because a restart in place
- * skips placement.
+ * node. A start or a migration waits for the services that yield the node, and until no other member may be running the
+ * service. That is checked here because a restart in place skips placement.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -33,6 +33,11 @@ export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'no
   readonly mustLend: (service: string) => boolean;
   /** The services that must stop on the node before this one, as text. */
   readonly stopsFirst: (service: string, node: NodeId) => readonly string[];
+  /** The services that must leave the node before this one arrives, and why that is impossible, if it is. */
+  readonly yielders: (
+    service: string,
+    node: NodeId,
+  ) => { readonly ids: readonly string[]; readonly stuck: string | undefined };
   readonly apply: (service: string, event: ServiceEvent) => void;
   /** Called when a command has completed or a doubt is resolved, because other services may be waiting for that. */
   readonly evaluate: () => void;
@@ -99,6 +104,11 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
       held.set(id, { order, number });
       return;
     }
+    const refused = refusal(id, order);
+    if (refused !== undefined) {
+      deps.apply(id, refused);
+      return evaluate();
+    }
     const work = execute(id, order, () => isCurrent(id, number));
     const outcome = await (order.type === 'start'
       ? starts.take(work, (one) => one?.type === 'started')
@@ -112,10 +122,26 @@ export function createOrderRunner(deps: OrderRunnerDeps): OrderRunner {
     if (order.type === 'start' || order.type === 'migrate') {
       const doubt = doubtAbout(id);
       const what = order.type === 'start' ? 'started' : 'migrated';
-      return doubt === undefined ? undefined : `waiting to be ${what}: ${doubt}`;
+      if (doubt !== undefined) return `waiting to be ${what}: ${doubt}`;
+      const node = order.to ?? order.node;
+      const { ids } = deps.yielders(id, node);
+      if (ids.length === 0 || refusal(id, order) !== undefined) return undefined;
+      return `waiting to be ${what}: ${ids.join(', ')} must leave ${deps.nodeName(node)} first`;
     }
     const first = order.type === 'stop' ? waitsFor(id, order) : [];
     return first.length === 0 ? undefined : `will stop after ${first.join(', ')}`;
+  }
+
+  /** The outcome of a start or a migration that is never sent, because it cannot wait for the yielders. */
+  function refusal(id: string, { type, node, to = node }: Order): ServiceEvent | undefined {
+    if (type !== 'start' && type !== 'migrate') return undefined;
+    const { ids, stuck } = deps.yielders(id, to);
+    const isCanceled = ids.length > 0 && deps.entry(id)?.migration?.canceled !== undefined;
+    const reason = isCanceled ? 'canceled' : stuck;
+    if (reason === undefined || !deps.known(id)) return undefined;
+    return type === 'start'
+      ? { type: 'start-failed', node, reason }
+      : { type: 'migrated', node, to, outcome: 'refused', reason };
   }
 
   function doubtAbout(id: string): string | undefined {

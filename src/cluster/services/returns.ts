@@ -47,7 +47,7 @@ export interface Returns {
 /** The polling interval for obstacles that expire without an event, such as the delay after a failed migration. */
 const RECHECK_MS: Millis = 5_000;
 /** Rules of cluster.xml, which do not clear by waiting. */
-const PERMANENT: ReadonlySet<Obstacle> = new Set(['domain', 'exclusive', 'apart']);
+const PERMANENT: ReadonlySet<Obstacle> = new Set(['domain', 'exclusive', 'apart', 'yields']);
 
 export function createReturns(deps: ReturnsDeps): Returns {
   const { services, directives } = deps;
@@ -83,7 +83,9 @@ export function createReturns(deps: ReturnsDeps): Returns {
       // Failback would move the guest away again.
       if (entry.home?.pinned !== true && wouldReturn(one, deps.config().domains, entry.owner, node))
         return false;
-      return rankOn(node, one.id)?.objections.every(({ kind, passing }) => passing || !PERMANENT.has(kind));
+      const rank = rankOn(node, one.id);
+      if (rank === undefined || rank.displaces.length > 0) return false;
+      return rank.objections.every(({ kind, passing }) => passing || !PERMANENT.has(kind));
     });
   }
 

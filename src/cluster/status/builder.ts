@@ -57,7 +57,7 @@ import {
 } from './planned-reboots.ts';
 import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
-import { serviceWhy } from './service-why.ts';
+import { serviceWhy, yieldedIn } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
 import { trialsField } from './trials.ts';
 import { unstoredWarnings } from './unstored.ts';
@@ -354,7 +354,11 @@ function showService(id: string, input: StatusInput): ServiceStatus {
   const service = config.services.find((one) => one.id === id);
   const entry = serviceEntry(ledger, id) ?? (service && newEntry(service, now));
   if (entry === undefined) throw new Error(`no service ${id}`);
-  const why = serviceWhy(id, entry, service?.depend ?? [], input);
+  const yieldedTo = service === undefined ? [] : yieldedIn(service, input);
+  const why: ReturnType<typeof serviceWhy> =
+    yieldedTo.length > 0
+      ? { text: `yields to ${yieldedTo.join(', ')}; starts when a node is free`, steps: [] }
+      : serviceWhy(id, entry, service?.depend ?? [], input);
   return {
     id,
     state: ledger.has(id) ? stateShown(entry) : 'uninitialized',
@@ -365,6 +369,7 @@ function showService(id: string, input: StatusInput): ServiceStatus {
       entry.frozenBy && { frozenBy: { who: entry.frozenBy.who, since: entry.frozenBy.at } }),
     ...(entry.state === 'disabled' &&
       entry.told?.verb === 'disable' && { disabledBy: { who: entry.told.who, since: entry.told.at } }),
+    ...(yieldedTo.length > 0 && { yieldedTo }),
     ...(service?.only !== undefined && { only: nameOfNode(config.nodes, service.only) }),
     ...([...guestsOf(config).values()].some((guest) => guest.service === id) && { hasGuest: true }),
     ...(entry.partial && { partial: entry.partial }),
@@ -437,6 +442,7 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
   const coordinator = view.epoch.proposer;
   const elsewhere = coordinator === input.self ? undefined : nameOfNode(config.nodes, coordinator);
   const waits = serviceWaits({
+    hasYielded: (service) => yieldedIn(service, input).length > 0,
     ...input,
     members,
     elsewhere,

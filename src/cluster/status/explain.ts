@@ -9,6 +9,7 @@ import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { outcomeText } from '#src/conditions/readiness.ts';
+import { withInherited } from '#src/config/inherited.ts';
 import { apartGroups } from '#src/config/keep-apart.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { noSuchService } from '#src/config/no-service.ts';
@@ -52,7 +53,7 @@ export function explainService(deps: ExplainDeps, service: string): ExplainResul
       ...(why.steps.length > 0 && { steps: why.steps }),
       waits: services.stopWaits(one.id) ?? services.unplaced(one.id) ?? null,
       ...failoverField(one.id, deps.readiness),
-      rules: rulesOf(one, domains, nodeName),
+      rules: rulesOf(one, services.index, domains, nodeName),
       nodes: ranks.map((rank) => {
         const { node, name, eligible, reasons } = rank;
         const findings = eligible && node !== owner ? findingsOn(deps.ledger, node, one.id) : [];
@@ -99,9 +100,13 @@ function failoverField(id: string, readiness: Readiness | undefined): Pick<Expla
 
 function rulesOf(
   service: ServiceConfig,
+  index: ServiceController['index'],
   domains: readonly FailoverDomain[],
   nodeName: (id: NodeId) => string,
 ): readonly string[] {
+  const { needs, yieldsTo } = withInherited(index.services, service);
+  const inherited = needs.filter((check) => !service.needs.includes(check));
+  const yielders = index.yielders(service.id).map(({ id }) => id);
   const domain = domains.find(({ name }) => name === service.domain);
   const exclusive = {
     0: '',
@@ -118,6 +123,9 @@ function rulesOf(
       ? ''
       : `kept together with the other services in group ${service.keepTogether}`,
     service.needs.length === 0 ? '' : `needs ${service.needs.join(', ')}`,
+    inherited.length === 0 ? '' : `needs ${inherited.join(', ')} through its dependencies`,
+    yieldsTo.length === 0 ? '' : `yields to ${yieldsTo.join(', ')}`,
+    yielders.length === 0 ? '' : `takes precedence over ${yielders.join(', ')}`,
     service.priority === 0 ? '' : `priority ${service.priority}`,
     service.weight === 1 ? '' : `weight ${service.weight}`,
   ].filter((rule) => rule !== '');

@@ -37,6 +37,8 @@ export interface ServiceWaitsInput {
   readonly keptByStandby?: ((service: string) => readonly string[]) | undefined;
   /** Why the stop or local restart of a service is delayed, from the coordinator. */
   readonly stopWaits?: ((service: string) => string | undefined) | undefined;
+  /** Whether the service is stopped because it yields, which is a state and not a wait. */
+  readonly hasYielded?: ((service: ServiceConfig) => boolean) | undefined;
   /** Path of cluster.xml on this node. */
   readonly configFile?: string | undefined;
 }
@@ -44,6 +46,7 @@ export interface ServiceWaitsInput {
 export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
   const single = input.config.services.flatMap((service) => {
     const below = dependencyWait(service, input);
+    if (input.hasYielded?.(service) === true) return below;
     const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
     const place = below.length > 0 ? below : placed(service, input);
     const flapping = flappingWait(service, input.entry(service.id), input);
@@ -122,6 +125,7 @@ function undecided(input: ServiceWaitsInput): readonly Condition[] {
     const record = toStart(service, input);
     return record === undefined ||
       record.failedOn.length > 0 ||
+      input.hasYielded?.(service) === true ||
       now - record.since < USUAL_MS ||
       dependencyWait(service, input).length > 0 ||
       placedElsewhere(service, input).length > 0
@@ -195,7 +199,7 @@ function stopWait(
   const why = stopWaits?.(id);
   const since = entry(id)?.since;
   if (why === undefined || since === undefined) return [];
-  const isStart = entry(id)?.state === 'starting';
+  const isStart = entry(id)?.state === 'starting' || entry(id)?.state === 'migrating';
   const cause = entry(id)?.state === 'recovering' ? `; reason for the recovery: ${entry(id)?.why}` : '';
   if (isStart) return [condition('service.start-delayed', { service: id, cause: why, since })];
   const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {

@@ -4,6 +4,7 @@ import type { Explanation } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -78,7 +79,12 @@ export function whyNotOnPreferredNode(
     return { because: [because], next: standby === undefined ? [] : [backFromStandby(name, standby)] };
   }
   const isLive = live(service);
-  const stays = whyNoFailback(service, domain, entry, since, isLive);
+  const yielder = config.services.find(
+    (one) => one.yieldsTo?.includes(service.id) && serviceEntry(ledger, one.id)?.owner === node.id,
+  );
+  const stays =
+    whyNoFailback(service, domain, entry, since, isLive) ??
+    (yielder && `${yielder.id} runs there, and does not yield for a failback`);
   if (stays === undefined) {
     const networks = networksOf(healthRecord(ledger, node.id), incarnation?.boot, service.id);
     const unstable = networks.find(({ state }) => state !== 'up');

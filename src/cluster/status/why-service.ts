@@ -224,6 +224,17 @@ function waiting(given: Case): Answer {
     entry.failedOn.length > 0
       ? [advise`correct the cause, then run: ${picket('enable', id)}`, correctFile(input, 'the service')]
       : [];
+  const { yieldedTo } = input.status.services.find((one) => one.id === id) ?? {};
+  if (yieldedTo !== undefined)
+    return {
+      is: 'is stopped',
+      since: entry.since,
+      because: [
+        `it yields to ${yieldedTo.join(', ')}, and starts automatically when a node is free`,
+        ...because,
+      ],
+      next: [...restricted.map(({ end }) => end), ...nodes],
+    };
   return {
     is: 'is down',
     since: entry.since,

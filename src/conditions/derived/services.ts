@@ -51,6 +51,10 @@ function outage(service: ServiceStatus, { view, nodes }: StatusDocument): readon
   // An instance that is bound to an offline node is not expected to run.
   const isExpected = only === undefined || view.members.includes(only);
   if (!isExpected || (current !== 'stopped' && current !== 'uninitialized')) return [];
+  if (service.yieldedTo !== undefined) {
+    const text = `${id} is stopped because it yields to ${service.yieldedTo.join(', ')}; it starts automatically when a node is free`;
+    return [state('service.yielded', text, about)];
+  }
   const summary = `${id} is not running`;
   return [state('service.down', `${summary}: ${cause}`, { ...about, summary, cause }, [picket('why', id)])];
 }

@@ -37,6 +37,7 @@ const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
   left: 'relocation from the previous node',
   network: "node on which the guest's network works",
   group: 'best node for the services that must run with it',
+  yield: 'node on which no service must yield',
   place: 'preferred node in the failover domain',
   company: 'node without other services',
   owner: 'current owner',

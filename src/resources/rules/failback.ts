@@ -65,7 +65,8 @@ function betterNode(input: FailbackInput): { readonly rank: NodeRank; readonly f
   if (owner === undefined) return undefined;
   // Only the domain preference is compared, because the ranking also reflects an operator's target and recent failures.
   const candidates = input.ranks.filter(
-    (rank) => rank.eligible && !rank.lastResort && rank.preference < owner.preference,
+    (rank) =>
+      rank.eligible && !rank.lastResort && rank.displaces.length === 0 && rank.preference < owner.preference,
   );
   const ready = candidates.flatMap((rank) => {
     const since = input.memberSince.get(rank.node);

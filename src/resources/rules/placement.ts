@@ -43,6 +43,10 @@ export interface Surroundings {
   readonly strands: number;
   /** Whether the node lacks the memory for the waiting services that must run with this one. */
   readonly isCrowded?: boolean;
+  /** The services that would have to yield the node to this one, or to those that must run with it. */
+  readonly displaces?: readonly string[];
+  /** Whether a service that must run with this one could not follow it, because it yields there. */
+  readonly isTaken?: boolean;
   /** Why clients could not reach the service on the node. */
   readonly cutOff?: string | undefined;
 }
@@ -80,6 +84,8 @@ export interface NodeRank {
   readonly asked: boolean;
   /** The service failed here within the failure timeout. */
   readonly lastResort: boolean;
+  /** See Surroundings. */
+  readonly displaces: readonly string[];
   /** The rule behind the first objection; undefined for an eligible node. */
   readonly obstacle: Obstacle | undefined;
   /** Whether all objections will soon clear automatically. */
@@ -92,7 +98,7 @@ export interface NodeRank {
 
 /** The meaning of each value in a score. See {@link rank}. */
 export const CRITERIA = [
-  ...(['able', 'asked', 'failed', 'left', 'network', 'group', 'place'] as const),
+  ...(['able', 'asked', 'failed', 'left', 'network', 'group', 'yield', 'place'] as const),
   ...(['company', 'owner', 'last', 'load', 'id'] as const),
 ] as const;
 
@@ -102,7 +108,7 @@ export const OUTSIDE_DOMAIN = 1000;
 /**
  * Ranks all nodes, best first and ineligible last. Eligible nodes are compared by these criteria, in order: the
  * service's target, no recent failure, not the node to leave, a working network, room for the whole `keep_together`
- * group, priority in the failover domain, no other services (exclusive="2"), the current owner, the last owner after
+ * group, no service that must yield, priority in the failover domain, no other services (exclusive="2"), the current owner, the last owner after
  * `enable`, the lowest load and the lowest id. The members of an unrestricted domain precede all other nodes.
  */
 export function rank(input: PlacementInput): readonly NodeRank[] {
@@ -117,16 +123,18 @@ export function best(ranks: readonly NodeRank[]): number {
 }
 
 /**
- * Returns a node that is worth waiting for, because it will soon become eligible, and it is the service's target or the
- * failover domain prefers it over all eligible nodes. Returns undefined if there is no such node or no eligible node.
+ * Returns a node that is worth waiting for, because it will soon become eligible, and it is the service's target, no
+ * service must yield there, or the failover domain prefers it over all eligible nodes.
+ * Returns undefined if there is no such node or no eligible node.
  */
 export function awaited(ranks: readonly NodeRank[]): NodeRank | undefined {
   const [first] = ranks;
   if (first?.eligible !== true || first.asked) return undefined;
-  return ranks.find(({ passing, asked, preference, lastResort, objections }) => {
+  return ranks.find(({ passing, asked, preference, lastResort, objections, displaces }) => {
     // Memory is released by a shutdown or a migration, which can take minutes.
     if (objections.some(({ kind }) => kind === 'memory')) return false;
-    return passing && (asked || (!lastResort && preference < first.preference));
+    const spares = Math.sign(first.displaces.length) - Math.sign(displaces.length);
+    return passing && (asked || (!lastResort && (spares || first.preference - preference) > 0));
   });
 }
 
@@ -173,6 +181,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
   const around = isOut || input.around === undefined ? ALONE : input.around(node.id);
   const against = own.length === 0 ? around.objections : [...own, ...around.objections];
   const eligible = against.length === 0;
+  const { displaces = [] } = around;
   return {
     node: node.id,
     name: node.name,
@@ -187,6 +196,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
     preference,
     asked: entry.target === node.id,
     lastResort,
+    displaces,
     obstacle: against[0]?.kind,
     passing: !eligible && against.every(({ passing }) => passing),
     retryAt: against.length === 1 && against[0]?.kind === 'failed' ? failure?.retryAt : undefined,
@@ -197,6 +207,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
       input.avoid === node.id ? 1 : 0,
       around.cutOff === undefined ? 0 : 1,
       around.strands + Number(around.isCrowded === true),
+      Number(displaces.length > 0) + Number(around.isTaken === true),
       preference,
       Math.min(around.company, 1),
       entry.owner === node.id ? 0 : 1,
@@ -227,6 +238,8 @@ function remarks(
     around.company === 0 ? '' : 'runs other services',
     around.strands === 0 ? '' : `cannot run ${around.strands} of its keep_together group`,
     around.isCrowded === true ? 'not enough memory for the services that must run with it' : '',
+    around.displaces?.length ? `${around.displaces.join(', ')} must yield first` : '',
+    around.isTaken === true ? 'a service that must run with it yields there' : '',
     domain === undefined ? '' : domainText(domain, preferenceOf(node.id, domain)),
     entry.owner === node.id ? 'current owner' : '',
     loadText(node),

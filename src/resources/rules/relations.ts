@@ -1,11 +1,13 @@
 /**
  * The placement constraints that involve other services or the node's health: `exclusive`, `depend`, `keep_apart`,
- * `keep_together` and `needs`. Each violated constraint produces an objection, whose `kind` identifies the rule.
+ * `keep_together`, `yields_to` and `needs`. Each violated constraint produces an objection, whose `kind` identifies the rule.
  */
+import { withInherited } from '#src/config/inherited.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { isExclusive, type ServiceIndex } from './service-index.ts';
 import { mayRunOn } from './service-record.ts';
+import { stuckYielder } from './yielding.ts';
 
 /** A rule that keeps a service off a node. */
 export type Obstacle =
@@ -21,6 +23,7 @@ export type Obstacle =
   | 'depend'
   | 'exclusive'
   | 'apart'
+  | 'yields'
   | 'together'
   | 'memory';
 
@@ -60,21 +63,29 @@ export function objections(deps: RelationDeps, service: ServiceConfig, node: num
   const against = (kind: Obstacle, message: string | undefined): void => {
     if (message !== undefined) found.push({ kind, message, passing: false });
   };
-  for (const check of service.needs) {
+  const { index } = deps;
+  const { needs, yieldsTo } = withInherited(index.services, service);
+  for (const check of needs) {
     const problem = deps.unhealthy(node, check);
     if (problem !== undefined)
       found.push({ kind: 'health', message: problem.words, passing: !problem.known });
   }
   for (const id of service.depend) found.push(...dependObjection(deps, service, id, node));
   against('exclusive', exclusiveObjection(deps, service, node));
-  const near = deps.index.apart(service).filter(({ id }) => mayBeOn(deps.index.entry(id), node));
+  const yielders = index.yielders(service.id);
+  const near = index
+    .apart(service)
+    .filter((one) => mayBeOn(index.entry(one.id), node) && !yielders.includes(one));
   if (near.length > 0) against('apart', `kept apart from ${names(near)}`);
+  for (const id of yieldsTo) if (mayBeOn(index.entry(id), node)) against('yields', `yields to ${id}`);
+  if (index.entry(service.id)?.owner !== node) against('apart', stuckYielder(index, service, node));
   return found;
 }
 
 /** A quick check, because most services have no constraints and most nodes have no exclusive service. */
 function hasConstraints({ index }: RelationDeps, service: ServiceConfig, node: number): boolean {
   if (service.needs.length > 0 || service.depend.length > 0 || service.keepApart !== undefined) return true;
+  if (service.yieldsTo !== undefined || index.yielders(service.id).length > 0) return true;
   return isExclusive(service) || index.exclusive(node).length > 0;
 }
 
@@ -115,8 +126,8 @@ function exclusiveObjection(
 ): string | undefined {
   if (service.instanceOf !== undefined) return undefined;
   const alone = isExclusive(service);
-  const others = (alone ? index.on(node) : index.exclusive(node)).filter((other) =>
-    conflicts(index, service, other),
+  const others = (alone ? index.on(node) : index.exclusive(node)).filter(
+    (other) => conflicts(index, service, other) && !index.yielders(service.id).includes(other),
   );
   if (others.length === 0) return undefined;
   return alone

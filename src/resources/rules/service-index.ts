@@ -2,6 +2,7 @@
  * An index of the services by node. It is updated incrementally, so that placing one service does not scan a thousand
  * others, and it is rebuilt when cluster.xml changes.
  */
+import { withInherited } from '#src/config/inherited.ts';
 import { apartGroups } from '#src/config/keep-apart.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -34,6 +35,10 @@ export interface ServiceIndex {
   /** The other services in the `keep_apart` or `keep_together` group. */
   apart(service: ServiceConfig): readonly ServiceConfig[];
   together(service: ServiceConfig): readonly ServiceConfig[];
+  /** The services that yield to this one, including their hard dependents. */
+  yielders(id: string): readonly ServiceConfig[];
+  /** The services to which any other yields. */
+  readonly important: readonly ServiceConfig[];
   /** Services with exclusive="1" that the node owns, or that migrate to it. */
   exclusive(node: number): readonly ServiceConfig[];
   /** Negative when `a` starts before `b`. */
@@ -63,6 +68,10 @@ export function createServiceIndex(
   );
   const together = Map.groupBy(services, ({ keepTogether }) => keepTogether);
   const dependents = dependentsOf(services, instances);
+  const yielders = new Map<string, readonly ServiceConfig[]>();
+  for (const service of services)
+    for (const id of withInherited(services, service).yieldsTo)
+      yielders.set(id, [...(yielders.get(id) ?? []), service]);
   const entries = new Map<string, ServiceEntry>();
   const waiting = new Set<ServiceConfig>();
   const owned = new Map<number, Set<ServiceConfig>>();
@@ -119,8 +128,13 @@ export function createServiceIndex(
   return {
     services,
     dependent: services.filter(({ depend, dependMode }) => dependMode === 'hard' && depend.length > 0),
-    isRelated: ({ depend, keepApart, keepTogether }) =>
-      anyExclusive || depend.length > 0 || keepApart !== undefined || keepTogether !== undefined,
+    isRelated: ({ id, depend, keepApart, keepTogether, yieldsTo }) =>
+      anyExclusive ||
+      depend.length > 0 ||
+      (keepApart ?? keepTogether ?? yieldsTo) !== undefined ||
+      (yielders.size > 0 && (yielders.has(id) || dependents.has(id))),
+    yielders: (id) => yielders.get(id) ?? NONE,
+    important: services.filter(({ id }) => yielders.has(id)),
     find: (id) => byId.get(id),
     entry: (id) => entries.get(id),
     set,

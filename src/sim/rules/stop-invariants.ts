@@ -2,10 +2,14 @@
  * Checks L3: a healthy service is stopped only for a reason that the simulated world has recorded. What a daemon claims
  * is never sufficient. A reason applies only to the current run of the service, so an old one excuses no later stop.
  */
+
+import { withInherited } from '#src/config/inherited.ts';
 import { commonApartGroup } from '#src/config/keep-apart.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { Exempt } from '../counts.ts';
 import type { SimHost } from '../host.ts';
 import type { Requests } from '../requests.ts';
@@ -45,7 +49,10 @@ export interface StopInvariantsDeps {
   readonly invariants: Pick<Invariants, 'where' | 'report' | 'excused'>;
   readonly contact: ContactHistory;
   readonly exempt: Exempt;
-  readonly requests: Pick<Requests, 'lastStop' | 'lastEvacuation' | 'isFenceRequested'>;
+  readonly requests: Pick<
+    Requests,
+    'lastStop' | 'lastMove' | 'isTurnedOff' | 'lastEvacuation' | 'isFenceRequested'
+  >;
   /** Whether the node's active view has quorum. */
   readonly hasQuorum: (node: number) => boolean;
   /** Whether only a reset can recover the node's kernel. */
@@ -77,6 +84,12 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     config.services.flatMap(({ id, recovery }) =>
       recovery.endsWith('disable') ? [[id, new Set<number>()]] : [],
     ),
+  );
+
+  const yielders = new Map(
+    config.services
+      .flatMap(({ yieldsTo = [] }) => yieldsTo)
+      .map((id) => [id, config.services.flatMap((one) => (one.yieldsTo?.includes(id) ? one.id : []))]),
   );
 
   function isInView(node: number, member: number): boolean {
@@ -134,7 +147,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     return hosts().some(({ id, lastLife }) => lastLife >= since && priority(id) < priority(node));
   }
 
-  function isUnhealthy({ needs }: ServiceConfig, node: number, since: Millis): boolean {
+  function isUnhealthy(service: ServiceConfig, node: number, since: Millis): boolean {
+    const { needs } = withInherited(config.services, service);
     // Only ping checks are part of the world. A test supplies the other kinds.
     const checks = config.health.filter(({ name }) => needs.includes(name));
     return checks.some(
@@ -142,8 +156,55 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     );
   }
 
+  /** Whether nothing since `since` can have kept the service off the node, and no service would have to yield there. */
+  function isFree(service: ServiceConfig, node: number, from: number, since: Millis): boolean {
+    // Dependencies, disks and memory can exclude a node for reasons that this check does not follow.
+    const isSimple =
+      service.depend.length === 0 && service.keepTogether === undefined && config.overcommit === undefined;
+    if (!isSimple || startOrder(service).some(({ type }) => type === 'drbd')) return false;
+    const trouble = [
+      ...[`absent ${node}`, `apart ${from} ${node}`].map(last),
+      ...[requests.lastEvacuation(node), deps.lastFailedStop(node), contact.lastImpaired(node, node)],
+      last(`faulty ${service.id} ${node}`) + FAILURE_TIMEOUT,
+    ];
+    return (
+      mayRunOn(service, config, node) &&
+      trouble.every((at) => at < since) &&
+      !isUnhealthy(service, node, since) &&
+      config.services.every(
+        (other) =>
+          other === service ||
+          !(conflicts(service, other) || yields(config, service, other) || yields(config, other, service)) ||
+          last(`active ${other.id} ${node}`) < since,
+      )
+    );
+  }
+
+  /** Whether the important service is on the node, was sent there, or must have a new node and has no free one. */
+  function needsNode(service: ServiceConfig, node: number, after: Millis, seen: Set<string>): boolean {
+    const { id } = service;
+    const since = now() - STOP_MS - IN_FLIGHT_MS;
+    if (!mayRunOn(service, config, node)) return false;
+    if (last(`active ${id} ${node}`) >= after || requests.lastMove(id) >= since) return true;
+    if (requests.isTurnedOff(id, since)) return false;
+    const isSettledOn = (owner: number): boolean =>
+      last(`began ${id} ${owner}`) < since &&
+      last(`absent ${owner}`) < since &&
+      !hasReason(id, owner, last(`began ${id} ${owner}`), new Set(seen), false);
+    if (where(id).some(isSettledOn)) return false;
+    return !hosts().some(
+      (host) => host.id !== node && !where(id).includes(host.id) && isFree(service, host.id, node, since),
+    );
+  }
+
   /** `seen` holds the services whose reasons are already being examined. */
-  function hasReason(id: string, node: number, after: Millis, seen: Set<string>): boolean {
+  function hasReason(
+    id: string,
+    node: number,
+    after: Millis,
+    seen: Set<string>,
+    mayFailBack = true,
+  ): boolean {
     const service = config.services.find((one) => one.id === id);
     if (service === undefined || isReconfigured(id) || deps.needsReset(node)) return true;
     seen.add(id);
@@ -154,13 +215,21 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
     // The service was started in the absence of a node that had disabled it, and that node has now joined.
     if ([...(disabledOn.get(id) ?? [])].some((other) => isInView(node, other))) return true;
-    if (failsBack(service, node, since) || isUnhealthy(service, node, since)) return true;
+    if ((mayFailBack && failsBack(service, node, since)) || isUnhealthy(service, node, since)) return true;
     // An evacuation that fails for one service moves its dependencies back with it.
     const mayMoveBack = config.nodes.some((from) => requests.lastEvacuation(from.id) >= since);
     return config.services.some((other) => {
       if (seen.has(other.id)) return false;
       const isHere = where(other.id).includes(node);
       if (conflicts(service, other) && last(`active ${other.id} ${node}`) >= after) return true;
+      if (yields(config, service, other) && needsNode(other, node, after, seen)) return true;
+      // A dependency moves to a free node for a dependent that has yielded.
+      const isFetched = follows(other, service, node) && where(other.id).length === 0;
+      if (
+        isFetched &&
+        other.yieldsTo?.some((one) => last(`active ${one} ${node}`) >= since || where(one).length === 0)
+      )
+        return true;
       if (!follows(service, other, node) && !(mayMoveBack && follows(other, service, node))) return false;
       return !isHere || hasReason(other.id, node, after, seen);
     });
@@ -168,6 +237,17 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
 
   function began(service: string, node: number): void {
     record(`began ${service} ${node}`);
+    // A copy that was started manually or has failed may be unknown to Picket.
+    for (const other of yielders.get(service) ?? [])
+      if (
+        where(other).includes(node) &&
+        last(`faulty ${other} ${node}`) < last(`began ${other} ${node}`) &&
+        deps.invariants.excused.size === 0
+      )
+        report(
+          'order',
+          `${service} starts on node ${node} although ${other}, which yields to it, is active there`,
+        );
     const nodes = disabledOn.get(service);
     for (const other of nodes ?? []) if (other === node || isInView(node, other)) nodes?.delete(other);
   }
@@ -181,6 +261,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     },
     failed(service, node) {
       record(`failed ${service} ${node}`);
+      record(`faulty ${service} ${node}`);
       disabledOn.get(service)?.add(node);
     },
     seenRunning: (service, node) => record(`seen ${service} ${node}`),
@@ -197,6 +278,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     sample() {
       for (const { id, lastLife } of hosts()) {
         if (now() - lastLife > deadtime / 2) record(`absent ${id}`);
+        for (const other of yielders.size === 0 ? [] : hosts())
+          if (!isInView(id, other.id)) record(`apart ${id} ${other.id}`);
         if (!deps.reachesPingTarget(id)) record(`no ping ${id}`);
         if (!deps.reachesWitness(id)) record(`no witness ${id}`);
         if (deps.hasQuorum(id)) record(`quorum ${id}`);
@@ -249,6 +332,10 @@ function follows(service: ServiceConfig, other: ServiceConfig, node: number): bo
   if (service.keepTogether !== undefined && service.keepTogether === other.keepTogether) return true;
   const isNeeded = service.depend.some((id) => id === other.id || id === other.instanceOf);
   return service.dependMode === 'hard' && isNeeded && (other.only ?? node) === node;
+}
+
+export function yields({ services }: ClusterConfig, service: ServiceConfig, other: ServiceConfig): boolean {
+  return withInherited(services, service).yieldsTo.includes(other.id);
 }
 
 /** Whether the two services may not share a node. */

@@ -25,12 +25,17 @@ const SHARES = {
   readOnlyDisks: 0.1,
   keyRotations: 0.1,
   optionalWitness: 0.6,
+  yielding: 0.25,
 } as const;
 
 export type Feature = keyof typeof SHARES;
 
+/** Lower seeds never have these features, so that the seeds that tests and sabotages rely on stay the same. */
+const FIRST_SEEDS: Readonly<Partial<Record<Feature, number>>> = { yielding: 68_000_000 };
+
 /** The result depends only on the seed and the feature's name, so a new feature does not affect the others. */
 export function hasFeature(seed: number, feature: Feature): boolean {
+  if (seed < (FIRST_SEEDS[feature] ?? -Infinity)) return false;
   let hash = mix(seed);
   for (const letter of feature) hash = mix(hash + letter.charCodeAt(0));
   return hash / 2 ** 32 < SHARES[feature];

@@ -2,6 +2,7 @@
  * Generates a random scenario from a seed: a cluster and about five minutes of frequent faults. All faults are repaired
  * at the end, and the cluster must then recover automatically.
  */
+
 import type { Millis } from '#src/host/ports.ts';
 import type { Planned, Simulation } from '#src/sim/action.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
@@ -28,6 +29,7 @@ import { shutdowns } from './shutdowns.ts';
 import { withFailedStop } from './stop-failures.ts';
 import { withdrawals, withStorage } from './storage.ts';
 import { withBmcTimer, withWatchdogs } from './watchdogs.ts';
+import { withYielding } from './yielding.ts';
 
 const SHORTEST_MS = 200_000;
 const LONGEST_MS = 320_000;
@@ -65,7 +67,10 @@ export function randomSimulation(seed: number, { nodes, fastFailover = false }: 
   plan.push(...readOnlyDisks(seed, cluster, length), ...keyRotations(seed, cluster, length));
   // The sort is stable, so simultaneous actions keep their order.
   const simulation = { xml: cluster.xml, seed, plan: plan.sort((a, b) => a.at - b.at), length };
-  return withMemory(withDiscardedCopy(withFailedStop(simulation, cluster.nodes)), cluster.nodes);
+  return withMemory(
+    withDiscardedCopy(withFailedStop(withYielding(simulation), cluster.nodes)),
+    cluster.nodes,
+  );
 }
 
 /** Boots all hosts at about the same time. Occasionally one boots much later. */

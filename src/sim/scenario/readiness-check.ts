@@ -88,7 +88,11 @@ async function crashAndCompare(
   const predicted = verdict.nodes.find(({ node }) => node === victim.name) as NodeReadiness;
   trace.push(`verdict at ${world.now} ms: ${JSON.stringify(predicted)}`);
   const usedBefore = new Map(hosts.map(({ id }) => [id, usedMiB(world, id)]));
-  const listed = [...predicted.down, ...predicted.bound.filter((id) => isConfined(config, id, victim.id))];
+  const listed = [
+    ...predicted.down,
+    ...(predicted.yielding ?? []),
+    ...predicted.bound.filter((id) => isConfined(config, id, victim.id)),
+  ];
   const down = (): readonly string[] => before.filter((id) => !isServing(world, id));
   const omitted = (): readonly string[] => down().filter((id) => !listed.includes(id));
 
@@ -101,7 +105,9 @@ async function crashAndCompare(
     ({ id }) => usedMiB(world, id) > Math.max(capacities.get(id) ?? 0, usedBefore.get(id) ?? 0),
   );
   const { state, bound } = predicted;
-  const isOutage = overcommitted !== undefined || down().some((id) => !bound.includes(id));
+  const isOutage =
+    overcommitted !== undefined ||
+    down().some((id) => !bound.includes(id) && !predicted.yielding?.includes(id));
   const recovery = down().length > 0 ? 'only bound services down' : 'recovered';
   const result = `${state}, ${isOutage ? 'outage' : recovery}`;
   const claim = `the verdict for ${victim.name} was ${state}`;

@@ -135,7 +135,9 @@ function kindOf({ id, votes, fence }: NodeConfig, { domains }: ClusterConfig): s
 /** A service's settings without its names. A service with relations is never equivalent to another. */
 function equivalenceKey(service: ServiceConfig, { services }: ClusterConfig): string {
   const { id, name: _, resources: __, instanceOf, only: ___, ...rest } = service;
-  const needed = services.some(({ depend }) => depend.includes(instanceOf ?? id));
+  const needed = services.some(({ depend, yieldsTo = [] }) =>
+    [...depend, ...yieldsTo].includes(instanceOf ?? id),
+  );
   const related = needed || [service.depend.length, service.exclusive].some((count) => count > 0);
   const bound = related || service.keepApart !== undefined || service.keepTogether !== undefined;
   return JSON.stringify([rest, startOrder(service).map(({ type }) => type), bound ? id : '']);

@@ -75,6 +75,7 @@ const PHRASES: Readonly<Partial<Record<Code | StateCode, Phrase>>> = {
   'service.unstable': services('failing repeatedly'),
   'service.partial': services('partially started'),
   'service.unmanaged': services('frozen'),
+  'service.yielded': services('yielded'),
   'service.in-transition': services('in transition'),
   'fence.unarmed': nodes('cannot be fenced'),
   'fence.partly-armed': nodes('can only be fenced from some nodes'),

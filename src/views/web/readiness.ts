@@ -31,7 +31,7 @@ export function readinessOf(status: StatusDocument): ReadinessView | undefined {
     title: STATES[readiness.state].text,
     // The title already has the verdict.
     text: text.replace(/^Failover ready: (.)/, (_, first: string) => first.toUpperCase()),
-    nodes: readiness.nodes.map(({ node, state, moves, down, bound, causes }) => {
+    nodes: readiness.nodes.map(({ node, state, moves, down, bound, yielding = [], causes }) => {
       const moved = (moves ?? []).filter(({ service }) => !down.includes(service));
       return {
         node,
@@ -43,7 +43,7 @@ export function readinessOf(status: StatusDocument): ReadinessView | undefined {
                 node: target,
                 services: all.map(({ service }) => service),
               })),
-        down,
+        down: [...new Set([...down, ...yielding])],
         bound,
         causes: causes.map(({ text }) => text),
       };

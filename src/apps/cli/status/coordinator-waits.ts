@@ -42,7 +42,9 @@ function unexplainedServices({ view, node, services, waits }: StatusDocument): r
   if (view === null || view.coordinator === node || !view.mayStart) return [];
   const explained = new Set(waits.map(({ service }) => service));
   return services
-    .filter(({ id, state }) => WAITING.includes(state) && !explained.has(id))
+    .filter(
+      ({ id, state, yieldedTo }) => WAITING.includes(state) && yieldedTo === undefined && !explained.has(id),
+    )
     .slice(0, MAX_QUERIES);
 }
 

@@ -3,7 +3,7 @@
  * (reset/executor.ts). This module checks the preconditions, aborts a drill that fails, and records the result.
  */
 
-import type { DrillCommand, PlanResult } from '#src/api/types/reboots.ts';
+import type { DrillCommand, NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { DrillStatus } from '#src/api/types/status.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { failing, isRebootPending, rebootKey } from '#src/cluster/ledger/directive-records.ts';
@@ -35,7 +35,7 @@ export async function beginDrill(
     whyNoDrill(node) ??
     context.operations.objection('drill') ??
     strictObjection(context, id) ??
-    (allowRestart === true ? undefined : restartObjection(nodePlan(context, id).restart));
+    (allowRestart === true ? undefined : restartObjection(context, nodePlan(context, id)));
   const before = objection();
   if (before !== undefined) return refuse(before);
   const { code, message, paths } = await context.testFencing({ node: name, who });
@@ -77,7 +77,13 @@ export async function beginDrill(
   return { ...(begun.code === 'SUCCESS' ? accepted : begun), nodes, warnings };
 }
 
-function restartObjection(services: readonly string[]): string | undefined {
+function restartObjection(
+  { coordinator }: RebootContext,
+  { restart: services, stop }: NodePlan,
+): string | undefined {
+  const yielders = stop.filter((id) => coordinator.services.index.find(id)?.only === undefined);
+  if (yielders.length > 0)
+    return `${yielders.join(', ')} would be stopped because of yields_to. To accept that, add --allow-restart`;
   if (services.length === 0) return undefined;
   return `${services.join(', ')} cannot migrate live. To accept a restart on another node, add --allow-restart`;
 }

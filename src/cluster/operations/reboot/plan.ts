@@ -1,4 +1,5 @@
 /** Predicts on the coordinator what taking a node down would do to its services, and finds the reasons to refuse it. */
+
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
@@ -14,6 +15,8 @@ import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { fallsBack } from '#src/resources/migratable.ts';
+import type { NodeRank } from '#src/resources/rules/placement.ts';
+import { yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { RebootContext } from './plan-context.ts';
 
 export function planReboot(context: RebootContext, { id, name }: NodeConfig, stop: boolean): PlanResult {
@@ -68,7 +71,18 @@ export function nodePlan(context: RebootContext, node: NodeId, stop = false): No
     // A dependent is stopped when its dependency moves, and a group can be relocated as a whole.
     !(service.dependMode === 'hard' && service.depend.some((id) => index.find(id) !== undefined)) &&
     [service, ...index.together(service)].every((one) => services.migratable(one).can);
-  const groups = Object.groupBy(index.on(node), (service) => {
+  const elsewhere = ({ id }: ServiceConfig): readonly NodeRank[] =>
+    services.moveRanks(id).filter((rank) => rank.node !== node && rank.node !== index.entry(id)?.owner);
+  // The dependencies of a service move before it does.
+  const target = (service: ServiceConfig): NodeRank | undefined =>
+    elsewhere(service).find(({ objections }) => objections.every(({ kind }) => kind === 'depend'));
+  const displaced = (index.important.length === 0 ? [] : index.on(node))
+    .filter(({ id }) => !stranded.includes(id))
+    .flatMap((service) => target(service)?.displaces.flatMap((id) => index.find(id) ?? []) ?? []);
+  const groups = Object.groupBy(new Set([...index.on(node), ...displaced]), (service) => {
+    const yields =
+      displaced.includes(service) || (index.important.length > 0 && elsewhere(service).some(yieldsOn));
+    if (yields && target(service) === undefined) return 'stop';
     if (service.only === node || stranded.includes(service.id)) return 'stop';
     if (!stop && unfit.includes(service.id)) return 'stay';
     if (!isLive(service)) return 'restart';
