@@ -77,6 +77,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guests-source-dies',
   'guests-stalled-migration',
   'guests-target-dies',
+  'guests-yielding',
   'at-3am-lost',
   'installation',
   'lintian',

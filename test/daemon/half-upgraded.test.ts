@@ -128,6 +128,15 @@ test.each([
       code: 1,
       stderr: expect.stringContaining(message),
     });
+  // A release would ignore the relation as coordinator, so it must never get this version.
+  const yielding = text
+    .replace('config_version="1"', 'config_version="3"')
+    .replace('<service name="b"', '$& yields_to="service:a"');
+  await writeFile(next, yielding);
+  const refused = await current(newer, 'config', 'apply', next);
+  expect(refused.code).toBe(1);
+  expect(refused.stdout + refused.stderr).toMatch(new RegExp(`${old}: .*unknown attribute "yields_to"`));
+  expect(await picket(newer, 'config', 'show')).not.toContain('yields_to');
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 

@@ -287,9 +287,10 @@ export function createDrain(deps: DrainDeps): Drain {
         staying.push({ service: service.id, why: blocked, ends: toRun(unblock) });
       else if (plan.kind !== 'away') moving.push(service.id);
     }
-    const yielded = (services.index.important.length === 0 ? [] : services.index.waiting()).flatMap(
-      ({ id }) => (services.ranks(id).some(yieldsOn) ? id : []),
-    );
+    const yielded = deps.config().services.flatMap(({ id, yieldsTo }) => {
+      const entry = yieldsTo && services.entry(id);
+      return entry !== undefined && wantsStart(entry) && services.ranks(id).some(yieldsOn) ? id : [];
+    });
     return { moving, stays: staying, ...(yielded.length > 0 && { yielded }) };
   }
 

@@ -16,7 +16,12 @@ import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil, returnsTo } from '#src/resources/flapping.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';
-import { colocated, frozenAbove, groupedDependencies, waitsForFailed } from '#src/resources/rules/dependents.ts';
+import {
+  colocated,
+  frozenAbove,
+  groupedDependencies,
+  waitsForFailed,
+} from '#src/resources/rules/dependents.ts';
 import {
   awaited,
   best,

@@ -16,7 +16,13 @@ import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil } from '#src/resources/flapping.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { canceledMove, movesPausedUntil } from '#src/resources/rules/canceled-move.ts';
-import { colocated, dependencyStopReason, frozenAbove, groupedDependencies, stopWaves } from '#src/resources/rules/dependents.ts';
+import {
+  colocated,
+  dependencyStopReason,
+  frozenAbove,
+  groupedDependencies,
+  stopWaves,
+} from '#src/resources/rules/dependents.ts';
 import {
   type FailbackInput,
   failbackMove,

@@ -227,7 +227,9 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       const isFetched = follows(other, service, node) && where(other.id).length === 0;
       if (
         isFetched &&
-        other.yieldsTo?.some((one) => last(`active ${one} ${node}`) >= since || where(one).length === 0)
+        other.yieldsTo?.some(
+          (one) => last(`active ${one} ${node}`) >= since || where(one).every((at) => at === node),
+        )
       )
         return true;
       if (!follows(service, other, node) && !(mayMoveBack && follows(other, service, node))) return false;

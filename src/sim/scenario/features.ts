@@ -30,7 +30,7 @@ const SHARES = {
 
 export type Feature = keyof typeof SHARES;
 
-/** Lower seeds never have these features, so that the seeds that tests and sabotages rely on stay the same. */
+/** Lower seeds never have these features, so that the seeds that tests rely on stay the same. */
 const FIRST_SEEDS: Readonly<Partial<Record<Feature, number>>> = { yielding: 68_000_000 };
 
 /** The result depends only on the seed and the feature's name, so a new feature does not affect the others. */

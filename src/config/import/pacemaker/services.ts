@@ -129,6 +129,7 @@ function createWriter(cluster: Cluster, canFence: boolean) {
         depend: list(depend.map(idOfService)),
         depend_mode: isSoft ? 'soft' : undefined,
         keep_together: together && togetherName(together, idOf(together.main.group ?? together.main.element)),
+        yields_to: list(links.yieldsTo.map(idOfService)),
         keep_apart: list(
           apart.map((pair) => groupName(pair.map(idOfService).sort().join(), pair.map(nameOf).join('-'))),
         ),

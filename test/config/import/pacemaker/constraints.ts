@@ -114,7 +114,8 @@ export function brokenConstraints(text: string, { services }: ClusterConfig, not
       reaches(b.service, a.service, neighbors) || reaches(a.service, b.service, neighbors),
     apart: (a: Place, b: Place) =>
       a.service !== b.service &&
-      a.service.keepApart?.split(' ').some((group) => b.service.keepApart?.split(' ').includes(group)),
+      (b.service.yieldsTo?.includes(a.service.id) ||
+        a.service.keepApart?.split(' ').some((group) => b.service.keepApart?.split(' ').includes(group))),
   };
   const lost = named(root, 'primitive').filter(
     (one) =>
