@@ -28,7 +28,7 @@ import type { Returns } from './returns.ts';
 
 export interface DrainDeps extends EvacuationDeps {
   readonly services: EvacuationDeps['services'] &
-    Pick<ServiceController, 'moveRanks' | 'mustQueue' | 'isTight'>;
+    Pick<ServiceController, 'moveRanks' | 'mustQueue' | 'isTight' | 'migratable'>;
   readonly returns: Pick<Returns, 'remember'>;
 }
 
@@ -211,6 +211,15 @@ export function createDrain(deps: DrainDeps): Drain {
     return order.toSorted((a, b) => rank(a) - rank(b));
   }
 
+  /** A keep_together group migrates its guests live only if the move begins with one of them. */
+  function afterItsGuests(service: ServiceConfig): readonly ServiceConfig[] {
+    if (services.migratable(service).can) return [service];
+    const guests = services.index
+      .together(service)
+      .filter((one) => services.migratable(one).can && !hasFailedToMigrate(services.entry(one.id)));
+    return [...guests, service];
+  }
+
   function migratedAt(node: NodeId): Millis | undefined {
     const isActive = deps.config().services.some(({ id }) => {
       const entry = services.entry(id);
@@ -227,7 +236,7 @@ export function createDrain(deps: DrainDeps): Drain {
     // If not all guests fit elsewhere, those with the highest priority get the memory.
     const order = services.isTight(node) ? services.index.on(node) : withRetriesLast(inDrainOrder());
     const must = standby.stop === true;
-    for (const service of order) {
+    for (const service of order.flatMap(afterItsGuests)) {
       const restarts = [...moves].filter(([id, from]) => from === node && !isMigrating(services.entry(id)));
       if (restarts.length >= deps.config().maxParallel) return;
       const plan = planFor(service, node, standby);

@@ -1,5 +1,6 @@
 /** Converts the relations between different services to `depend`, `keep_together` and `keep_apart`. */
 import { listed } from '#src/conditions/format.ts';
+import type { Difference } from '../findings.ts';
 import { type Avoidance, convertAntiColocations } from './anti-colocations.ts';
 import type { Element, Report } from './document.ts';
 import { connect, reachable, sortAfter } from './graph.ts';
@@ -65,52 +66,12 @@ export function linkServices(
       report.note(
         source,
         `it has no order, but ${from.main.id} now starts after ${to.main.id}, and restarts with it`,
-        {
-          impact: 'restarts',
-          resources: affected(from),
-          causes: resourcesOf(ancestors.get(to) ?? []),
-        },
+        { impact: 'restarts', resources: affected(from), causes: resourcesOf(ancestors.get(to) ?? []) },
       );
 
-  const isLive = (service: Service): boolean =>
-    service.members.at(-1)?.leaf?.type === 'vm' &&
-    migratesLive(service.main) &&
-    !dependencies.get(service)?.some(({ to, isHard }) => isHard && !to.everywhere);
-  /** In a `keep_together` group, a dependent moves its dependencies, but also keeps them off the nodes that it cannot use. */
-  function movesBoth({ from, to }: Edge): boolean {
-    const [upper, lower] = dependsOn(from, to) ? [from, to] : [to, from];
-    if (!dependsOn(upper, lower) || isEmpty(upper)) return true;
-    const resources = affected(upper);
-    if (upper.allowed.length < lower.allowed.length)
-      report.note(
-        upper.main.element,
-        'it allows fewer nodes than its dependencies, which fail over without it. A standby moves them to such a node only with --stop',
-        { impact: 'behavior', resources },
-      );
-    else if (isLive(lower))
-      report.note(
-        upper.main.element,
-        'if it cannot run on the node of the guest that it depends on, it stays down until you move that guest',
-        { impact: 'stays-down', resources },
-      );
-    else return true;
-    if (isLive(lower))
-      report.note(upper.main.element, 'it restarts when the guest that it depends on migrates', {
-        impact: 'restarts',
-        resources,
-      });
-    return false;
-  }
   const kept = services.filter((service) => !isEmpty(service));
-  const setOf = connect(colocations.filter(movesBoth).map(({ from, to }) => [from, to]));
+  const setOf = formGroups(colocations, { dependencies, dependsOn, affected }, report);
   const [sets, groups] = [Map.groupBy(kept, setOf), Map.groupBy(kept, groupOf)];
-  for (const set of sets.values())
-    for (const guest of set.every(isLive) ? [] : set.filter(isLive))
-      report.note(
-        guest.main.element,
-        'it is kept together with a resource that cannot migrate live, so a move may restart it. To keep its live migration, remove keep_together',
-        { impact: 'restarts', resources: affected(guest) },
-      );
   function togetherOf(service: Service): Service | undefined {
     const set = sets.get(setOf(service)) ?? [];
     return set.length < 2 ? undefined : (set.find(({ main }) => main.group !== undefined) ?? set[0]);
@@ -128,6 +89,66 @@ export function linkServices(
       },
     ]),
   );
+}
+
+interface Hierarchy {
+  readonly dependencies: Dependencies;
+  /** Follows hard dependencies only. */
+  dependsOn(from: Service, to: Service): boolean;
+  /** The IDs of the primitives of the service and of its hard dependents. */
+  affected(service: Service): readonly string[];
+}
+
+/**
+ * Returns a function that maps the services of one `keep_together` group to the same one of them. Within a group, a
+ * dependent moves its dependencies. It stays outside if it would keep them off a node, or prevent a live migration.
+ */
+function formGroups(
+  colocations: readonly Edge[],
+  { dependencies, dependsOn, affected }: Hierarchy,
+  report: Report,
+): (service: Service) => Service {
+  const mayMigrate = ({ members, main }: Service): boolean =>
+    members.at(-1)?.leaf?.type === 'vm' && migratesLive(main);
+  const isLive = (service: Service): boolean =>
+    mayMigrate(service) && !dependencies.get(service)?.some(({ to, isHard }) => isHard && !to.everywhere);
+  const pairs = colocations.map(({ from, to }) =>
+    dependsOn(to, from) ? ([to, from] as const) : ([from, to] as const),
+  );
+  const isConfined = (upper: Service, lower: Service): boolean => upper.allowed.length < lower.allowed.length;
+  const loose = new Set(
+    pairs.filter(
+      ([upper, lower]) =>
+        !isEmpty(upper) && dependsOn(upper, lower) && (isConfined(upper, lower) || isLive(lower)),
+    ),
+  );
+  const setOf = connect(pairs.filter((pair) => !loose.has(pair)));
+  for (const [upper, lower] of loose) {
+    const resources = affected(upper);
+    const note = (impact: NonNullable<Difference['impact']>, message: string): void =>
+      report.note(upper.main.element, message, { impact, resources });
+    if (isLive(lower)) note('restarts', 'it restarts when the guest that it depends on migrates');
+    if (setOf(upper) === setOf(lower)) continue;
+    if (isConfined(upper, lower))
+      note(
+        'behavior',
+        'it allows fewer nodes than its dependencies, which fail over without it. A standby moves them to such a node only with --stop',
+      );
+    else
+      note(
+        'stays-down',
+        'if it cannot run on the node of the guest that it depends on, it stays down until you move that guest',
+      );
+  }
+  const grouped = [...new Set(pairs.flat())].filter((service) => !isEmpty(service));
+  for (const set of Map.groupBy(grouped, setOf).values())
+    for (const guest of set.every(isLive) ? [] : set.filter(isLive))
+      report.note(
+        guest.main.element,
+        'it is kept together with a resource that cannot migrate live. A standby migrates it, but any other move may restart it',
+        { impact: 'restarts', resources: affected(guest) },
+      );
+  return setOf;
 }
 
 function dependenciesOf(

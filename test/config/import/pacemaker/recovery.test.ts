@@ -115,6 +115,14 @@ describe('a dependent that is banned from beta', () => {
   });
 });
 
+test('a standby migrates a guest live, although a colocated resource must restart', async () => {
+  const text = cib(
+    unit('agent') + guest('a', meta('a', { 'allow-migrate': 'true' })),
+    colocation('a', 'agent'),
+  );
+  expect((await simulated(text, 'standby alpha')).outcome).toEqual({ agent: 'beta restarted', a: 'beta' });
+});
+
 test('a finite score against a promotion only ranks the nodes', async () => {
   const { domains } = imported(
     await importCib(cib(DRBD, location('disk', 'alpha', '-50', 'role="Promoted"'))),
