@@ -13,6 +13,7 @@ const PROGRAMS = [
   'test/cli/{check-and-keygen,init-devices,man-and-completion,report,test-command,unprivileged}.test.ts',
   'test/config/{key-file,schema}.test.ts',
   'test/config/import/{fencing,haresources}.test.ts',
+  'test/config/import/pacemaker/comparison/*.test.ts',
   'test/fencing/**/{access,all-agents,check-agents,existing-files,fence-ipmi,ipmi,ipmi-login}.test.ts',
   'test/fencing/**/{management,metadata,own-client,pdu,ping,small-bmc,virsh}.test.ts',
   'test/fencing/agents/redfish/*.test.ts',

@@ -1,11 +1,13 @@
 /** The CIBs of Pacemaker's own regression tests. They belong to that project, so they are kept outside the repository. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
+import { compare } from '#test/config/import/pacemaker/comparison/compare.ts';
 import { brokenConstraints } from '#test/config/import/pacemaker/constraints.ts';
 import { importCib } from '#test/config/import/pacemaker/samples.ts';
 import { imported, problemsOf } from '#test/config/import/samples.ts';
 
 const DIRECTORY = process.env['PICKET_PACEMAKER_CIBS'] ?? '../shared/cases/pacemaker';
+const MISSING = `needs the CIBs in ${DIRECTORY}; set PICKET_PACEMAKER_CIBS to use another directory`;
 const REMOTE = 'Picket has no remote or guest nodes';
 const PROMOTABLE = 'DRBD is the only promotable resource';
 const REFUSED: Record<string, string> = {
@@ -22,13 +24,11 @@ const REFUSED: Record<string, string> = {
 };
 
 const files = existsSync(DIRECTORY) ? readdirSync(DIRECTORY).filter((name) => name.endsWith('.xml')) : [];
+const importable = files.filter((file) => !(file in REFUSED));
 
 test('at least 70% of the CIBs are imported', ({ skip }) => {
-  skip(
-    files.length === 0,
-    `needs the CIBs in ${DIRECTORY}; set PICKET_PACEMAKER_CIBS to use another directory`,
-  );
-  expect(files.filter((file) => !(file in REFUSED)).length / files.length).toBeGreaterThanOrEqual(0.7);
+  skip(files.length === 0, MISSING);
+  expect(importable.length / files.length).toBeGreaterThanOrEqual(0.7);
 });
 
 test.for(files)('%s keeps its mandatory constraints, or is refused for the expected reason', async (file) => {
@@ -36,4 +36,24 @@ test.for(files)('%s keeps its mandatory constraints, or is refused for the expec
   const result = await importCib(text);
   if (file in REFUSED) expect(problemsOf(result).join('\n')).toContain(REFUSED[file]);
   else expect(brokenConstraints(text, imported(result), result.notes)).toEqual([]);
+});
+
+test.for(importable)(
+  '%s behaves as under Pacemaker, or a note names the difference',
+  { timeout: 600_000 },
+  async (file) => {
+    const text = readFileSync(`${DIRECTORY}/${file}`, 'utf8');
+    const result = await importCib(text);
+    expect((await compare(text, imported(result), result.notes)).unnoted).toEqual([]);
+  },
+);
+
+test('at most one imported cluster in five has a note that something stays down', async ({ skip }) => {
+  skip(files.length === 0, MISSING);
+  const noted: string[] = [];
+  for (const file of importable) {
+    const { notes } = await importCib(readFileSync(`${DIRECTORY}/${file}`, 'utf8'));
+    if (notes.some(({ impact }) => impact === 'stays-down')) noted.push(file);
+  }
+  expect(noted.length, noted.join(', ')).toBeLessThanOrEqual(importable.length / 5);
 });

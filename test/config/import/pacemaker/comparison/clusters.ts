@@ -18,8 +18,8 @@ function monitored(
 }
 
 const unit = (id: string, monitor = '') => monitored(id, `systemd:${id}`, {}, {}, monitor);
-const guest = (id: string, meta: Values = {}, provider = 'heartbeat') =>
-  monitored(id, `ocf:${provider}:VirtualDomain`, { config: `/etc/guests/${id}.xml` }, meta);
+const guest = (id: string, meta: Values = {}) =>
+  monitored(id, 'ocf:heartbeat:VirtualDomain', { config: `/etc/guests/${id}.xml` }, meta);
 const mount = (id: string, device: string, fstype: string) =>
   monitored(id, 'ocf:heartbeat:Filesystem', { device, directory: `/srv/${id}`, fstype });
 const group = (id: string, ...members: string[]) => `<group id="${id}">${members.join('')}</group>`;
@@ -78,17 +78,24 @@ export const CLUSTERS: Readonly<Record<string, string>> = {
     [guest('prod', { priority: '100' }), guest('test')],
     [location('prod', 'alpha', '100'), colocation('test', 'prod', '-INFINITY')],
   ),
-  'a group with a minor last member': cluster([group('shop', guest('a'), unit('notifier'))]),
-  'a member that stops on failure': cluster([group('shop', unit('db'), unit('report', 'on-fail="stop"'))]),
-  'a member that moves its group on failure': cluster([
-    group('shop', unit('db'), monitored('web', 'systemd:web', {}, { 'migration-threshold': '1' })),
+  'a group whose last member moves it on failure': cluster([
+    group(
+      'shop',
+      guest('a'),
+      unit('notifier'),
+      monitored('web', 'systemd:web', {}, { 'migration-threshold': '1' }),
+    ),
   ]),
+  'a member that stops on failure': cluster([group('shop', unit('db'), unit('report', 'on-fail="stop"'))]),
   'a dependent that is banned from a node': cluster(
     [guest('a'), unit('backup')],
     [on('backup', 'a'), location('backup', 'beta', '-INFINITY')],
     STICKY,
   ),
-  "a vendor's agent that migrates": cluster([guest('a', LIVE, 'vendor')], [location('a', 'alpha', '100')]),
+  "a vendor's agent that migrates": cluster(
+    [monitored('a', 'ocf:vendor:server', {}, LIVE)],
+    [location('a', 'alpha', '100')],
+  ),
   'a preference against promotion': cluster(
     [drbd('r0'), guest('a')],
     [onPrimary('a', 'r0'), location('r0', 'beta', '-50', 'role="Promoted"')],
