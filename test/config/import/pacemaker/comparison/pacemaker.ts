@@ -153,7 +153,7 @@ function settle(initial: XmlNode, ...event: readonly string[]): Settled {
     // crm_simulate has validated and upgraded the CIB. Repeating that would take half of its time.
     cib = { ...next, attributes: { ...next.attributes, 'validate-with': 'none' } };
     // The monitor of a failure that is ignored is rescheduled forever.
-    if (count > 0 && executed.every(({ op }) => op === 'monitor' || op === 'cancel'))
+    if (executed.every(({ op }) => count > 0 && (op === 'monitor' || op === 'cancel')))
       return { cib, actions, ...outcomeOf(result, actions) };
   }
   throw new Error(`Pacemaker has not settled after ${MAX_TRANSITIONS} transitions ${event.join(' ')}`);

@@ -19,8 +19,8 @@ export interface Counterpart {
 
 const POLL: Millis = 1_000;
 /** The cluster has settled when nothing has changed for this long. */
-const CALM: Millis = thorough ? 90_000 : 20_000;
-const FAILBACK_DELAY: Millis = 5_000;
+const CALM: Millis = thorough ? 90_000 : 12_000;
+const FAILBACK_DELAY: Millis = 2_000;
 /** A guest migrates only to a host whose network has been stable for this long. */
 const STABLE_NETWORK: Millis = 60_000;
 /** Longer than any default interval of a monitor or a health check. */
