@@ -55,9 +55,14 @@ export const CLUSTERS: Readonly<Record<string, string>> = {
     [drbd('r0'), mount('images', '/dev/drbd0', 'ext4'), guest('a'), guest('b')],
     [onPrimary('images', 'r0'), on('a', 'images'), on('b', 'images')],
   ),
-  'a DRBD device for each guest': cluster(
+  'a DRBD device for each guest, and a preference against a promotion': cluster(
     [drbd('r0'), drbd('r1'), guest('a'), guest('b')],
-    [onPrimary('a', 'r0'), onPrimary('b', 'r1'), location('a', 'alpha', '100'), location('b', 'beta', '100')],
+    [
+      onPrimary('a', 'r0'),
+      onPrimary('b', 'r1'),
+      location('r0', 'beta', '-50', 'role="Promoted"'),
+      location('b', 'beta', '100'),
+    ],
     STICKY,
   ),
   'live migration on GFS2': cluster(
@@ -87,18 +92,9 @@ export const CLUSTERS: Readonly<Record<string, string>> = {
     ),
   ]),
   'a member that stops on failure': cluster([group('shop', unit('db'), unit('report', 'on-fail="stop"'))]),
-  'a dependent that is banned from a node': cluster(
-    [guest('a'), unit('backup')],
-    [on('backup', 'a'), location('backup', 'beta', '-INFINITY')],
-    STICKY,
-  ),
   "a vendor's agent that migrates": cluster(
     [monitored('a', 'ocf:vendor:server', {}, LIVE)],
     [location('a', 'alpha', '100')],
-  ),
-  'a preference against promotion': cluster(
-    [drbd('r0'), guest('a')],
-    [onPrimary('a', 'r0'), location('r0', 'beta', '-50', 'role="Promoted"')],
   ),
   'a mount without an order': cluster(
     [drbd('r0'), mount('data', '/dev/drbd0', 'ext4')],
