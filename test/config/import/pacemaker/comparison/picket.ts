@@ -137,7 +137,7 @@ async function inject(
   const { world, config, surroundings } = cluster;
   const node = config.nodes.find(({ name }) => name === incident.node)?.id ?? 0;
   const initial = activityOf(cluster);
-  let patience = DETECTION;
+  let timeout = DETECTION;
   if (!('resource' in incident))
     happen(cluster, { kind: incident.kind === 'loss' ? 'power-off' : 'standby', node }, () => {});
   else if (incident.kind === 'disconnection') surroundings.setCheck(incident.resource, node, false);
@@ -146,9 +146,9 @@ async function inject(
     for (const service of services)
       for (const host of nodesOf(cluster, service, resource))
         if (services.length === 1 || host.id === node) crash(cluster, service, resource, host);
-    patience += Math.max(0, ...resource.actions.map(({ interval = 0 }) => interval));
+    timeout += Math.max(0, ...resource.actions.map(({ interval = 0 }) => interval));
   }
-  for (const end = world.now + patience; world.now < end && activityOf(cluster) === initial; )
+  for (const end = world.now + timeout; world.now < end && activityOf(cluster) === initial; )
     await world.run(POLL);
 }
 
