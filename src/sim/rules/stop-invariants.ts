@@ -165,7 +165,9 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     const trouble = [
       ...[`absent ${node}`, `apart ${from} ${node}`].map(last),
       ...[requests.lastEvacuation(node), deps.lastFailedStop(node), contact.lastImpaired(node, node)],
-      last(`faulty ${service.id} ${node}`) + FAILURE_TIMEOUT,
+      contact.lastSilent(from, node),
+      // A failed migration is recorded on its source.
+      ...hosts().map(({ id }) => last(`faulty ${service.id} ${id}`) + FAILURE_TIMEOUT),
     ];
     return (
       mayRunOn(service, config, node) &&
@@ -263,7 +265,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     },
     failed(service, node) {
       record(`failed ${service} ${node}`);
-      record(`faulty ${service} ${node}`);
+      // A probe also fails on a node that has never run the service.
+      if (facts.has(`began ${service} ${node}`)) record(`faulty ${service} ${node}`);
       disabledOn.get(service)?.add(node);
     },
     seenRunning: (service, node) => record(`seen ${service} ${node}`),
@@ -278,10 +281,10 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     },
     configured: (version) => void versions.push(version),
     sample() {
-      for (const { id, lastLife } of hosts()) {
+      for (const { id, lastLife, daemon } of hosts()) {
         if (now() - lastLife > deadtime / 2) record(`absent ${id}`);
         for (const other of yielders.size === 0 ? [] : hosts())
-          if (!isInView(id, other.id)) record(`apart ${id} ${other.id}`);
+          if (daemon?.activeView !== undefined && !isInView(id, other.id)) record(`apart ${id} ${other.id}`);
         if (!deps.reachesPingTarget(id)) record(`no ping ${id}`);
         if (!deps.reachesWitness(id)) record(`no witness ${id}`);
         if (deps.hasQuorum(id)) record(`quorum ${id}`);

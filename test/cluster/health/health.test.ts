@@ -156,3 +156,23 @@ describe('a health check that times out', () => {
     expect(world.services.stops).toEqual([]);
   });
 });
+
+test('readiness and explain apply the needs of a dependency to its dependent', async () => {
+  const services = [
+    { name: 'guest', depend: ['service:disk'] },
+    { name: 'disk', domain: 'first', needs: ['uplink'] },
+  ];
+  const config = clusterConfig({ nodes: 2, services, domains: [prefers('first', 1, 2)] });
+  const world = createWorldFrom({ ...config, health: [UPLINK] }, 1);
+  world.powerOnAll();
+  await world.until('everything runs', () => isWhole(world));
+  world.apply({ kind: 'ping-target', up: false, node: 2 });
+  await world.run(20_000);
+  expect(statusOf(world, 1).readiness?.nodes[0]).toMatchObject({
+    down: ['service:guest', 'service:disk'],
+    causes: [{ kind: 'health' }],
+  });
+  expect(JSON.stringify(await asked(world, world.host(1).daemon?.explain('guest')))).toMatch(
+    /needs uplink through its dependencies.*health check uplink/,
+  );
+});

@@ -38,7 +38,9 @@ const stopsOf = (world: World): readonly string[] =>
   world.services.stops.filter((one) => one.startsWith(TEST));
 
 test('a failover prefers a free node to the failover domain', async () => {
-  const world = await runningCluster(plan(3));
+  const world = await runningCluster(plan(3, guest('test', { migrate: 'never' })));
+  // L3 considers a node free only after it has been healthy for a while.
+  await world.run(40_000);
   expect(places(world)).toBe('1 2');
   expect(await loseFirst(world)).toBe('3 2');
   expect(stopsOf(world)).toEqual([]);

@@ -48,7 +48,7 @@ export function convertAntiColocations(
     const rivals = new Set(same.flatMap(({ from, to }) => [from, to]));
     report.note(
       source,
-      `the constraints between ${listed(resourcesOf(rivals))} are circular, so they become keep_apart. If only one node is left, ` +
+      `the constraints between ${listed(resourcesOf(rivals).toSorted())} are circular, so they become keep_apart. If only one node is left, ` +
         'the one that runs there keeps running, and the others stay down. To choose the survivor, use yields_to instead',
       {
         impact: 'stays-down',
