@@ -50,10 +50,16 @@ export async function compare(
       const line = `${describeIncident(incident)}: ${deviation.resource} ${deviation.detail}`;
       const isUnused =
         deviation.impact === 'stays-down' && isUnusedStorage(deviation.resource, counterparts, expected);
+      // If Pacemaker has migrated the resource, the difference is caused by that move, whatever has triggered it.
+      const { resource } = deviation;
+      const isMigrated =
+        expected.startsOf(resource) === 0 &&
+        expected.nodesOf(resource).join() !== before.nodesOf(resource).join();
+      const failed = incident.kind === 'failure' && !isMigrated ? incident.resource : undefined;
       const note = notes.find(
         (one) =>
           one.resources?.includes(deviation.resource) &&
-          (isUnused ? one.causes?.includes(deviation.resource) : explains(one, deviation, incident)),
+          (isUnused ? one.causes?.includes(deviation.resource) : explains(one, deviation, failed)),
       );
       if (note === undefined) unnoted.push(line);
       else noted.push(`${line} [${note.message}]`);
@@ -135,7 +141,7 @@ function isUnusedStorage(
 }
 
 /** A note about the failure of a resource explains nothing else, and no other note explains such a failure. */
-function explains({ impact, causes }: Remark, deviation: Deviation, incident: Incident): boolean {
+function explains({ impact, causes }: Remark, deviation: Deviation, failed: string | undefined): boolean {
   if (impact !== deviation.impact) return false;
-  return incident.kind === 'failure' ? causes?.includes(incident.resource) === true : causes === undefined;
+  return failed === undefined ? causes === undefined : causes?.includes(failed) === true;
 }
