@@ -554,9 +554,16 @@ export const WAITS = {
     area: 'services',
     meaning: 'No node can run a service.',
     title: ({ service }) => `no node can run ${service}`,
-    render(facts: Retry & Named<'cause'> & { standby: readonly string[]; lacksMemory?: boolean }) {
+    render(
+      facts: Retry &
+        Named<'cause'> & { standby: readonly string[]; lacksMemory?: boolean; frozen?: readonly string[] },
+    ) {
       const online = facts.standby.map((node) => toRun(picket('online', node)));
-      const eligible = 'a node becomes eligible; the service then starts automatically';
+      const thaw = (facts.frozen ?? []).map((id) =>
+        manual(advise`to let ${id} yield, run: ${picket('thaw', id)}`),
+      );
+      const eligible =
+        thaw.length > 0 ? thaw : ['a node becomes eligible; the service then starts automatically'];
       const room =
         facts.lacksMemory === true
           ? [
@@ -565,7 +572,9 @@ export const WAITS = {
               ),
             ]
           : [];
-      return { ends: facts.next === undefined ? [eligible, ...online, ...room] : retryStart(facts) };
+      return {
+        ends: facts.next === undefined ? [...eligible, ...online, ...room] : [...thaw, ...retryStart(facts)],
+      };
     },
   },
   'service.start-failed': {

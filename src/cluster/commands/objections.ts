@@ -6,6 +6,7 @@ import { advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { explain, type NodeRank } from '#src/resources/rules/placement.ts';
 import type { Obstacle } from '#src/resources/rules/relations.ts';
 import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
@@ -92,7 +93,11 @@ function migrationObjection(
   const targetRank = services.ranks(id, { withGroup: true }).find(({ node }) => node === target);
   if (targetRank?.eligible !== true) return { code: 'INVAL', message: why };
   const move = picket('relocate', id, targetRank.name);
-  return { code: 'INVAL', ...messageOf(advise`${why}; to stop it and start it on that node, run: ${move}`) };
+  const also = downtimeText(', which', moveEffects(index, [id], 'relocate', target));
+  return {
+    code: 'INVAL',
+    ...messageOf(advise`${why}; to stop it and start it on ${targetRank.name}${also}, run: ${move}`),
+  };
 }
 
 /** Refuses a migration that would split the keep_together group or stop one of its services. */
@@ -109,7 +114,8 @@ function followerObjection(services: Services, id: string, target: NodeId): Refu
     const found = service && services.migratable(service);
     if (found === undefined || found.can) continue;
     const move = picket('relocate', id, services.ranks(id).find(({ node }) => node === target)?.name ?? '');
-    const advice = advise`${about}, which cannot migrate: ${found.why}. To stop the group and start it on that node, run: ${move}`;
+    const also = downtimeText(', which', moveEffects(services.index, [id], 'relocate', target));
+    const advice = advise`${about}, which cannot migrate: ${found.why}. To stop it and start it on that node${also}, run: ${move}`;
     return { code: 'DEPEND', ...messageOf(advice) };
   }
   return undefined;

@@ -20,6 +20,7 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { failureReason } from '#src/resources/rules/failed-starts.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
+import { downtimeText, type MoveEffects, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { best } from '#src/resources/rules/placement.ts';
 import type { OperatorEvent, Refusal, StepResult } from '#src/resources/rules/service-events.ts';
 import { migrationPause, needsEnable } from '#src/resources/rules/service-record.ts';
@@ -70,6 +71,8 @@ interface Accepted {
   readonly from: NodeId;
   /** The services that migrate with it. */
   readonly group: readonly string[];
+  /** For a move, its effects on other services. */
+  readonly effects?: MoveEffects;
 }
 
 export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommands {
@@ -159,7 +162,9 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     if (done.code !== 'SUCCESS') return done;
     for (const each of [id, ...taken.group])
       if (!(await services.committed(each))) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
-    return done;
+    return taken.effects === undefined
+      ? done
+      : { ...done, message: done.message + downtimeText('. The move', taken.effects) };
   }
 
   /**
@@ -189,10 +194,13 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       const objection = findObjection(services, id, event, from);
       if (objection !== undefined) return { ...objection, owner: nameOf(entry?.owner ?? 0) };
       const group = event.type === 'migrate' ? followers(services, id, event.target) : [];
-      const { refusal } = applyEvent(id, event, from);
+      const aimed = withRelocationTarget(id, event, from);
+      const isMove = aimed.type === 'migrate' || aimed.type === 'relocate';
+      const effects = isMove && moveEffects(services.index, [id], aimed.type, aimed.target);
+      const { refusal } = applyEvent(id, aimed);
       if (refusal === undefined) {
         for (const other of group) services.apply(other, event);
-        accepted = { event, from, group };
+        accepted = { event, from, group, ...(effects && { effects }) };
         return result('SUCCESS', '', entry);
       }
       const isStuck = entry !== undefined && needsCleanup(entry);
@@ -246,20 +254,21 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return { code: refusal.code, ...messageOf(why), owner: nameOf(entry.owner) };
   }
 
-  /**
-   * Applies the event. A relocation also moves the services that must run together with this one. A target of 0 means
-   * any other node.
-   */
-  function applyEvent(id: string, event: OperatorEvent, from: NodeId): StepResult {
-    if (event.type !== 'relocate') return services.apply(id, event);
-    const ranks = event.target === 0 ? services.ranks(id, { avoid: from, withGroup: true }) : [];
+  /** A target of 0 means any other node. */
+  function withRelocationTarget(id: string, event: OperatorEvent, from: NodeId): OperatorEvent {
+    if (event.type !== 'relocate' || event.target !== 0) return event;
+    const ranks = services.ranks(id, { avoid: from, withGroup: true });
     // Even a node where the service recently failed is preferred to the node that it must leave.
-    const target = event.target || best(ranks.filter(({ node }) => node !== from));
+    return { ...event, target: best(ranks.filter(({ node }) => node !== from)) };
+  }
+
+  /** Applies the event. A relocation also moves the services that must run together with this one. */
+  function applyEvent(id: string, event: OperatorEvent): StepResult {
+    if (event.type !== 'relocate') return services.apply(id, event);
     const companions = services.companions(id);
-    const taken = services.apply(id, { ...event, target });
+    const taken = services.apply(id, event);
     const why = `kept together with ${id}`;
-    if (taken.refusal === undefined)
-      for (const other of companions) services.apply(other, { ...event, target, why });
+    if (taken.refusal === undefined) for (const other of companions) services.apply(other, { ...event, why });
     return taken;
   }
 
@@ -282,7 +291,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     const { type: verb } = event;
     const entry = services.entry(id);
     if (entry === undefined) return result('NOSERVICE', `there is no ${id} in cluster.xml`, undefined);
-    if (verb === 'freeze') return result('SUCCESS', `${id} is frozen`, entry);
+    if (verb === 'freeze') return result('SUCCESS', `${id} is frozen${freezeWarning(id, entry)}`, entry);
     if (verb === 'thaw') return result('SUCCESS', `${id} is thawed`, entry);
     if (needsCleanup(entry)) {
       const why = advise`${id} ${inState(entry.state)}: ${whyOf(id, entry, deps.nodes())}`;
@@ -304,6 +313,13 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
       case 'relocate':
         return entry.state === 'started' ? started(id, verb, entry, ownerBefore) : notStarted(id, entry);
     }
+  }
+
+  function freezeWarning(id: string, { owner }: ServiceEntry): string {
+    const { index } = services;
+    const blocked = index.important.filter((one) => index.yielders(one.id).some((other) => other.id === id));
+    if (owner === 0 || blocked.length === 0) return '';
+    return `. Warning: it cannot yield until it is thawed, so ${blocked.map((one) => one.id).join(', ')} cannot fail over to ${nameOf(owner)}`;
   }
 
   function migrated(id: string, target: NodeId, entry: ServiceEntry, ownerBefore: NodeId): CommandResult {

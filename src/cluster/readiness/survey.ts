@@ -32,6 +32,8 @@ import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import { migratable } from '#src/resources/migratable.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
+import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -98,7 +100,12 @@ export function createSurvey(input: SurveyInput): Survey {
     const leaders = [...new Set(leadersOf(service, config))];
     const moves = leaders.map((one) => advise`${picket(isLive(one) ? 'move' : 'relocate', one.id, name)}`);
     const way = leaders[0] === service && isLive(service) ? 'migrating' : 'restarting';
-    const clear = advise`clear the failure by ${way} the service there: ${joined(moves, '; ')}`;
+    const ids = leaders.map((one) => one.id);
+    const verb = leaders.every(isLive) ? 'migrate' : 'relocate';
+    const effects = moveEffects(createServiceIndex(config.services, entry), ids, verb, node);
+    const restarts = effects.restarts.filter((one) => one !== id);
+    const also = downtimeText(', which', { ...effects, restarts });
+    const clear = advise`clear the failure by ${way} the service there${also}: ${joined(moves, '; ')}`;
     return {
       kind: 'failed-start',
       node: name,

@@ -22,6 +22,7 @@ import {
   groupedDependencies,
   waitsForFailed,
 } from '#src/resources/rules/dependents.ts';
+import { awayFrom } from '#src/resources/rules/home.ts';
 import {
   awaited,
   best,
@@ -44,7 +45,7 @@ import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
 import { displacedBy } from '#src/resources/rules/yielding.ts';
-import type { Evacuation } from '#src/resources/service-entry.ts';
+import type { Evacuation, ServiceEntry } from '#src/resources/service-entry.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
 /** The facts about nodes that affect placement, other than the services on them. */
@@ -296,10 +297,25 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return found.every((one) => one.kind === 'failed' || clearsSoon(service, one));
   }
 
-  /** The node on which an important service that is down or stopping will probably start, or 0. */
+  /** The node to which a running guest is about to return after a standby, or 0. */
+  function imminentReturn(service: ServiceConfig, entry: ServiceEntry): NodeId {
+    const home = awayFrom(entry);
+    if (home === undefined || entry.notTo?.some(({ node }) => node === home)) return 0;
+    asking.add(service.id);
+    const isReady = colocated(index(), service).every(({ id }) => {
+      const { owner, frozen, evacuation } = index().entry(id) ?? {};
+      const found = ranks(id, { withGroup: true, live: true }).find(({ node }) => node === home);
+      return owner === 0 || (!frozen && evacuation === undefined && (found?.eligible || found?.passing));
+    });
+    asking.delete(service.id);
+    return isReady ? home : 0;
+  }
+
+  /** The node on which an important service will probably start, or to which it will return, or 0. */
   function prospectOf(id: string): NodeId {
     const [service, entry] = [index().find(id), index().entry(id)];
     if (service === undefined || entry === undefined || asking.has(id)) return 0;
+    if (entry.state === 'started') return imminentReturn(service, entry);
     const isStopping = entry.state === 'stopping' || entry.state === 'recovering';
     const movesOn =
       isStopping && !entry.frozen && (entry.after === 'relocate' || entry.after === 'next-node');

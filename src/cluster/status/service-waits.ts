@@ -16,6 +16,7 @@ import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
 import { establishedState, needsEnable } from '#src/resources/rules/service-record.ts';
+import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingWait } from './flapping.ts';
 import { turnedOff } from './service-why.ts';
@@ -99,12 +100,18 @@ function memoryShortages({ id }: ServiceConfig, input: ServiceWaitsInput): reado
   });
 }
 
-/** A failed start or a lack of memory on all members, as reported by a member other than the coordinator. */
+/** A failed start, or a lack of memory or a frozen yielder on all members, as reported by a member other than the coordinator. */
 function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const record = toStart(service, input);
   const shortages = record === undefined || record.frozen ? [] : memoryShortages(service, input);
   if (shortages.length === input.members.length)
     return placeWait(service, { ...input, unplaced: () => shortages.join('; ') });
+  const frozen = input.members.map((node) => frozenYielders(input.config, service, input.entry, [node]));
+  if (record?.frozen === false && frozen.every((ids) => ids.length > 0))
+    return placeWait(service, {
+      ...input,
+      unplaced: () => `${frozen.flat().join(', ')} cannot yield while frozen`,
+    });
   const failed = record && failedStarts(record, input.config);
   if (failed === undefined) return [];
   return [
@@ -172,8 +179,17 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
   const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
   const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
   const lacksMemory = memoryShortages(service, input).length > 0;
+  const frozen = frozenYielders(config, service, entry, members);
   return [
-    condition('service.no-node', { ...facts, cause: why, nodes, standby, lacksMemory, since: record.since }),
+    condition('service.no-node', {
+      ...facts,
+      cause: why,
+      nodes,
+      standby,
+      lacksMemory,
+      frozen,
+      since: record.since,
+    }),
   ];
 }
 

@@ -13,7 +13,10 @@ import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { abandonedReturn } from '#src/resources/rules/home.ts';
+import { downtimeText, type MoveEffects, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
+import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { homeOf } from './returns.ts';
 import type { WhyInput } from './why-node.ts';
@@ -46,7 +49,10 @@ export function whyNotReturned(
   if (abandonedReturn(entry) !== undefined)
     return {
       because: [`Picket has stopped trying to migrate it back to ${name}`],
-      next: [advise`to retry, run: ${picket('migrate', service.id, name)}`, cancel],
+      next: [
+        advise`to retry${downtimeText(', which', effectsOfMove({ config, ledger }, service.id, 'migrate', id))}, run: ${picket('migrate', service.id, name)}`,
+        cancel,
+      ],
     };
   const rank = explained?.nodes.find((one) => one.node === name);
   const cause = rank?.eligible === false ? `: ${summariesOf(rank).join('; ')}` : '';
@@ -91,10 +97,27 @@ export function whyNotOnPreferredNode(
     const when = unstable === undefined ? '' : ` once the uplink of ${unstable.name} is stable there`;
     return { because: [`${prefers}, so it will fail back automatically${when}`], next: [] };
   }
-  const move = isLive
-    ? advise`to move it back without downtime, run: ${picket('migrate', service.id, name)}`
-    : advise`to move it back, which restarts it, run: ${picket('relocate', service.id, name)}`;
+  const verb = isLive ? 'migrate' : 'relocate';
+  const effects = effectsOfMove({ config, ledger }, service.id, verb, node.id);
+  const how = isLive
+    ? downtimeText(' live, which', effects) || ' without downtime'
+    : `, which restarts it${downtimeText(' and', effects)}`;
+  const move = advise`to move it back${how}, run: ${picket(verb, service.id, name)}`;
   return { because: [`${prefers}, but ${stays}`], next: [move] };
+}
+
+/** The effects of a suggested move on other services, according to the ledger. */
+export function effectsOfMove(
+  { config, ledger }: Pick<WhyInput, 'config' | 'ledger'>,
+  id: string,
+  verb: 'migrate' | 'relocate',
+  target: number,
+): MoveEffects {
+  const index = createServiceIndex(
+    config.services,
+    (one) => serviceEntry(ledger, one.id) ?? newEntry(one, 0),
+  );
+  return moveEffects(index, [id], verb, target);
 }
 
 /** The short form of a node's reasons. A coordinator that runs an earlier release sends only the full reasons. */

@@ -16,17 +16,20 @@ import { picket } from '#src/conditions/picket.ts';
 import { correctFile, restoreStorage } from '#src/conditions/remedies.ts';
 import { trialText } from '#src/conditions/trials.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { withInherited } from '#src/config/inherited.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
+import { downtimeText } from '#src/resources/rules/move-effects.ts';
 import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
+import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
 import { interruptedRollbacks, whyBackups } from './why-backups.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
-import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
+import { effectsOfMove, summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
 import { type Answer, type WhyInput, whyStateUnknown } from './why-node.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 
@@ -126,7 +129,10 @@ function flapping({ service: { id }, entry, explained, input }: Case, series: Fl
     ? []
     : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);
   const target = others.length === 1 ? others.map(({ node }) => node) : [];
-  const move = others.length > 0 ? [advise`to move it, run: ${picket('relocate', id, ...target)}`] : [];
+  const node = input.config.nodes.find(({ name }) => name === target[0])?.id ?? 0;
+  const also = downtimeText(', which', effectsOfMove(input, id, 'relocate', node));
+  const move =
+    others.length > 0 ? [advise`to move it${also}, run: ${picket('relocate', id, ...target)}`] : [];
   const fix = {
     text: 'correct the cause of the failures; the service then recovers automatically',
     steps: [],
@@ -224,6 +230,10 @@ function waiting(given: Case): Answer {
     entry.failedOn.length > 0
       ? [advise`correct the cause, then run: ${picket('enable', id)}`, correctFile(input, 'the service')]
       : [];
+  const members = input.view?.members.map((member) => member.id) ?? [];
+  const thaw = frozenYielders(config, service, (one) => serviceEntry(ledger, one), members).map(
+    (one) => advise`to let ${one} yield, run: ${picket('thaw', one)}`,
+  );
   const { yieldedTo } = input.status.services.find((one) => one.id === id) ?? {};
   if (yieldedTo !== undefined)
     return {
@@ -239,7 +249,7 @@ function waiting(given: Case): Answer {
     is: 'is down',
     since: entry.since,
     because: [...new Set([...cause, ...because])],
-    next: [...restricted.map(({ end }) => end), ...below(service, ledger), ...failed, ...nodes],
+    next: [...restricted.map(({ end }) => end), ...below(service, ledger), ...thaw, ...failed, ...nodes],
   };
 }
 
@@ -255,7 +265,7 @@ function running({ service, entry, input, explained }: Case, where: string): Ans
     ? 'when the resource can be stopped, restart it with'
     : 'to start the stopped resources, run';
   const repair = partial.length > 0 ? [advise`${when}: ${picket('repair', id)}`] : [];
-  const chosen = choice?.node === entry.owner ? choiceText(choice, { entry, input }) : [entry.why];
+  const chosen = choice?.node === entry.owner ? choiceText(choice, { service, entry, input }) : [entry.why];
   const { unsteady: failure } = entry;
   const restarted =
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
@@ -283,9 +293,15 @@ function running({ service, entry, input, explained }: Case, where: string): Ans
   };
 }
 
-function choiceText(choice: Choice, given: Pick<Case, 'entry' | 'input'>): readonly string[] {
+function choiceText(choice: Choice, given: Omit<Case, 'explained'>): readonly string[] {
   const name = nameOf(choice.node, given.input);
-  const cause = causeText(choice, given);
+  const { service, input } = given;
+  // The reason for which a yielder left its node no longer applies when it runs there again.
+  const isBack =
+    choice.from === choice.node && withInherited(input.config.services, service).yieldsTo.length > 0;
+  const cause = causeText(choice, given).map((text) =>
+    isBack ? `it is back after an earlier stop (${text})` : text,
+  );
   // The cause of a failback already names the node and explains why it is preferred.
   const isFailback = given.entry.targetBy === 'picket' && cause.some((text) => mentions(text, name));
   return isFailback ? cause : [...cause, `${name} was chosen: ${choice.rule}`];

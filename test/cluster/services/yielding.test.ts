@@ -34,6 +34,10 @@ async function loseFirst(world: World): Promise<string> {
   return places(world);
 }
 
+async function why(world: World, id: string): Promise<string> {
+  return JSON.stringify((await asked(world, world.host(2).daemon?.why(id))).answers);
+}
+
 const stopsOf = (world: World): readonly string[] =>
   world.services.stops.filter((one) => one.startsWith(TEST));
 
@@ -93,12 +97,42 @@ test.each(['node1', 'node2'])('the plans for %s and its standby name the yielder
   expect(stopsOf(world)).toHaveLength(1);
 });
 
+test('a guest returns after a standby before its yielder starts', async () => {
+  const world = await runningCluster(plan(2));
+  await restrict(world, 'standby', 'node1');
+  expect((await restrict(world, 'online', 'node1')).message).toContain(`${PROD} will migrate back`);
+  await world.run(30_000);
+  expect(places(world)).toBe('1 2');
+  expect(world.services.starts).toHaveLength(3);
+  expect(await why(world, TEST)).toContain('it is back after an earlier stop');
+});
+
+test('the yielder starts if the return fails', async () => {
+  const world = await runningCluster(plan(2));
+  await restrict(world, 'standby', 'node1');
+  world.apply({ kind: 'behave', service: PROD, node: 2, operation: 'migrate', manner: 'fail' });
+  await restrict(world, 'online', 'node1');
+  await world.run(30_000);
+  expect(places(world)).toBe('2 1');
+});
+
+test('a move and the advice to move back name the yielder', async () => {
+  const world = await runningCluster(plan(2));
+  expect((await command(world, 'migrate', PROD, 'node2')).message).toContain(`also stops ${TEST}`);
+  await world.run(20_000);
+  expect(await why(world, PROD)).toContain(`to move it back live, which also stops ${TEST}`);
+});
+
 test('a frozen yielder keeps its node, and status names the remedy', async () => {
   const world = await runningCluster(plan(2));
-  await command(world, 'freeze', TEST);
+  expect((await command(world, 'freeze', TEST)).message).toContain(`${PROD} cannot fail over to node2`);
   expect(statusOf(world, 2).readiness?.nodes[0]).toMatchObject({ state: 'not-ready', down: [PROD] });
   expect(await loseFirst(world)).toBe(' 2');
-  expect(waitsOn(world, 2)).toContain(`picket thaw ${TEST}`);
+  const thaw = `to let ${TEST} yield, run: picket thaw ${TEST}`;
+  expect(statusOf(world, 2).conditions?.find(({ code }) => code === 'service.no-node')?.ends).toMatchObject([
+    { text: thaw },
+  ]);
+  expect(await why(world, PROD)).toContain(thaw);
   await command(world, 'thaw', TEST);
   await world.until('prod runs', () => places(world) === '2 ');
 });

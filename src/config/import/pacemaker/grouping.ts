@@ -92,7 +92,7 @@ export function formServices(
     if (group !== undefined && parts.length > 1)
       cluster.report.note(
         group,
-        'its members become separate services, so that each is recovered separately. Commands take the name of a member instead of the group',
+        'its members become separate services. As in Pacemaker, a failure restarts the member and its dependents, and a member that cannot start can move the whole group, which restarts the guests that depend on it. Commands take the name of a member instead of the group',
       );
   return services;
 }
