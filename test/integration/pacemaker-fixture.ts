@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { ROOT } from '#test/lab/picket.ts';
 import { run } from '#test/lab/run.ts';
 import { type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
+import { until } from '#test/lab/until.ts';
 
 export const SLOW = { timeout: 90_000 };
 
@@ -28,7 +29,7 @@ export async function importEverywhere(hosts: SystemdHosts): Promise<string> {
   const output = await hosts.shell('n1', `exec 2>&1; ${command}`, SLOW);
   await hosts.shell('n1', `tar -C /etc -cf ${hosts.lab.shared}/picket.tar picket`);
   await hosts.shell('n2', `tar -C /etc -xpf ${hosts.lab.shared}/picket.tar`);
-  await everywhere(hosts, 'picket check');
+  await everywhere(hosts, 'picket check /etc/picket/imported.xml');
   return output;
 }
 
@@ -42,6 +43,21 @@ export async function switchToPicket(hosts: SystemdHosts): Promise<string[]> {
   return lists.map((text) =>
     [...new Set([...text.matchAll(/^\w+:\w+ +(\w+)/gm)].map(([, state]) => state))].join(),
   );
+}
+
+/** Resolves when Pacemaker manages the resources again. It must first report `resource` as stopped. */
+export async function switchBack(hosts: SystemdHosts, resource: string): Promise<void> {
+  const [disable = '', unprotect = '', start = '', manage] = await commandsIn('Switch back');
+  await hosts.shell('n1', 'picket shutdown --yes', SLOW);
+  for (const step of [disable, unprotect, start]) await everywhere(hosts, step);
+  const isKnown = async () => {
+    const { stdout } = await hosts.lab.exec('n1', ['crm_mon', '-1r']);
+    return (
+      (/Online: \[ n1 n2 \]/.test(stdout) && new RegExp(`${resource}.*Stopped`).test(stdout)) || undefined
+    );
+  };
+  await until(`Pacemaker to probe ${resource}`, isKnown, 90_000, () => hosts.lastOutput());
+  await hosts.shell('n1', `${manage}\ncrm_resource --wait`, SLOW);
 }
 
 export function runsOn(hosts: SystemdHosts, node: string): Promise<unknown> {

@@ -6,12 +6,12 @@ import { must, run } from '#test/lab/run.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
 import {
-  commandsIn,
   everywhere,
   importEverywhere,
   pacemakerMissing,
   runsOn,
   SLOW,
+  switchBack,
   switchToPicket,
 } from './pacemaker-fixture.ts';
 
@@ -85,8 +85,9 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
 
   test('is imported through cibadmin, and Picket refuses to start while Pacemaker runs', async () => {
     const output = await importEverywhere(hosts);
-    expect(output).toContain('wrote /etc/picket/cluster.xml');
-    expect(output + (await hosts.shell('n1', 'cat /etc/picket/cluster.xml'))).not.toContain(PASSWORD);
+    expect(output).toContain('wrote /etc/picket/imported.xml');
+    expect(output + (await hosts.shell('n1', 'cat /etc/picket/imported.xml'))).not.toContain(PASSWORD);
+    await hosts.shell('n1', 'cp /etc/picket/imported.xml /etc/picket/cluster.xml');
     await expect(hosts.shell('n1', 'picket adopt')).rejects.toThrow('Pacemaker is still running');
     await expect(hosts.shell('n1', 'systemctl start picket')).rejects.toThrow('exit code 1');
     expect(await hosts.unit('n1', 'picket', 'ExecMainStatus')).toEqual({ ExecMainStatus: '78' });
@@ -105,16 +106,7 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
   });
 
   test('can be handed back to Pacemaker', async () => {
-    const [stop = '', start = '', manage] = await commandsIn('Switch back');
-    await hosts.shell('n1', 'picket shutdown --yes', SLOW);
-    await everywhere(hosts, stop);
-    await everywhere(hosts, start);
-    const isKnown = async () => {
-      const { stdout } = await hosts.lab.exec('n1', ['crm_mon', '-1r']);
-      return (/Online: \[ n1 n2 \]/.test(stdout) && /server.*Stopped/.test(stdout)) || undefined;
-    };
-    await until('Pacemaker to probe the group', isKnown, 90_000, () => hosts.lastOutput());
-    await hosts.shell('n1', `${manage}\ncrm_resource --wait`, SLOW);
+    await switchBack(hosts, 'server');
     before = await fingerprint('n1');
     expect(before).toMatch(/ActiveState=active\n.*n1\nn1\nMount count: +2\n/s);
   });

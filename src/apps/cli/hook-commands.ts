@@ -9,6 +9,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { outputOf } from '#src/host/text-tools.ts';
 import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
@@ -33,10 +34,18 @@ export async function mayStart(
     } catch (error) {
       if (!(error instanceof ControlError && ['no-daemon', 'gone', 'timeout'].includes(error.kind)))
         throw error;
-      if (!wait || attempt === MAY_START_ATTEMPTS) throw new CliError(error.message, 3);
+      if (!wait || attempt === MAY_START_ATTEMPTS) throw new CliError(unreachableText(error), 3);
       await pause(createClock(), MAY_START_PAUSE_MS);
     }
   }
+}
+
+/** Starting picketd is the wrong remedy on a host where Pacemaker manages the guests. */
+function unreachableText({ kind, message }: ControlError): string {
+  return kind === 'no-daemon' &&
+    /^active/.test(outputOf('systemctl', ['is-active', 'pacemaker.service'], 4_096).stdout)
+    ? 'Pacemaker is running on this host, but Picket still protects its guests. If Picket is disabled on all nodes, follow step 2 of "Switch back" in docs/migration-pacemaker.md'
+    : message;
 }
 
 /** Reads the guest's definition from standard input. `list` is the file in which picketd stores the users of disks. */

@@ -1,5 +1,5 @@
 /** `picket config import`: converts a Pacemaker or Heartbeat cluster, and writes cluster.xml only if it is valid. */
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { agents } from '#src/agents/registry.ts';
 import { formatRemark, hinted, type Remark } from '#src/config/import/findings.ts';
 import type { ImportResult } from '#src/config/import/import.ts';
@@ -20,6 +20,7 @@ import { fromPacemaker } from './pacemaker.ts';
 import { CONFIG_DIRECTORY } from './source.ts';
 
 const KEY_FILE = 'authkey';
+const ACTIVE_FILE = `${CONFIG_DIRECTORY}/cluster.xml`;
 const ONLY_OWNER = 0o600;
 const WORLD_READABLE = 0o644;
 
@@ -139,6 +140,16 @@ function report(
   printError(
     `Read the notes, then copy ${names(created)} to ${CONFIG_DIRECTORY} on every node, with the same modes.${keygen}`,
   );
+  printError(activationAdvice(output));
+}
+
+/** The libvirt hook cannot know whether picketd runs on another node, so it protects the guests as soon as the file exists. */
+function activationAdvice(output: string): string {
+  const effect =
+    "Picket's libvirt hook prevents the old cluster manager from starting or migrating the guests";
+  return resolve(output) === ACTIVE_FILE
+    ? `warning: ${effect} in ${ACTIVE_FILE}. If the old cluster manager is still running, rename the file until the switch: mv ${ACTIVE_FILE} ${CONFIG_DIRECTORY}/imported.xml`
+    : `Install ${basename(output)} as ${ACTIVE_FILE} only after you have stopped the old cluster manager. ${effect} in that file.`;
 }
 
 function names(created: readonly NewFile[]): string {

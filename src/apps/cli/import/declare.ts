@@ -36,7 +36,7 @@ export function declareImport(program: Command, config: Command, done: (code: nu
       'after',
       `
 Examples:
-  picket config import --cib --output /etc/picket/cluster.xml
+  picket config import --cib --output /etc/picket/imported.xml
   picket config import --cib cib.xml --corosync corosync.conf --output cluster.xml
   picket config import --ha.cf /etc/ha.d/ha.cf --haresources /etc/ha.d/haresources \\
     --authkeys /etc/ha.d/authkeys --address node1=10.0.0.1 --address node2=10.0.0.2 --output cluster.xml`,
