@@ -588,11 +588,15 @@ export const WAITS = {
     meaning: 'A service starts but fails repeatedly.',
     title: ({ service }) => `${service} keeps failing`,
     /** `target`: the optional argument of `picket relocate`; undefined if the service has failed on every node. */
-    render({ service, target }: Named<'service' | 'cause'> & { target: readonly string[] | undefined }) {
+    render({
+      service,
+      target,
+      also = '',
+    }: Named<'service' | 'cause'> & { target: readonly string[] | undefined; also?: string }) {
       const move =
         target === undefined
           ? []
-          : [advise`to move the service, run: ${picket('relocate', service, ...target)}`];
+          : [advise`to move the service${also}, run: ${picket('relocate', service, ...target)}`];
       const remedies = [
         advise`correct the cause of the failures`,
         ...move,

@@ -8,6 +8,9 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
+import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
+import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 
 type Named = (id: number) => string;
@@ -56,10 +59,16 @@ export function flappingWait(
   { id }: ServiceConfig,
   entry: ServiceEntry | undefined,
   {
-    config: { nodes },
+    config: { nodes, services },
     members,
     now,
-  }: { readonly config: ClusterConfig; readonly members: readonly number[]; readonly now: Millis },
+    entry: entryOf,
+  }: {
+    readonly config: ClusterConfig;
+    readonly members: readonly number[];
+    readonly now: Millis;
+    readonly entry: (id: string) => ServiceEntry | undefined;
+  },
 ): readonly Condition[] {
   const series = entry === undefined ? undefined : currentFlapping(entry, now);
   if (entry === undefined || series === undefined) return [];
@@ -77,6 +86,9 @@ export function flappingWait(
     (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
   );
   const target = untried.length === 1 ? untried.map(nodeName) : [];
-  const facts = { service: id, cause: text.why, since, until, retries: until !== null };
+  const index = createServiceIndex(services, (one) => entryOf(one.id) ?? newEntry(one, now));
+  const [to = 0] = untried.length === 1 ? untried : [];
+  const also = downtimeText(', which', moveEffects(index, [id], 'relocate', to));
+  const facts = { service: id, also, cause: text.why, since, until, retries: until !== null };
   return [condition('service.flapping', { ...facts, target: text.everywhere ? undefined : target })];
 }
