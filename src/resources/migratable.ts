@@ -7,6 +7,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { groupedDependencies } from './rules/dependents.ts';
 
 export type Migratable =
   | { readonly can: true }
@@ -19,6 +20,18 @@ export function migratable(service: ServiceConfig, registry: AgentRegistry): Mig
     return { can: false, why: 'migrate="never" in cluster.xml' };
   if (migrantOf(service, registry) === undefined) return { can: false, why: whyNot(service, registry) };
   return { can: true };
+}
+
+/** Like `migratable`, but also considers the other services in cluster.xml. */
+export function migratableAmong(
+  services: readonly ServiceConfig[],
+  service: ServiceConfig,
+  registry: AgentRegistry,
+): Migratable {
+  const own = migratable(service, registry);
+  const find = (id: string): ServiceConfig | undefined => services.find((one) => one.id === id);
+  const [needed] = own.can ? groupedDependencies({ find }, service) : [];
+  return needed === undefined ? own : { can: false, why: `it depends on ${needed}, which must move first` };
 }
 
 /** A service that can migrate: its guest and the underlying resources, in start order. */

@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
+import { hasFeature } from '#src/sim/scenario/features.ts';
 import { thorough } from '#test/thorough.ts';
 
 const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '30');
@@ -64,6 +65,14 @@ describe('random scenarios', () => {
     const ended = await sim('--fast-failover', '--seeds', '10', '--from', '1001', '--jobs', '2');
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
+  });
+
+  test('violate no rule if one service yields to another', { timeout: DEADLINE_MS }, async () => {
+    let first = 68_000_000;
+    while (![0, 1, 2].every((offset) => hasFeature(first + offset, 'yielding'))) first++;
+    const ended = await sim('--seeds', '3', '--from', `${first}`, '--nodes', '2', '--jobs', '1');
+    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+    expect(summaryOf(ended)).toMatchObject({ seeds: 3, violations: 0 });
   });
 
   test('violate no rule with one fault or operation on the reference pair', {

@@ -36,7 +36,7 @@ import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId, NodeRecord } from '#src/membership/types.ts';
-import { canMoveExternally, migratable, mustLend } from '#src/resources/migratable.ts';
+import { canMoveExternally, migratableAmong, mustLend } from '#src/resources/migratable.ts';
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
@@ -173,7 +173,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     networks: health.networks,
     storageFault: health.storageFault,
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
-    migratable: (service) => migratable(service, deps.agents),
+    migratable: (service) => migratableAmong(config().services, service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),
     mustLend: (service) => mustLend(service, deps.agents),
     startsBlocked,

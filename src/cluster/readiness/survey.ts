@@ -29,7 +29,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
-import { migratable } from '#src/resources/migratable.ts';
+import { migratableAmong } from '#src/resources/migratable.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { downtimeText, moveEffects } from '#src/resources/rules/move-effects.ts';
@@ -96,7 +96,7 @@ export function createSurvey(input: SurveyInput): Survey {
     if (found === undefined || trialsOn(node, service).some(({ reproduced = 0 }) => reproduced >= found.at))
       return undefined;
     const name = nameOfNode(config.nodes, node);
-    const isLive = (one: ServiceConfig): boolean => migratable(one, agents).can;
+    const isLive = (one: ServiceConfig): boolean => migratableAmong(config.services, one, agents).can;
     const leaders = [...new Set(leadersOf(service, config))];
     const moves = leaders.map((one) => advise`${picket(isLive(one) ? 'move' : 'relocate', one.id, name)}`);
     const way = leaders[0] === service && isLive(service) ? 'migrating' : 'restarting';

@@ -22,7 +22,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type Migratable, onlyResource } from '#src/resources/migratable.ts';
-import { colocated, groupedDependencies, stopsFirst } from '#src/resources/rules/dependents.ts';
+import { colocated, stopsFirst } from '#src/resources/rules/dependents.ts';
 import type { ServiceEvent, StepResult } from '#src/resources/rules/service-events.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { isSettledWithout, mayRunOn, newEntry, pausedOn } from '#src/resources/rules/service-record.ts';
@@ -192,22 +192,8 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
   const notifyStored = oncePerBurst(() => void (stopped || deps.changed()));
   const budget = createMemoryBudget({ ...deps, index });
   const placing = createPlacement({ ...deps, index, budget, doubtAbout, apply });
-  const moving = createRelocation({
-    ...deps,
-    index,
-    migratable,
-    budget,
-    ranks: placing.ranks,
-    apply,
-    nodeName,
-  });
+  const moving = createRelocation({ ...deps, index, budget, ranks: placing.ranks, apply, nodeName });
   const perform = withRetries(deps, DUPLICATE_ATTEMPTS, () => !stopped);
-
-  function migratable(service: ServiceConfig): Migratable {
-    const own = deps.migratable(service);
-    const [needed] = own.can ? groupedDependencies(index(), service) : [];
-    return needed === undefined ? own : { can: false, why: `it depends on ${needed}, which must move first` };
-  }
 
   function doubtAbout(id: string): string | undefined {
     return runner.doubtAbout(id) ?? deps.heldBack(id);
@@ -390,7 +376,7 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     move: moving.move,
     mustQueue: moving.mustQueue,
     moveRanks: moving.moveRanks,
-    migratable,
+    migratable: deps.migratable,
     get index() {
       return index();
     },

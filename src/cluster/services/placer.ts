@@ -414,6 +414,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     const waiting = index()
       .together(service)
       .filter((other) => isWaiting(other));
+    const { needs } = withInherited(index().services, service);
     const yieldingOn = yieldingAround(service, options);
     const around = (at: NodeId): Surroundings => {
       const yielding = yieldingOn(at);
@@ -426,6 +427,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       if (options.anyNetwork !== true)
         found.push(...networkObjections([service, ...(withGroup ? index().together(service) : [])], at));
       const fault = networks(at, service).find(isDown);
+      const failing = needs.map((check) => deps.unhealthy(at, check)).find((one) => one?.known);
       const strands = waiting.filter(
         (other) => node !== undefined && refusal(other, node) !== undefined,
       ).length;
@@ -436,7 +438,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
         company: company(about, service, at),
         strands,
         isCrowded,
-        cutOff: fault && faultText(fault),
+        cutOff: fault === undefined ? failing?.words : faultText(fault),
       };
     };
     return rankOn(service, nodes, around, options);

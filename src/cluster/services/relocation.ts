@@ -21,6 +21,7 @@ import {
   dependencyStopReason,
   frozenAbove,
   groupedDependencies,
+  keepsGroupAway,
   stopWaves,
 } from '#src/resources/rules/dependents.ts';
 import {
@@ -29,7 +30,7 @@ import {
   nextFailbackAt,
   wouldReturn,
 } from '#src/resources/rules/failback.ts';
-import { failureStanding, nextRetryAt, unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
+import { failureStanding, hasFailedInOutage, nextRetryAt } from '#src/resources/rules/failed-starts.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { best, type NodeRank } from '#src/resources/rules/placement.ts';
 import { isOnItsWay, type Obstacle } from '#src/resources/rules/relations.ts';
@@ -211,8 +212,15 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const found = needs
         .map((check) => unhealthy(entry.owner, check))
         .find((finding) => finding?.known === true && finding.mayRecover !== true);
-      if (found !== undefined && !mustQueue(service.id))
-        move(service.id, { why: `${deps.nodeName(entry.owner)}: ${found.words}` });
+      if (found === undefined || mustQueue(service.id)) continue;
+      const why = `${deps.nodeName(entry.owner)}: ${found.words}`;
+      const passes = (node: NodeId, checks: readonly string[]): boolean =>
+        checks.every((check) => unhealthy(node, check) === undefined);
+      // An inherited check does not exclude the owner, so the service could restart there without a fixed target.
+      const target = passes(entry.owner, service.needs)
+        ? moveRanks(service.id).find(({ node, eligible }) => eligible && passes(node, needs))?.node
+        : 0;
+      if (target !== undefined) move(service.id, { target, why });
     }
   }
 
@@ -440,24 +448,32 @@ export function createRelocation(deps: MovingDeps): Relocation {
       const others = companions(service.id);
       if (others.length === 0 || deps.ranks(service.id).some(({ eligible, passing }) => eligible || passing))
         continue;
+      const group = [service, ...index().together(service)];
       const target = deps
         .ranks(service.id, { withGroup: true })
-        .find(({ node, eligible, lastResort }) => eligible && !lastResort && !isFutile(service, node));
-      if (target === undefined) continue;
-      for (const other of others) {
-        const why = `kept together with ${service.id}, which cannot run on the current node`;
-        apply(other, { type: 'relocate', target: target.node, why });
-      }
+        .find(
+          ({ node, eligible, lastResort }) =>
+            eligible && !lastResort && !group.some((one) => isFutile(one, node)),
+        )?.node;
+      // If a guest leads the move, the group waits until that guest can migrate.
+      const leader = group.find((one) => others.includes(one.id) && canMigrate(one));
+      if (target === undefined || (leader !== undefined && mustQueue(leader.id, { target }))) continue;
+      const why = `kept together with ${service.id}, which cannot run on the current node`;
+      if (leader === undefined) for (const other of others) apply(other, { type: 'relocate', target, why });
+      else if (!canMove(leader) || !move(leader.id, { target, why })) continue;
       return true;
     }
     return false;
   }
 
-  /** A dependent that starts nowhere would otherwise restart its group on another node after every failure timeout. */
+  /** A dependent that works nowhere would otherwise move its healthy dependencies after every failure timeout. */
   function isFutile(service: ServiceConfig, node: NodeId): boolean {
     const entry = index().entry(service.id);
-    if (entry === undefined || groupedDependencies(index(), service).length === 0) return false;
-    return unrefutedFailures(entry).some((failure) => failure.node === node && failure.atStart === true);
+    return (
+      entry !== undefined &&
+      groupedDependencies(index(), service).length > 0 &&
+      hasFailedInOutage(entry, node)
+    );
   }
 
   function failBack(): void {
@@ -482,19 +498,11 @@ export function createRelocation(deps: MovingDeps): Relocation {
       .some((other) => {
         const entry = index().entry(other.id);
         const isThere = entry?.owner === from;
-        if (keepsGroupAway(other, to)) return true;
+        if (keepsGroupAway(index(), other, to, deps.memberSince.get(to) ?? 0) !== undefined) return true;
         if (!runs(entry)) return isThere;
         if ((retryAt(entry, to) ?? 0) > deps.clock.wall()) return true;
         return index().compare(other, service) < 0 && wouldReturn(other, domains, from, to);
       });
-  }
-
-  /** Whether a dependent has taken its group off the node, because it failed there or an operator moved it. */
-  function keepsGroupAway(service: ServiceConfig, node: NodeId): boolean {
-    const entry = index().entry(service.id);
-    if (entry === undefined || groupedDependencies(index(), service).length === 0) return false;
-    const isPlaced = entry.targetBy === 'operator' && (deps.memberSince.get(node) ?? 0) <= entry.since;
-    return isPlaced || entry.failedOn.some((failure) => failure.node === node);
   }
 
   /** Since when each member has been fit for the service. A member whose network is not stable is omitted. */

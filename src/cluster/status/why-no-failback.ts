@@ -12,6 +12,7 @@ import { cancelReturns } from '#src/conditions/remedies.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
+import { keepsGroupAway } from '#src/resources/rules/dependents.ts';
 import { abandonedReturn } from '#src/resources/rules/home.ts';
 import { downtimeText, type MoveEffects, moveEffects } from '#src/resources/rules/move-effects.ts';
 import { preferenceOf } from '#src/resources/rules/placement.ts';
@@ -88,8 +89,16 @@ export function whyNotOnPreferredNode(
   const yielder = config.services.find(
     (one) => one.yieldsTo?.includes(service.id) && serviceEntry(ledger, one.id)?.owner === node.id,
   );
+  const index = {
+    find: (id: string) => config.services.find((one) => one.id === id),
+    entry: (id: string) => serviceEntry(ledger, id),
+  };
+  const [heldBack] = config.services
+    .filter((one) => one !== service && one.keepTogether === service.keepTogether)
+    .flatMap((one) => keepsGroupAway(index, one, node.id, since) ?? []);
   const stays =
     whyNoFailback(service, domain, entry, since, isLive) ??
+    heldBack ??
     (yielder && `${yielder.id} runs there, and does not yield for a failback`);
   if (stays === undefined) {
     const networks = networksOf(healthRecord(ledger, node.id), incarnation?.boot, service.id);

@@ -13,7 +13,7 @@ import { findNode } from '#src/config/node-names.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import { migratable } from '#src/resources/migratable.ts';
+import { migratableAmong } from '#src/resources/migratable.ts';
 import { interruptedRollbacks } from './why-backups.ts';
 import { type WhyInput, whyNode } from './why-node.ts';
 import { whyService } from './why-service.ts';
@@ -40,7 +40,7 @@ export async function answerWhy(
     view,
     ...watches.powerObservations(),
   };
-  const live = (service: ServiceConfig): boolean => migratable(service, agents).can;
+  const live = (service: ServiceConfig): boolean => migratableAmong(config.services, service, agents).can;
   const input: WhyInput = { ...observations, config, configFile, ledger, status, live };
   const held = interruptedRollbacks(status).find(({ resource }) => resource === name.replace(/^vm:/, ''));
   const services = servicesNamed(input.config.services, held?.service ?? name);

@@ -12,7 +12,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { migratable } from '#src/resources/migratable.ts';
+import { migratableAmong } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
 import type { NodeParts } from './parts.ts';
 
@@ -65,7 +65,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     progress: parts.migrations.of,
     stopWaits: state.coordinator?.services.stopWaits,
     left: state.coordinator?.drain.left,
-    canMigrate: (service) => migratable(service, node.agents).can,
+    canMigrate: (service) => migratableAmong(config.services, service, node.agents).can,
     witness: parts.quorum.witness(),
     watchdog: parts.quorum.watchdog?.status(),
     ledger: agreement.ledger,

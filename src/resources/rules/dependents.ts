@@ -137,10 +137,32 @@ export function stopWaves(services: readonly ServiceConfig[]): readonly (readonl
 }
 
 /** Returns the hard dependencies in the service's own `keep_together` group, which move when the service does. */
-export function groupedDependencies(index: ServiceIndex, service: ServiceConfig): readonly string[] {
+export function groupedDependencies(
+  index: Pick<ServiceIndex, 'find'>,
+  service: ServiceConfig,
+): readonly string[] {
   const { keepTogether, dependMode, depend } = service;
   if (keepTogether === undefined || dependMode !== 'hard') return [];
   return depend.filter((id) => index.find(id)?.keepTogether === keepTogether);
+}
+
+/**
+ * Why a dependent has taken its group off the node, if it has. The group does not fail back after a timeout, because each
+ * attempt would move the healthy dependencies twice. `memberSince` is when the node joined, in wall-clock ms.
+ */
+export function keepsGroupAway(
+  index: Pick<ServiceIndex, 'find' | 'entry'>,
+  service: ServiceConfig,
+  node: number,
+  memberSince: number,
+): string | undefined {
+  const entry = index.entry(service.id);
+  if (entry === undefined || groupedDependencies(index, service).length === 0) return undefined;
+  const subject = `${service.id} in its keep_together group`;
+  if (entry.failedOn.some((failure) => failure.node === node)) return `${subject} has failed there`;
+  return entry.targetBy === 'operator' && memberSince <= entry.since
+    ? `an operator moved ${subject}`
+    : undefined;
 }
 
 /**

@@ -42,6 +42,11 @@ export function unrefutedFailures({
   return [...new Map(all.map((failure) => [`${failure.node} ${failure.atStart}`, failure])).values()];
 }
 
+/** Whether the service has failed on the node since it was last enabled, or last failed after a stable run. */
+export function hasFailedInOutage({ failedOn, unsteady }: ServiceEntry, node: number): boolean {
+  return failedOn.some((failure) => failure.node === node && failure.at >= (unsteady?.since ?? 0));
+}
+
 /**
  * The failure that confines the service to one node, if any. A lock on a block device protects it only on the host that
  * holds the lock, so a start on another node would succeed and add a second writer.

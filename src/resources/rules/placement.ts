@@ -47,7 +47,7 @@ export interface Surroundings {
   readonly displaces?: readonly string[];
   /** Whether a service that must run with this one could not follow it, because it yields there. */
   readonly isTaken?: boolean;
-  /** Why clients could not reach the service on the node. */
+  /** Why clients could not reach the service on the node, or which inherited health check fails there. */
   readonly cutOff?: string | undefined;
 }
 

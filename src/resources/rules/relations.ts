@@ -65,7 +65,12 @@ export function objections(deps: RelationDeps, service: ServiceConfig, node: num
   };
   const { index } = deps;
   const { needs, yieldsTo } = withInherited(index.services, service);
+  const { state, owner = 0 } = index.entry(service.id) ?? {};
   for (const check of needs) {
+    // An inherited check only keeps a running service from leaving a node that passes it.
+    const applies =
+      service.needs.includes(check) || (state === 'started' && deps.unhealthy(owner, check) === undefined);
+    if (!applies) continue;
     const problem = deps.unhealthy(node, check);
     if (problem !== undefined)
       found.push({ kind: 'health', message: problem.words, passing: !problem.known });

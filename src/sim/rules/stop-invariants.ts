@@ -227,13 +227,8 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       if (yields(config, service, other) && needsNode(other, node, after, seen)) return true;
       // A dependency moves to a free node for a dependent that has yielded.
       const isFetched = follows(other, service, node) && where(other.id).length === 0;
-      if (
-        isFetched &&
-        other.yieldsTo?.some(
-          (one) => last(`active ${one} ${node}`) >= since || where(one).every((at) => at === node),
-        )
-      )
-        return true;
+      const important = isFetched ? config.services.filter((one) => yields(config, other, one)) : [];
+      if (important.some((one) => needsNode(one, node, since, seen))) return true;
       if (!follows(service, other, node) && !(mayMoveBack && follows(other, service, node))) return false;
       return !isHere || hasReason(other.id, node, after, seen);
     });

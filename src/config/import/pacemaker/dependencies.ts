@@ -7,6 +7,7 @@ import { connect, reachable, sortAfter } from './graph.ts';
 import { isEmpty, resourcesOf, type Service } from './grouping.ts';
 import { migratesLive } from './guests.ts';
 import type { Relation } from './relations.ts';
+import { isTrue } from './values.ts';
 
 export interface Links extends Avoidance {
   readonly depend: readonly Service[];
@@ -101,7 +102,8 @@ interface Hierarchy {
 
 /**
  * Returns a function that maps the services of one `keep_together` group to the same one of them. Within a group, a
- * dependent moves its dependencies. It stays outside if it would keep them off a node, or prevent a live migration.
+ * dependent moves its dependencies. It stays outside if it has no `influence`, would keep them off a node, or would
+ * prevent a live migration.
  */
 function formGroups(
   colocations: readonly Edge[],
@@ -122,7 +124,12 @@ function formGroups(
         !isEmpty(upper) && dependsOn(upper, lower) && (isConfined(upper, lower) || isLive(lower)),
     ),
   );
-  const setOf = connect(pairs.filter((pair) => !loose.has(pair)));
+  const hasInfluence = ({ from, to, source }: Edge): boolean =>
+    isEmpty(from) ||
+    !dependsOn(from, to) ||
+    isTrue(source.attributes['influence'], isTrue(from.main.meta.get('critical'), true));
+  const influential = colocations.map(hasInfluence);
+  const setOf = connect(pairs.filter((pair, index) => influential[index] && !loose.has(pair)));
   for (const [upper, lower] of loose) {
     const resources = affected(upper);
     const note = (impact: NonNullable<Difference['impact']>, message: string): void =>

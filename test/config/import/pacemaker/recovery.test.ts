@@ -98,6 +98,20 @@ describe('a group', () => {
   });
 });
 
+test.for([
+  ['critical', meta('report', { critical: 'false' }), '', 'alpha'],
+  ['influence', '', 'influence="false"', 'alpha'],
+  ['both', meta('report', { critical: 'false' }), 'influence="true"', 'beta restarted'],
+] as const)('a dependent moves its primary only if it has influence: %s', async ([, inner, more, db]) => {
+  const text = cib(
+    unit('db') + unit('report', inner),
+    colocation('report', 'db', `score="INFINITY" ${more}`) + order('db', 'report'),
+  );
+  const { outcome } = await simulated(text, 'report does not start on alpha', 'report fails at 10s');
+  expect(outcome).toMatchObject({ db });
+  expect(notesOf(await importCib(text)).join()).not.toMatch(/critical|influence/);
+});
+
 describe('a dependent that is banned from beta', () => {
   const text = cib(guest('a') + unit('agent'), on('agent', 'a') + location('agent', 'beta', '-INFINITY'));
   test('does not prevent a failover, and has a note', async () => {
