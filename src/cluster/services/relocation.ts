@@ -373,14 +373,19 @@ export function createRelocation(deps: MovingDeps): Relocation {
     // A service that cannot migrate is placed after it has stopped.
     const live = canMigrate(service) && to !== undefined && deps.startsBlocked() === undefined;
     if (!must && (to === undefined || (canMigrate(service) && !live))) return false;
-    // A fixed target reserves memory for the service and its dependents, so that parallel moves cannot count on it.
-    const isFixed = live || (to !== undefined && deps.budget.appliesTo(id));
-    for (const each of group) {
+    const migrating = group.filter((each) => {
       const one = index().find(each);
+      if (one === undefined || !canMigrate(one) || to === undefined || deps.startsBlocked() !== undefined)
+        return false;
+      return live || destination(each, { target: to, must }) === to;
+    });
+    // A fixed target reserves memory for the service and its dependents, so that parallel moves cannot count on it.
+    const isFixed = migrating.length > 0 || (to !== undefined && deps.budget.appliesTo(id));
+    for (const each of group) {
       const reason = each === id ? why : `${why} (kept together with ${id})`;
-      if (live && one !== undefined && canMigrate(one))
+      if (to !== undefined && migrating.includes(each))
         apply(each, { type: 'migrate', target: to, why: reason, ...(liveOnly && { liveOnly }) });
-      else apply(each, { type: 'relocate', target: isFixed ? to : target, why: reason });
+      else apply(each, { type: 'relocate', target: isFixed && to !== undefined ? to : target, why: reason });
     }
     return true;
   }
