@@ -1,5 +1,4 @@
 /** Applies the memory rule (resources/rules/memory.ts) to placement, if cluster.xml sets `overcommit`. */
-
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { returnsTo } from '#src/resources/flapping.ts';

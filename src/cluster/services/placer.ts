@@ -7,8 +7,6 @@ import type { Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { faultText, isDown, lostByMove } from '#src/cluster/ledger/network-records.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine } from '#src/conditions/step.ts';
 import { withInherited } from '#src/config/inherited.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
@@ -16,13 +14,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { pausedUntil, returnsTo } from '#src/resources/flapping.ts';
 import { choiceOf } from '#src/resources/rules/choice.ts';
-import {
-  colocated,
-  frozenAbove,
-  groupedDependencies,
-  waitsForFailed,
-} from '#src/resources/rules/dependents.ts';
-import { awayFrom } from '#src/resources/rules/home.ts';
+import { frozenAbove, groupedDependencies } from '#src/resources/rules/dependents.ts';
 import {
   awaited,
   best,
@@ -43,10 +35,10 @@ import {
 } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
-import { mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
-import { displacedBy } from '#src/resources/rules/yielding.ts';
-import type { Evacuation, ServiceEntry } from '#src/resources/service-entry.ts';
+import { wantsStart } from '#src/resources/rules/service-record.ts';
+import type { Evacuation } from '#src/resources/service-entry.ts';
 import type { MemoryBudget } from './memory-budget.ts';
+import { createYieldClaims, type YieldAttempt } from './yield-claims.ts';
 
 /** The facts about nodes that affect placement, other than the services on them. */
 export interface NodeFacts {
@@ -102,10 +94,7 @@ export interface RankOptions {
   readonly anyNetwork?: boolean;
 }
 
-interface Attempt extends RankOptions {
-  /** Other services yield even on a node on which the service has failed. */
-  readonly evenAfterFailure?: true;
-}
+type Attempt = RankOptions & YieldAttempt;
 
 export interface NextTry {
   readonly node: string;
@@ -133,8 +122,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
   const { index, clock, log, budget } = deps;
   /** The services that no node could take in the last placement. */
   const unplaceable = new Set<string>();
-  /** The services whose prospect is being computed, because the groups of two services may yield to each other. */
-  const asking = new Set<string>();
+  const claims = createYieldClaims({ index, nodeName, ranks, clearsSoon });
 
   function nodeName(id: NodeId): string {
     return nameOfNode(deps.nodes(), id);
@@ -292,93 +280,11 @@ export function createPlacement(deps: PlacingDeps): Placement {
     };
   }
 
-  /** Whether the service could start on the node without an operator, now or after a delay. */
-  function isProspect(service: ServiceConfig, { objections: found }: NodeRank): boolean {
-    return found.every((one) => one.kind === 'failed' || clearsSoon(service, one));
-  }
-
-  /** The node to which a running guest is about to return after a standby, or 0. */
-  function imminentReturn(service: ServiceConfig, entry: ServiceEntry): NodeId {
-    const home = awayFrom(entry);
-    if (home === undefined || entry.notTo?.some(({ node }) => node === home)) return 0;
-    asking.add(service.id);
-    const isReady = colocated(index(), service).every(({ id }) => {
-      const { owner, frozen, evacuation } = index().entry(id) ?? {};
-      const found = ranks(id, { withGroup: true, live: true }).find(({ node }) => node === home);
-      return owner === 0 || (!frozen && evacuation === undefined && (found?.eligible || found?.passing));
-    });
-    asking.delete(service.id);
-    return isReady ? home : 0;
-  }
-
-  /** The node on which an important service will probably start, or to which it will return, or 0. */
-  function prospectOf(id: string): NodeId {
-    const [service, entry] = [index().find(id), index().entry(id)];
-    if (service === undefined || entry === undefined || asking.has(id)) return 0;
-    if (entry.state === 'started') return imminentReturn(service, entry);
-    const isStopping = entry.state === 'stopping' || entry.state === 'recovering';
-    const movesOn =
-      isStopping && !entry.frozen && (entry.after === 'relocate' || entry.after === 'next-node');
-    const isStuck = waitsForFailed(index(), id) || frozenAbove(index(), id) !== undefined;
-    if (!wantsStart(entry) && (!movesOn || isStuck)) return 0;
-    asking.add(id);
-    const all = ranks(id);
-    const found = awaited(all) === undefined ? all.filter((one) => isProspect(service, one)) : [awaited(all)];
-    asking.delete(id);
-    const followed = colocated(index(), service).map((one) =>
-      one === service ? 0 : index().entry(one.id)?.owner,
-    );
-    return (found.find((one) => followed.includes(one?.node)) ?? found[0])?.node ?? 0;
-  }
-
-  /** How `yields_to` affects the service on each node, beyond the objections of relations.ts. */
-  function yieldingAround(
-    service: ServiceConfig,
-    { live, withGroup, evenAfterFailure }: Attempt,
-  ): (node: NodeId) => Pick<Surroundings, 'objections' | 'displaces' | 'isTaken'> {
-    const entry = index().entry(service.id);
-    if (index().important.length === 0 || service.only !== undefined || entry === undefined)
-      return () => ALONE;
-    const group = colocated(index(), service);
-    const moving = withGroup === true ? [service, ...index().together(service)] : [service];
-    const above = (services: readonly ServiceConfig[]): readonly string[] => [
-      ...new Set(services.flatMap((one) => withInherited(index().services, one).yieldsTo)),
-    ];
-    const prospects = new Map(above(group).map((id) => [id, prospectOf(id)]));
-    const isOn = (id: string, node: NodeId): boolean => {
-      const other = index().entry(id);
-      return other !== undefined && mayRunOn(other).includes(node);
-    };
-    const failures = entry.state !== 'started' ? entry.failedOn : live === true ? (entry.notTo ?? []) : [];
-    return (node) => {
-      const found: Objection[] = [];
-      for (const id of entry.owner === node ? [] : above([service]))
-        if (prospects.get(id) === node && !isOn(id, node))
-          found.push({
-            kind: 'yields',
-            message: `yields to ${id}, which is waiting to start here`,
-            passing: false,
-          });
-      const [spared] = entry.owner === node ? [] : displacedBy(index(), moving, node);
-      const failure = failures.findLast((one) => one.node === node);
-      if (spared !== undefined && failure !== undefined && !failure.worthATry && !evenAfterFailure) {
-        const summary = `${spared.id} does not yield again after a failed attempt`;
-        const retry = picket(entry.owner === 0 ? 'enable' : 'move', service.id, nodeName(node));
-        found.push({ kind: 'apart', message: `${summary} (${commandLine(retry)})`, summary, passing: false });
-      }
-      return {
-        objections: found,
-        displaces: displacedBy(index(), group, node).map(({ id }) => id),
-        isTaken: [...prospects].some(([id, prospect]) => prospect === node || isOn(id, node)),
-      };
-    };
-  }
-
   /** A retry stops a yielder again only if the service is down and cannot be retried on a free node. */
   function ranks(id: string, options: RankOptions = {}): readonly NodeRank[] {
     const found = ranksAroundLeavers(id, options);
     const service = found.some(({ displaces }) => displaces.length > 0) ? index().find(id) : undefined;
-    if (service === undefined || !isWaiting(service) || found.some((one) => isProspect(service, one)))
+    if (service === undefined || !isWaiting(service) || found.some((one) => claims.isProspect(service, one)))
       return found;
     return ranksAroundLeavers(id, { ...options, evenAfterFailure: true });
   }
@@ -415,7 +321,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       .together(service)
       .filter((other) => isWaiting(other));
     const { needs } = withInherited(index().services, service);
-    const yieldingOn = yieldingAround(service, options);
+    const yieldingOn = claims.around(service, options);
     const around = (at: NodeId): Surroundings => {
       const yielding = yieldingOn(at);
       const node = nodes.find((one) => one.id === at);

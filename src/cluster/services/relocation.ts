@@ -17,7 +17,6 @@ import { pausedUntil } from '#src/resources/flapping.ts';
 import type { Migratable } from '#src/resources/migratable.ts';
 import { canceledMove, movesPausedUntil } from '#src/resources/rules/canceled-move.ts';
 import {
-  colocated,
   dependencyStopReason,
   frozenAbove,
   groupedDependencies,
@@ -37,10 +36,10 @@ import { isOnItsWay, type Obstacle } from '#src/resources/rules/relations.ts';
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import { isExclusive, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
-import { displacedBy, stuckYielder, yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import type { NodeFacts, RankOptions } from './placer.ts';
+import { createYieldMoves } from './yield-moves.ts';
 
 export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
   readonly index: () => ServiceIndex;
@@ -101,8 +100,6 @@ export interface Move {
 /** Obstacles that move a running service off its node when another node can take it. */
 const CONFLICTS: ReadonlySet<Obstacle | undefined> = new Set(['only', 'exclusive', 'apart', 'together']);
 
-const ARRIVING: ReadonlySet<string> = new Set(['starting', 'migrating']);
-
 /** How long a guest on a leaving node waits for a live migration target before it is stopped. */
 const LEAVE_TIMEOUT_MS: Millis = 30_000;
 /** A short delay, because a late member soon either responds or is declared lost. */
@@ -115,6 +112,15 @@ export function createRelocation(deps: MovingDeps): Relocation {
   /** Wall-clock ms. */
   const leavingSince = new Map<NodeId, Millis>();
   const movesBlocked = (): string | undefined => deps.startsBlocked() ?? deps.missed();
+  const { giveWay, fetchDependencies } = createYieldMoves({
+    ...deps,
+    movesBlocked,
+    runs,
+    canMove,
+    hasTriedAll,
+    move,
+    withdrawDependents,
+  });
 
   function runs(entry: ServiceEntry | undefined): entry is ServiceEntry {
     return entry?.state === 'started' && !entry.frozen && deps.members.has(entry.owner);
@@ -222,66 +228,6 @@ export function createRelocation(deps: MovingDeps): Relocation {
         : 0;
       if (target !== undefined) move(service.id, { target, why });
     }
-  }
-
-  function giveWay(): void {
-    for (const service of index().important) {
-      const entry = index().entry(service.id);
-      if (entry === undefined) continue;
-      // Two running services share a node only after a change of cluster.xml or a manual start, which is not urgent.
-      const isDue = entry.state === 'started' ? movesBlocked() === undefined : ARRIVING.has(entry.state);
-      const node = entry.migration?.to ?? entry.owner;
-      if (!isDue || !deps.members.has(node) || stuckYielder(index(), service, node) !== undefined) continue;
-      const why = `yields to ${service.id} on ${deps.nodeName(node)}`;
-      for (const yielder of stopWaves(displacedBy(index(), [service], node))
-        .flat()
-        .toReversed()) {
-        const { id } = yielder;
-        const state = index().entry(id)?.state;
-        // A migration in progress is left to finish, and a dependent follows its dependency.
-        if (state === 'migrating' || yielder.yieldsTo?.includes(service.id) !== true) continue;
-        if (!canMove(yielder) || hasTriedAll(id, entry.since) || !move(id, { why }))
-          apply(id, { type: 'withdraw', why });
-      }
-      withdrawDependents();
-    }
-  }
-
-  /** Moves the dependencies of a yielded service to a free node, unless other running services use them too. */
-  function fetchDependencies(): boolean {
-    for (const service of index().waiting()) {
-      if (service.yieldsTo === undefined) continue;
-      const running = colocated(index(), service).filter(({ id }) => index().entry(id)?.owner !== 0);
-      const needed = new Set([service]);
-      for (const { depend } of needed)
-        for (const one of depend.flatMap((id) => index().find(id) ?? [])) needed.add(one);
-      const from = index().entry(running[0]?.id ?? '')?.owner;
-      if (from === undefined || !running.every((one) => needed.has(one) && canMove(one))) continue;
-      const ranks = deps.ranks(service.id);
-      if (!ranks.some((rank) => rank.node === from && yieldsOn(rank))) continue;
-      const fits = (id: string, at: NodeId): boolean =>
-        deps
-          .ranks(id, { withGroup: true })
-          .some(
-            ({ node, objections, lastResort }) =>
-              node === at &&
-              !lastResort &&
-              objections.every(({ kind }) => kind === 'depend') &&
-              hasDependencies(id, at),
-          );
-      const target = ranks.find(({ node }) => [service, ...running].every(({ id }) => fits(id, node)))?.node;
-      if (target === undefined) continue;
-      const why = `needed by ${service.id}, which yields on ${deps.nodeName(from)}`;
-      for (const { id } of running) apply(id, { type: 'relocate', target, why });
-      return true;
-    }
-    return false;
-  }
-
-  /** Whether all dependencies of the service are running, and those that cannot move are on the node. */
-  function hasDependencies(id: string, node: NodeId): boolean {
-    const { depend = [] } = index().find(id) ?? {};
-    return depend.every((one) => runs(index().entry(index().dependency(one, node)?.id ?? '')));
   }
 
   /** Migrates guests off a node on which they are impaired. No service is ever stopped for this. */
