@@ -17,7 +17,7 @@ const REFUSED: Record<string, string> = {
   'container-is-remote-node.xml': `VM1: ${REMOTE}`,
   'op-defaults-2.xml': 'uses the same address',
   'per-node-attrs.xml': 'dummy-pcmk-1: its values apply to only some nodes',
-  'probe-2.xml': 'group_www_data_before_webservices: group_webservice would depend on',
+  'probe-2.xml': 'group_www_data_before_webservices: fs_www would depend on',
   'promoted-colocation.xml': `ms-conntrackd: ${PROMOTABLE}`,
   'promoted-probed-score.xml': 'IPClone: Picket runs at most one instance on a node',
   'whitebox-fail1.xml': `container1: ${REMOTE}`,
