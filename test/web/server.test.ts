@@ -200,6 +200,25 @@ test('a selection requires a confirmation, migrates guests, and reports each fai
   expect(orders[0]?.text.join('')).toBe('1 of 2 succeeded\nservice:db: not enough memory');
 });
 
+test('the queued part of a selection can be canceled, but not with a read-only link', async () => {
+  const site = await openPage();
+  const cookie = await site.cookie('command');
+  const done = Promise.withResolvers<void>();
+  site.cluster.outcome = () => done.promise.then(() => ({ code: 'SUCCESS', message: '', owner: 'node1' }));
+  const services = [...'abcdef'].map((name) => `service:${name}`);
+  await site.post('/orders', { words: ['picket', 'restart'], services, answer: 'yes' }, cookie);
+  await site.live(cookie, ({ orders }) => orders[0]?.queued === 2);
+  expect(await site.post('/orders/cancel', { id: '1' }, await site.cookie('look'))).toMatchObject({
+    status: 403,
+  });
+  expect(await site.post('/orders/cancel', { id: 'x' }, cookie)).toMatchObject({ status: 404 });
+  await site.post('/orders/cancel', { id: '1' }, cookie);
+  done.resolve();
+  const { orders } = await site.live(cookie, (live) => live.orders[0]?.state === 'canceled');
+  expect(orders[0]?.text).toEqual(['4 of 6 succeeded']);
+  expect(site.cluster.received).toHaveLength(4);
+});
+
 test('oversized and malformed requests are rejected', async () => {
   const site = await openPage();
   const cookie = await site.cookie('command');

@@ -1,10 +1,13 @@
 /** The data that the page shows: the text of `picket status`, with its commands marked. */
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
+import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { problemSections } from '#src/views/status/problems.ts';
 import type { RichText, Trouble } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
+import { TONES } from '#src/views/web/tones.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { SITUATIONS } from '../cli/status-situations.ts';
 
@@ -12,9 +15,9 @@ const plain = (message: RichText): string =>
   message.map((part) => (typeof part === 'string' ? part : `[${part.line}]`)).join('');
 
 /** A problem as plain lines of text. */
-const reports = ({ tone, what, ways }: Trouble): readonly string[] => [
+const reports = ({ tone, what, details }: Trouble): readonly string[] => [
   `${tone}: ${plain(what)}`,
-  ...ways.map(({ title, text }) => `${title} ${plain(text)}`.trimStart()),
+  ...details.flatMap(({ title, text }) => (title === 'Since:' ? [] : `${title} ${plain(text)}`)),
 ];
 
 test('the lost node comes first with its remedy, followed by earlier failures', () => {
@@ -35,7 +38,7 @@ test('the lost node comes first with its remedy, followed by earlier failures', 
     ],
     [
       'bad: service:old has failed on node1',
-      'stop of process:old timed out after 20 s; clean up on node1, then: picket disable service:old',
+      'Cause: stop of process:old timed out after 20 s; clean up on node1, then: picket disable service:old',
     ],
   ]);
   expect(view.nodes).toMatchObject([
@@ -217,4 +220,64 @@ test('a completed failover is listed for an hour with follow-up commands, and is
     ],
   ]);
   expect(after(3_600_000).troubles).toEqual([]);
+});
+
+test.each(Object.keys(SITUATIONS))(
+  '%s: the page has each problem of picket status, with the same labels',
+  (name) => {
+    const status = (SITUATIONS[name] ?? healthy)();
+    const letters = (text: string): string => text.replaceAll(/\W/g, '');
+    const page = pageView(status, []).troubles.map(({ what, details }) =>
+      letters(plain(what) + details.map(({ title, text }) => title + plain(text)).join('')),
+    );
+    const blocks = problemSections(status, { palette: TONES, width: 200 }).map((lines) => lines.join(' '));
+    for (const block of blocks.filter((one) => /^[A-Z]/.test(one)))
+      expect(page).toContainEqual(expect.stringContaining(letters(block.replace(/^[A-Z]+/, ''))));
+  },
+);
+
+test('a failover is no longer in progress once its fence was canceled', () => {
+  const status = wounded();
+  const isOpen = (fences: readonly FenceStatus[]) => {
+    const times = { notice: 5_000, delay: null, fence: null, start: null };
+    const lastFailover = {
+      id: fences[0]?.id ?? '',
+      node: 'node2',
+      asked: false,
+      at: NOW,
+      services: [],
+      ...times,
+    };
+    return pageView({ ...status, fences, lastFailover }, []).failovers[0]?.open;
+  };
+  expect(isOpen(status.fences)).toBe(true);
+  expect(isOpen(status.fences.map((one) => ({ ...one, state: 'called-off', ended: NOW })))).toBe(false);
+});
+
+test('a drain, a return and a migration each have the command that cancels them', () => {
+  const facts = { service: 'vm:web', node: 'node1', since: NOW };
+  const conditions = [
+    condition('standby.draining', { node: 'node1', ids: ['vm:web'], since: NOW }),
+    condition('return.pending', { ...facts, cause: undefined }),
+    condition('migration.running', { ...facts, from: 'node1', to: 'node2', progress: '', isCanceled: false }),
+  ];
+  const { troubles } = pageView(healthy({ conditions }), []);
+  expect(troubles.flatMap(({ cancel }) => (cancel?.given ? cancel.line : []))).toEqual([
+    'picket online node1',
+    'picket online node1 --stay',
+    'picket migrate --cancel vm:web',
+  ]);
+});
+
+test('a yielded service is a warning with its cause, and not an outage', () => {
+  const services = [service('vm:test', { state: 'stopped', owner: null, yieldedTo: ['vm:db'] })];
+  const view = pageView(healthy({ services }), []);
+  expect(view.services).toMatchObject([{ state: 'stopped [yielded]', tone: 'careful' }]);
+  expect(view.troubles.map(reports)).toEqual([
+    [
+      'careful: vm:test is stopped for a more important service',
+      'Cause: it yields to vm:db, and no other node is free',
+      'Until: a node is free; it then starts automatically',
+    ],
+  ]);
 });

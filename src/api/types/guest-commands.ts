@@ -12,6 +12,7 @@ import {
   list,
   names,
   nullable,
+  number,
   object,
   oneOf,
   optional,
@@ -76,7 +77,14 @@ export const GuestsResult = object({
 
 export const guestDevices = {
   running: flag(),
-  disks: list(object({ target: text(), device: text('`disk` or `cdrom`, for example'), source: text() })),
+  disks: list(
+    object({
+      target: text(),
+      device: text('`disk` or `cdrom`, for example'),
+      source: text(),
+      bytes: optional(number('The capacity; absent if it is unknown or the guest is not running')),
+    }),
+  ),
   addresses: list(text(), "From the guest agent, or otherwise from the host's ARP table"),
 };
 

@@ -39,7 +39,7 @@ export async function describeSubject(
       why: reasons.join(eligible ? ', ' : '; '),
     })),
     choices: [
-      ...(service === undefined ? [] : serviceChoices(service, places)),
+      ...(service === undefined ? [] : serviceChoices(service, places, status)),
       ...(node === undefined ? [] : nodeChoices(node, status)),
     ],
     resources: configured === undefined ? [] : resourceTree(configured, status),
@@ -65,20 +65,26 @@ function choice(label: string, ...args: readonly string[]): ChoiceView {
 
 /** Offers only the actions that apply in the service's current state. */
 function serviceChoices(
-  { id, state, frozen, owner, partial, hasGuest }: ServiceStatus,
+  { id, state, frozen, owner, partial, hasGuest, displacedFrom, yieldedTo }: ServiceStatus,
   places: Explanation | undefined,
+  { nodes }: StatusDocument,
 ): readonly ChoiceView[] {
   if (frozen) return [choice('Thaw', 'thaw', id)];
   const others = (places?.nodes ?? []).flatMap(({ node, eligible }) =>
     eligible && node !== owner ? [node] : [],
   );
+  const isEnabled = state === 'migrating' || state === 'stopping' || yieldedTo !== undefined;
   if (state !== 'started')
     return [
-      ...(state === 'migrating' || state === 'stopping' ? [] : [choice('Enable', 'enable', id)]),
+      ...(state === 'migrating' ? [choice('Cancel migration', 'migrate', '--cancel', id)] : []),
+      ...(isEnabled ? [] : [choice('Enable', 'enable', id)]),
       ...(state === 'disabled' ? [] : [choice('Disable', 'disable', id)]),
     ];
   const isGuest = hasGuest === true || id.startsWith('vm:');
+  const isDrained = nodes.some(({ name, standby }) => name === owner && standby !== undefined);
+  const isQueued = isGuest && (isDrained || displacedFrom !== undefined);
   return [
+    ...(isQueued ? [choice('Cancel pending migration', 'migrate', '--cancel', id)] : []),
     ...(partial === undefined ? [] : [choice('Repair', 'repair', id)]),
     ...(isGuest ? others.map((node) => choice(`Migrate to ${node}`, 'migrate', id, node)) : []),
     ...others.map((node) =>

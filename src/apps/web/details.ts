@@ -7,12 +7,13 @@ import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { memoryText } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
-import type { GuestView } from '#src/views/web/model.ts';
+import type { GuestDisksView, GuestView } from '#src/views/web/model.ts';
 import type { Details } from '#src/views/web/page-view.ts';
 import { drbdResourcesOf } from '#src/views/web/storage.ts';
 
@@ -22,11 +23,16 @@ export interface DetailSource {
   refresh(status: StatusDocument): void;
   /** Rejects with ControlError if picketd does not respond. */
   guest(service: string): Promise<GuestView>;
+  /** Rejects with ControlError if picketd does not respond. */
+  disks(): Promise<GuestDisksView>;
 }
 
 /** The shortest interval between two queries of the same kind, however many browsers are open. */
 const REPLICATION_MS: Millis = 2_000;
 const GUEST_MS: Millis = 5_000;
+const DISKS_MS: Millis = 30_000;
+/** How many guests are queried concurrently for the list of all disks. Each query starts programs on the hosts. */
+const CONCURRENCY = 3;
 /** An older DRBD state is treated as unknown. */
 const MAX_AGE_MS: Millis = 15_000;
 
@@ -41,6 +47,8 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
   let nextUpdate: Millis = 0;
   let updatedAt: Millis = 0;
   const guests = new Map<string, Promise<GuestView>>();
+
+  let disks: { readonly version: string; readonly query: Promise<GuestDisksView> } | undefined;
 
   const isExpired = (): boolean => clock.now() - updatedAt > MAX_AGE_MS;
 
@@ -85,10 +93,40 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
       .find(({ problem, absence }) => problem !== '' && absence !== 'not-member');
     const view = {
       addresses: found.flatMap((one) => one?.addresses ?? []),
-      disks: found.flatMap((one) => one?.disks ?? []),
+      disks: names.flatMap((guest, index) =>
+        (found[index]?.disks ?? []).map(({ bytes, ...disk }) => ({
+          ...disk,
+          guest,
+          size: bytes === undefined ? '' : memoryText(Math.ceil(bytes / 2 ** 20)),
+        })),
+      ),
       problem: failed === undefined ? '' : `Cannot query ${failed.node}: ${failed.problem}`,
     };
     return mapTexts(view, oneLine);
+  }
+
+  function guest(service: string): Promise<GuestView> {
+    const all = [...guestsOf(current.config ?? { services: [] })];
+    const names = all.flatMap(([name, one]) => (one.service === service ? name : []));
+    const query =
+      guests.get(service) ??
+      queryGuests(names).finally(() => clock.after(GUEST_MS, () => guests.delete(service)));
+    if (names.length > 0) guests.set(service, query);
+    return query;
+  }
+
+  async function queryDisks(): Promise<GuestDisksView> {
+    const all = guestsOf(current.config ?? { services: [] }).values();
+    const queue = new Set([...all].map(({ service }) => service)).values();
+    const services: GuestDisksView['services'][number][] = [];
+    const work = async (): Promise<void> => {
+      for (const id of queue) {
+        const { disks: found, problem } = await guest(id);
+        services.push({ id, disks: found.filter(({ source }) => source !== ''), problem });
+      }
+    };
+    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    return { services: services.sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true })) };
   }
 
   return {
@@ -100,14 +138,17 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
       nextUpdate = Number.POSITIVE_INFINITY;
       void update(status);
     },
-    guest(service) {
-      const all = [...guestsOf(current.config ?? { services: [] })];
-      const names = all.flatMap(([name, guest]) => (guest.service === service ? name : []));
-      const query =
-        guests.get(service) ??
-        queryGuests(names).finally(() => clock.after(GUEST_MS, () => guests.delete(service)));
-      if (names.length > 0) guests.set(service, query);
-      return query;
+    guest,
+    disks() {
+      if (disks?.version !== loadedVersion) {
+        const query = queryDisks().finally(() =>
+          clock.after(DISKS_MS, () => {
+            if (disks?.query === query) disks = undefined;
+          }),
+        );
+        disks = { version: loadedVersion, query };
+      }
+      return disks.query;
     },
   };
 }

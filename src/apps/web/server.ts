@@ -198,6 +198,13 @@ async function dispatch(
       });
       return send(response, { question: question ?? null });
     }
+    case 'POST /orders/cancel': {
+      operatorOf(options, request);
+      const body = await readBody(request, BODY_LIMIT);
+      onlyFields(body, ['id']);
+      commandHandler.cancel(Number(textField(body, 'id')));
+      return send(response, {});
+    }
     default:
       passOf(options, request);
       throw new ProblemError(problem(404, 'not found'));

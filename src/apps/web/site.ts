@@ -48,6 +48,7 @@ export function openSite({ reader, commander, ...options }: SiteOptions): Promis
     queries: {
       '/about': ({ name = '' }) => describeSubject(reader, name, watcher.seen.status, details.current.config),
       '/guest': ({ name = '' }) => details.guest(name),
+      '/disks': () => details.disks(),
       '/history': (filter) => filterEvents(watcher.seen.events, filter, clock.wall()),
       '/story': ({ id = '' }) => {
         const { status, events } = watcher.seen;

@@ -1,4 +1,4 @@
-/** The problems at the top of `picket status`, each as a one-line summary followed by labeled details. */
+/** The problems in `picket status` and on the web page, each as a one-line summary followed by labeled details. */
 
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { type Advice, alternatives } from '#src/conditions/advise.ts';
@@ -23,15 +23,15 @@ const MAX_NAMES = 4;
 const COLORS = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'heading' } as const;
 type Severity = keyof typeof COLORS;
 /** A problem that affects one or more services, worded for the first of them. */
-export interface ProblemGroup<T> {
+interface ProblemGroup<T> {
   readonly first: T;
   readonly others: readonly string[];
 }
 /** A condition with the severity that all views give it. */
 type Rated = Condition & { readonly level: Severity };
 /** A service that needs an operator. */
-export type Failure = ServiceStatus & { readonly service: string; readonly title: string };
-interface Problem {
+type Failure = ServiceStatus & { readonly service: string; readonly title: string };
+export interface Problem {
   readonly severity: Severity;
   readonly title: string;
   /** Lines without a text are omitted. */
@@ -43,7 +43,7 @@ export function problemSections(status: StatusDocument, style: OutputStyle): rea
   const all = style.all === true;
   const conditions = all
     ? [...waitsAndOutages(status), ...warningsOf(status).map(rated)].map((first) => ({ first, others: [] }))
-    : [...sameWaits(status), ...newWarnings(status).map((one) => ({ first: rated(one), others: [] }))];
+    : [...sameWaits(status), ...singleWarnings(status)];
   const problems = [
     // With `--all`, the table of services shows the failed ones.
     ...(all ? [] : sameFailures(status)).map((group) => failureProblem(group, status)),
@@ -77,12 +77,13 @@ function problemLines(
   ];
   return [...columns([heading], width, 0), ...columns(rows, width, 2)];
 }
-function failureProblem({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Problem {
+export function failureProblem({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Problem {
   // An older daemon sends no summary, and includes the remedy in `why`.
   const { id, why, summary, steps = [] } = first;
   const condition = steps[0]?.condition;
-  const stop = picket('test', 'stop', id);
+  const stop = { ...picket('test', 'stop', id), ...(first.owner !== null && { on: first.owner }) };
   const fix = `${first.state === 'failed' ? 'fix the cause, and ' : ''}stop its remaining resources by running ${commandLine(stop)} on each affected node. Then, ${condition && conditionText(condition)}, run: ${steps.map(commandLine).join('; ')}`;
+  const hasFix = summary !== undefined && condition !== undefined;
   return {
     severity: 'CRITICAL',
     title: first.title,
@@ -90,12 +91,12 @@ function failureProblem({ first, others }: ProblemGroup<Failure>, { at }: Status
       ['Also:', firstOf(others, MAX_NAMES)],
       ['Cause:', summary ?? why],
       ['Since:', since(first.since, at)],
-      ['Fix:', summary === undefined || condition === undefined ? '' : fix],
+      ['Fix:', hasFix ? fix : ''],
     ],
-    steps: [stop, ...steps],
+    steps: hasFix || why.includes(commandLine(stop)) ? [stop, ...steps] : steps,
   };
 }
-function conditionProblem({ first, others }: ProblemGroup<Rated>, status: StatusDocument): Problem {
+export function conditionProblem({ first, others }: ProblemGroup<Rated>, status: StatusDocument): Problem {
   const { at } = status;
   const until = first.until ?? at;
   const { reportedBy } = first;
@@ -122,6 +123,10 @@ function conditionProblem({ first, others }: ProblemGroup<Rated>, status: Status
     ],
     steps: first.steps,
   };
+}
+/** The warnings that no other problem already covers. */
+export function singleWarnings(status: StatusDocument): readonly ProblemGroup<Rated>[] {
+  return newWarnings(status).map((one) => ({ first: rated(one), others: [] }));
 }
 function rated(one: Condition): Rated {
   return { ...one, level: isCritical(one) ? 'CRITICAL' : 'WARNING' };
@@ -169,7 +174,7 @@ export function sameFailures(status: StatusDocument): readonly ProblemGroup<Fail
 }
 
 /** The events and remedies that end a condition, each with its label: `Until:`, `Fix:` or `Or:`. */
-export function labeledEndings({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
+function labeledEndings({ ends = [] }: Condition): readonly (Advice & { readonly title: string })[] {
   const firstFix = ends.findIndex(({ manual }) => manual === true);
   return ends.map(({ text, steps }, index) => ({
     title: index === firstFix ? 'Fix:' : index === 0 ? 'Until:' : 'Or:',
@@ -178,7 +183,7 @@ export function labeledEndings({ ends = [] }: Condition): readonly (Advice & { r
   }));
 }
 /** A retry may fail again, so its time must not be presented as the end of the problem. */
-export function untilTitle(one: Condition): string {
+function untilTitle(one: Condition): string {
   if (hasCode(one, 'service.flapping')) return 'considered stable at';
   return one.retries === true ? 'retry at' : 'deadline at';
 }

@@ -53,8 +53,6 @@ function earlierOf(
 }
 
 function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): FailoverView {
-  // A node that was offline during the failover has no record of how long the starts took.
-  const isFenced = fences.some(({ id, state }) => id === failover.id && state === 'fenced');
   return {
     id: failover.id,
     at: failover.at,
@@ -62,6 +60,6 @@ function viewOf(failover: FailoverStatus, { at: now, fences }: StatusDocument): 
     day: clockTime(failover.at, now).slice(0, -'hh:mm:ss'.length).trimEnd(),
     text: failoverLine({ lastFailover: failover, at: failover.at })?.replaceAll(' -> ', ' → ') ?? '',
     spans: partsOf(failover),
-    open: failover.start === null && !isFenced && failover.confirmed !== true,
+    open: fences.some(({ id, state }) => id === failover.id && state !== 'fenced' && state !== 'called-off'),
   };
 }

@@ -38,14 +38,12 @@ export interface Trouble {
   /** Stable for as long as the problem lasts. */
   readonly key: string;
   readonly tone: Tone;
+  /** The summary. */
   readonly what: RichText;
-  /** Other services with the same problem. */
-  readonly also: string;
-  /** `02:13:05 (12 s ago)`; empty when not known. */
-  readonly since: string;
-  /** The deadline or the next retry, with the remaining time; empty if nothing happens automatically. */
-  readonly until: string;
-  readonly ways: readonly { readonly title: string; readonly text: RichText }[];
+  /** The labeled lines of `picket status`, such as `Cause:`, `Impact:` and `Fix:`. */
+  readonly details: readonly { readonly title: string; readonly text: RichText }[];
+  /** The command that cancels the operation in progress. */
+  readonly cancel?: ChoiceView;
   /** The node or service whose page has the details. */
   readonly subject?: { readonly kind: 'nodes' | 'services'; readonly name: string };
 }
@@ -171,7 +169,7 @@ export interface FailoverView {
   /** `node2 stopped responding at 02:13:05. 5.0 s detection, ... web → node1`. */
   readonly text: string;
   readonly spans: readonly Span[];
-  /** Whether some phases are unfinished or unknown on this node. */
+  /** Whether the fence is still in progress. */
   readonly open: boolean;
 }
 
@@ -216,7 +214,9 @@ export interface OrderView {
   readonly line: string;
   readonly who: string;
   /** `started`: the cluster has accepted a long operation, and reports its progress as a problem or wait. */
-  readonly state: 'running' | 'started' | 'done' | 'failed';
+  readonly state: 'running' | 'started' | 'done' | 'failed' | 'canceled';
+  /** The number of selected services for which the command has not begun. */
+  readonly queued: number;
   /** The result, or the latest progress. */
   readonly text: RichText;
 }
@@ -295,10 +295,25 @@ export interface ResourceView {
   readonly children: readonly ResourceView[];
 }
 
+export interface DiskView {
+  readonly guest: string;
+  /** The name of the device in the guest: `vda`. */
+  readonly target: string;
+  readonly device: string;
+  readonly source: string;
+  /** `20 GiB`; empty if it is unknown. */
+  readonly size: string;
+}
+
+/** The disks of all guests, by service. */
+export interface GuestDisksView {
+  readonly services: readonly (Omit<GuestView, 'addresses'> & { readonly id: string })[];
+}
+
 /** What libvirt reports about the guests of a service. */
 export interface GuestView {
   readonly addresses: readonly string[];
-  readonly disks: readonly { readonly target: string; readonly device: string; readonly source: string }[];
+  readonly disks: readonly DiskView[];
   /** Why the information is unavailable; otherwise empty. */
   readonly problem: string;
 }

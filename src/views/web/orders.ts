@@ -92,7 +92,10 @@ function forCluster(name: string, arg: string | undefined, options: Set<string>)
 function forNode(name: string, node: string, options: Set<string>): Order | undefined {
   switch (name) {
     case 'online':
-      return { kind: 'restrict', command: { verb: name, node } };
+      return {
+        kind: 'restrict',
+        command: { verb: name, node, ...(options.delete('--stay') && { stay: true }) },
+      };
     case 'standby':
     case 'reboot':
       return {

@@ -36,6 +36,7 @@ export function servicesOf(
       );
       const backup = backupOf(service.id, status);
       const isDown = serviceStates(service, status).some((one) => hasCode(one, 'service.down'));
+      const text = service.yieldedTo === undefined ? state.text : `${state.text} [yielded]`;
       const isOutage = isDown || service.state.startsWith('recover');
       return [
         {
@@ -45,7 +46,7 @@ export function servicesOf(
           tone: isOutage || lastKnown !== undefined ? 'bad' : state.tone,
           ...(lastKnown !== undefined && { unknown: true }),
           owner: owner?.text ?? '',
-          state: lastKnown === undefined ? state.text : `last known: ${lastKnown.state}`,
+          state: lastKnown === undefined ? text : `last known: ${lastKnown.state}`,
           node: nodeOf(service),
           since: { at: since, text: since > 0 ? duration(status.at - since) : '' },
           why: lastKnown === undefined ? (why?.text ?? '') : '',

@@ -4,117 +4,148 @@
  */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { Advice } from '#src/conditions/advise.ts';
-import { isCritical } from '#src/conditions/catalog.ts';
-import { newWarnings } from '#src/conditions/derived/decisive.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
+import { serviceStates } from '#src/conditions/derived/services.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { picket } from '#src/conditions/picket.ts';
-import { commandLine } from '#src/conditions/step.ts';
-import { clockTime, since as sinceText } from '#src/conditions/times.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
+import { since } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { duration } from '#src/config/elapsed-time.ts';
 import {
-  type Failure,
-  labeledEndings,
-  type ProblemGroup,
+  conditionProblem,
+  failureProblem,
+  type Problem,
   sameFailures,
   sameWaits,
-  untilTitle,
+  singleWarnings,
 } from '#src/views/status/problems.ts';
 import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
 import type { Tone, Trouble } from './model.ts';
-import { richTextOf } from './rich-text.ts';
+import { commandOf, richTextOf } from './rich-text.ts';
 
 /** The maximum number of additional services to name when several have the same problem. */
-const NAMED = 6;
+const NAMED = 4;
 const TONES = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'plain' } as const;
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
-  const waits = sameWaits(status).map((group) => waiting(group, TONES[group.first.level], status));
-  const by = (tone: Tone): readonly Trouble[] => waits.filter((one) => one.tone === tone);
-  return [
-    ...by('bad'),
-    ...sameFailures(status).map((group) => failed(group, status)),
-    ...by('careful'),
-    ...noRedundancy(redundancy(status)),
+  const waits = sameWaits(status).map(({ first, others }) => ({
+    ...troubleOf(
+      `wait ${first.code} ${first.service ?? first.node} ${first.since}`,
+      conditionProblem({ first, others }, status),
+    ),
+    ...subjectOf(first),
+    ...cancelOf(first),
+  }));
+  const failures = sameFailures(status).map((group) => ({
+    ...troubleOf(`failed ${group.first.id}`, failureProblem(group, status)),
+    ...subjectOf(group.first),
+  }));
+  const warnings = singleWarnings(status).map((group, index) =>
+    troubleOf(`warning ${index} ${group.first.code}`, conditionProblem(group, status)),
+  );
+  const all = [
+    ...waits,
+    ...failures,
+    ...noRedundancy(status),
+    ...yielded(status),
     ...notReady(status),
-    ...warnings(status),
-    ...by('plain'),
+    ...warnings,
     ...recentFailover(status),
   ];
+  return Object.values(TONES).flatMap((tone: Tone) => all.filter((one) => one.tone === tone));
+}
+
+/** Commands that no line mentions get a line of their own. */
+function troubleOf(key: string, { severity, title, details, steps = [] }: Problem): Trouble {
+  const split = (text: string) =>
+    richTextOf(
+      text,
+      steps.filter((step) => text.includes(commandLine(step))),
+    );
+  const lines = details.flatMap(([label, text = '']) => (text === '' ? [] : { label, text }));
+  const isMentioned = (step: Step): boolean =>
+    [title, ...lines.map(({ text }) => text)].some((text) => text.includes(commandLine(step)));
+  const rest = steps.filter((step) => !isMentioned(step));
+  return {
+    key,
+    tone: TONES[severity],
+    what: split(title),
+    details: [
+      ...lines.map(({ label, text }) => ({ title: label, text: split(text) })),
+      ...(rest.length === 0 ? [] : [{ title: 'Run:', text: richTextOf('', rest) }]),
+    ],
+  };
+}
+
+/** The label of the button that cancels an operation, and an argument that identifies its command. */
+const CANCELLATIONS: Readonly<Partial<Record<Code, readonly [label: string, argument: string]>>> = {
+  'migration.running': ['Cancel migration', '--cancel'],
+  'standby.draining': ['Cancel standby', 'online'],
+  'reboot.pending': ['Cancel reboot', 'online'],
+  'return.pending': ['Cancel all returns', '--stay'],
+};
+
+function cancelOf({ code, steps }: Condition): Pick<Trouble, 'cancel'> {
+  const [label, argument = ''] = CANCELLATIONS[code as Code] ?? [];
+  const step = steps.find(({ command }) => command.includes(argument));
+  return label === undefined || step === undefined ? {} : { cancel: { label, ...commandOf(step) } };
 }
 
 /** A completed failover is still listed, because an operator may have been paged for it. */
 function recentFailover(status: StatusDocument): readonly Trouble[] {
   const after = aftermath(status);
   if (after === undefined) return [];
-  const ways = [{ title: '', text: richTextOf(after.text, after.steps) }];
-  return [{ ...plain('aftermath', 'plain'), what: [failoverLine(status) ?? ''], ways }];
+  const title = failoverLine(status) ?? '';
+  const details = [['Recovery:', after.text]] as const;
+  return [troubleOf('aftermath', { severity: 'INFO', title, details, steps: after.steps })];
 }
 
 /** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
-function noRedundancy(missing: Advice | undefined): readonly Trouble[] {
-  if (missing === undefined || missing.steps.length === 0) return [];
-  return [{ ...plain('redundancy', 'careful'), what: richTextOf(missing.text, missing.steps) }];
+function noRedundancy(status: StatusDocument): readonly Trouble[] {
+  const { text = '', summary: title = text, steps = [] } = redundancy(status) ?? {};
+  if (steps.length === 0) return [];
+  const details = [['Fix:', text.slice(title.length).replace(/^; /, '')]] as const;
+  return [troubleOf('redundancy', { severity: 'WARNING', title, details, steps })];
+}
+
+/** Services that yield to the same others are one problem. */
+function yielded(status: StatusDocument): readonly Trouble[] {
+  const all = status.services.filter((service) =>
+    serviceStates(service, status).some((one) => hasCode(one, 'service.yielded')),
+  );
+  return [...Map.groupBy(all, ({ yieldedTo = [] }) => yieldedTo.join(', '))].flatMap(
+    ([to, [first, ...others]]) => {
+      if (first === undefined) return [];
+      const also = others.map(({ id }) => id);
+      const details = [
+        ['Also:', firstOf(also, NAMED)],
+        ['Cause:', `it yields to ${to}, and no other node is free`],
+        ['Since:', since(first.since, status.at)],
+        ['Until:', 'a node is free; it then starts automatically'],
+      ] as const;
+      const title = `${first.id} is stopped for a more important service`;
+      return {
+        ...troubleOf(`yielded ${to}`, { severity: 'WARNING', title, details, steps: [] }),
+        ...subjectOf({ service: first.id }),
+      };
+    },
+  );
 }
 
 function notReady(status: StatusDocument): readonly Trouble[] {
   return readinessProblems(status).map(({ node = '', text, causes = [] }) => ({
-    ...plain(`readiness ${node}`, 'careful'),
+    key: `readiness ${node}`,
+    tone: 'careful',
     what: [text],
-    ways: readinessDetails(causes).map(({ title, text, steps }) => ({
+    details: readinessDetails(causes).map(({ title, text, steps }) => ({
       title,
       text: richTextOf(text, steps),
     })),
   }));
 }
 
-function failed({ first, others }: ProblemGroup<Failure>, { at }: StatusDocument): Trouble {
-  // The daemon does not list this command as a step, because an operator must read its output. It is added here so
-  // that it can be copied with a click.
-  const stop = { ...picket('test', 'stop', first.id), ...(first.owner !== null && { on: first.owner }) };
-  const steps = [...(first.why.includes(commandLine(stop)) ? [stop] : []), ...(first.steps ?? [])];
-  return {
-    ...plain(`failed ${first.id}`, 'bad'),
-    what: [first.title],
-    also: firstOf(others, NAMED),
-    since: sinceText(first.since, at),
-    ways: [{ title: '', text: richTextOf(first.why, steps) }],
-    ...subjectOf({ service: first.id }),
-  };
-}
-
-function waiting({ first, others }: ProblemGroup<Condition>, tone: Tone, { at }: StatusDocument): Trouble {
-  const { text: what, since = at, until = null } = first;
-  return {
-    ...plain(`wait ${first.service ?? since}`, tone),
-    what: [what],
-    also: firstOf(others, NAMED),
-    since: sinceText(since, at),
-    until:
-      until === null || until <= at
-        ? ''
-        : `${untilTitle(first)} ${clockTime(until, at)} (in ${duration(until - at)})`,
-    ways: labeledEndings(first).map(({ title, text, steps }) => ({ title, text: richTextOf(text, steps) })),
-    ...subjectOf(first),
-  };
-}
-
 function subjectOf({ service, node }: Pick<Condition, 'service' | 'node'>): Pick<Trouble, 'subject'> {
   if (service !== undefined) return { subject: { kind: 'services', name: service } };
   return node === undefined ? {} : { subject: { kind: 'nodes', name: node } };
-}
-
-function warnings(status: StatusDocument): readonly Trouble[] {
-  return newWarnings(status).map(({ code, text, steps, since }, index) => ({
-    ...plain(`warning ${index} ${code}`, isCritical({ code }) ? 'bad' : 'careful'),
-    what: richTextOf(text, steps),
-    since: since === undefined ? '' : sinceText(since, status.at),
-  }));
-}
-
-function plain(key: string, tone: Tone): Trouble {
-  return { key, tone, what: [], also: '', since: '', until: '', ways: [] };
 }

@@ -68,7 +68,7 @@ const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
   const wanted = steps.filter(({ command }, index) => index === 0 || command[0] !== 'ping');
   const missed = [
     ...(shown === undefined ? [`the cause: ${cause}`] : []),
-    ...(shown === undefined || /since \d\d:\d\d/.test(shown) ? [] : ['the start time']),
+    ...(shown === undefined || /(?:since |Since:)\d\d:\d\d/.test(shown) ? [] : ['the start time']),
     ...wanted.map(commandLine).filter((line) => !commands.includes(line)),
   ].map((what) => `the page lacks ${what}`);
   return [

@@ -109,3 +109,8 @@ export function continues(order: ResolvedOrder): boolean {
     ? ['standby', 'reboot'].includes(order.command.verb)
     : order.kind === 'drill' || order.kind === 'rolling-reboot';
 }
+
+export function cancels(later: ResolvedOrder, order: ResolvedOrder): boolean {
+  const isMigration = order.kind === 'service' && order.command.verb === 'migrate';
+  return isMigration && later.kind === 'cancel-migration' && later.service === order.command.service;
+}

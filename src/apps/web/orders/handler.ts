@@ -15,7 +15,7 @@ import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { dependenciesOf, stoppedWith } from './dependencies.ts';
-import { continues, execute, followDependency, type Outcome, subjectOf } from './execute.ts';
+import { cancels, continues, execute, followDependency, type Outcome, subjectOf } from './execute.ts';
 import { questionFor, type ResolvedOrder, servicePlan } from './questions.ts';
 
 export interface CommandRequest {
@@ -35,6 +35,8 @@ export interface CommandHandler {
    * ProblemError, and with ControlError if picketd does not respond.
    */
   give(request: CommandRequest): Promise<Question | undefined>;
+  /** Drops the services of a selection for which the command has not begun. Throws ProblemError if the ID is unknown. */
+  cancel(id: number): void;
   /** Running and recently finished commands, newest first. `events` supplies their progress messages. */
   view(events: readonly ClusterEvent[]): readonly OrderView[];
 }
@@ -53,7 +55,9 @@ interface Step {
 interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
   readonly steps: readonly Step[];
   readonly since: Millis;
-  readonly outcomes: Outcome[];
+  readonly outcomes: (Outcome & { readonly canceled: boolean })[];
+  /** The steps that have not begun. */
+  readonly queue: Step[];
   ended?: Millis;
 }
 
@@ -74,8 +78,13 @@ export function createCommandHandler(
   let jobs: readonly Job[] = [];
   let last = 0;
 
+  /** Whether a later command from the page has canceled this step, which the daemon reports like any other failure. */
+  function wasCanceled({ id }: Job, { order }: Step): boolean {
+    const later = jobs.flatMap((job) => (job.id > id ? job.steps : []));
+    return later.some((step) => cancels(step.order, order));
+  }
+
   async function run(job: Job): Promise<void> {
-    const queue = job.steps.values();
     const begun = new Map<string, Promise<Outcome>>();
     const perform = async ({ order, from, after = [], follows }: Step): Promise<Outcome> => {
       await Promise.all(after.flatMap((id) => begun.get(id) ?? []));
@@ -83,15 +92,17 @@ export function createCommandHandler(
       return followed ?? execute(client, order, job.who, from);
     };
     const work = async (): Promise<void> => {
-      for (const step of queue) {
+      for (let step = job.queue.shift(); step !== undefined; step = job.queue.shift()) {
         const outcome = perform(step);
         begun.set(subjectOf(step.order), outcome);
-        job.outcomes.push(await outcome);
-        if (job.outcomes.length === job.steps.length) job.ended = clock.wall();
+        const result = await outcome;
+        job.outcomes.push({ ...result, canceled: !result.ok && wasCanceled(job, step) });
         changed();
       }
     };
     await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    job.ended = clock.wall();
+    changed();
   }
 
   async function ask(steps: readonly Step[], status: StatusDocument): Promise<Question | undefined> {
@@ -138,20 +149,24 @@ export function createCommandHandler(
         steps.length === 1
           ? commandLine({ command: lines.flat() })
           : `${commandLine({ command: args })} (${steps.length} services)`;
-      const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [] };
+      const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [], queue: [...steps] };
       jobs = [job, ...jobs];
       void run(job);
       changed();
       return undefined;
     },
+    cancel(id) {
+      const job = jobs.find((one) => one.id === id);
+      if (job === undefined) throw new ProblemError(problem(404, 'no such command is in progress'));
+      job.queue.length = 0;
+      changed();
+    },
     view(events) {
       const now = clock.wall();
       jobs = jobs.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
       return jobs.map((job) => {
-        const { id, line, who, ended, outcomes } = job;
-        const success = job.steps.some(({ order }) => continues(order)) ? 'started' : 'done';
-        const state = ended === undefined ? 'running' : outcomes.every(({ ok }) => ok) ? success : 'failed';
-        return { id, line, who, state, text: progressOf(job, events) };
+        const { id, line, who, queue } = job;
+        return { id, line, who, state: stateOf(job), queued: queue.length, text: progressOf(job, events) };
       });
     },
   };
@@ -193,6 +208,13 @@ function inDependencyOrder(
       return { ...step, after: dependenciesOf(id, services), follows };
     })
     .sort((a, b) => a.after.length - b.after.length);
+}
+
+function stateOf({ steps, outcomes, ended }: Job): OrderView['state'] {
+  if (ended === undefined) return 'running';
+  if (outcomes.some(({ ok, canceled }) => !ok && !canceled)) return 'failed';
+  if (outcomes.length < steps.length || outcomes.some(({ canceled }) => canceled)) return 'canceled';
+  return steps.some(({ order }) => continues(order)) ? 'started' : 'done';
 }
 
 function progressOf({ steps, outcomes, since }: Job, events: readonly ClusterEvent[]): RichText {

@@ -1,9 +1,9 @@
 /** Sends commands, shows the confirmation that the server requires, and lists their results. */
 import type { TargetedSubmitEvent, VNode } from 'preact';
-import { useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { useContext, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { request } from '../connection.ts';
-import type { RunCommand } from '../context.ts';
+import { PageContext, type RunCommand } from '../context.ts';
 import { Text } from './rich-text.tsx';
 
 interface Pending {
@@ -131,6 +131,7 @@ const ORDER_STATES = {
   started: { text: 'Started', tone: 'plain' },
   done: { text: 'Done', tone: 'good' },
   failed: { text: 'Failed', tone: 'bad' },
+  canceled: { text: 'Canceled', tone: 'dim' },
 } as const;
 
 /**
@@ -142,6 +143,7 @@ export function Orders({ orders }: { readonly orders: readonly OrderView[] }): V
   const [dismissed, setDismissed] = useState(() =>
     orders.filter(({ state }) => state !== 'running').map(keyOf),
   );
+  const mayCancel = useContext(PageContext)?.run !== undefined;
   const lastDone = orders.find(({ state }) => state === 'done');
   const shown = orders.filter(
     (order) => (order.state !== 'done' || order === lastDone) && !dismissed.includes(keyOf(order)),
@@ -157,6 +159,11 @@ export function Orders({ orders }: { readonly orders: readonly OrderView[] }): V
               <Text text={order.text} />
             </span>
           </p>
+          {mayCancel && order.queued > 0 && (
+            <button type="button" onClick={() => void request('/orders/cancel', { id: String(order.id) })}>
+              Cancel {order.queued} queued
+            </button>
+          )}
           <button
             type="button"
             class="quiet"

@@ -1,30 +1,43 @@
 /** The problems and waits, with their remedies. */
 import type { VNode } from 'preact';
 import type { RichText, Trouble } from '#src/views/web/model.ts';
+import { usePage } from '../context.ts';
 import { Link, pathOf } from '../router.tsx';
 import { Text } from './rich-text.tsx';
 
 export function Problems({ troubles }: { readonly troubles: readonly Trouble[] }): VNode {
+  const { run } = usePage();
   return (
     <ul class="troubles">
-      {troubles.map(({ key, tone, what, also, since, until, ways, subject }) => (
+      {troubles.map(({ key, tone, what, details, cancel, subject }) => (
         <li key={key} class={tone}>
           <p>
             <Summary text={what} />
           </p>
-          {also !== '' && <p>Also affects {also}</p>}
-          <p class="dim">{[since && `since ${since}`, until].filter((time) => time !== '').join(' · ')}</p>
-          {ways.map(({ title, text }, index) => (
-            <p key={index} class="way">
-              {title !== '' && <span class="dim">{title} </span>}
-              <Text text={text} />
-            </p>
-          ))}
-          {subject && (
-            <Link class="button" href={pathOf(subject.kind, subject.name)}>
-              Show {subject.name}
-            </Link>
+          {details.length > 0 && (
+            <dl class="facts">
+              {details.map(({ title, text }, index) => (
+                <div key={index}>
+                  <dt>{title}</dt>
+                  <dd>
+                    <Text text={text} />
+                  </dd>
+                </div>
+              ))}
+            </dl>
           )}
+          <div class="buttons">
+            {run && cancel && (
+              <button type="button" title={cancel.line} onClick={() => run(cancel.words)}>
+                {cancel.label}
+              </button>
+            )}
+            {subject && (
+              <Link class="button" href={pathOf(subject.kind, subject.name)}>
+                Show {subject.name}
+              </Link>
+            )}
+          </div>
         </li>
       ))}
     </ul>

@@ -39,7 +39,11 @@ export function Service({ id }: { readonly id: string }): VNode {
     );
   const replicas = view.replicas.filter(({ services }) => services.includes(id));
   const volumes = [
-    ...disks.map(({ target, device, source }) => [target, device, source]),
+    ...disks.map(({ target, device, source, size }) => [
+      target,
+      size === '' ? device : `${device}, ${size}`,
+      source,
+    ]),
     ...view.volumes
       .filter((one) => one.service === id)
       .map(({ mountpoint, type, source }) => [mountpoint, type, source]),

@@ -131,6 +131,7 @@ interface RowProps {
 function Row({ service, columns, checked, toggle }: RowProps): VNode {
   const { id, name, kind, tone, state, owner, why, addresses, memory, disks, backup, since, percent } =
     service;
+  const { run } = usePage();
   return (
     <tr data-service={id} class={checked ? 'checked' : ''}>
       {toggle && (
@@ -145,6 +146,16 @@ function Row({ service, columns, checked, toggle }: RowProps): VNode {
       <td class="column-state">
         <State text={state} tone={tone} />
         {percent !== undefined && <Progress label={`Migration of ${name}`} percent={percent} />}
+        {run && percent !== undefined && (
+          <button
+            type="button"
+            class="cancel"
+            aria-label={`Cancel the migration of ${name}`}
+            onClick={() => run(['picket', 'migrate', '--cancel', id])}
+          >
+            Cancel
+          </button>
+        )}
         {why !== '' && <p class="why">{why}</p>}
       </td>
       <td class="column-node">{owner.replace(' > ', ' → ')}</td>
