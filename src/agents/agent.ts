@@ -364,6 +364,8 @@ export interface MonitorResult {
   readonly alive?: true;
   /** With `unknown`: the check got no response, as opposed to finding an ambiguous state. */
   readonly unresponsive?: true;
+  /** With `not-running`: the guest has powered itself off, and is configured to stay off. */
+  readonly poweredOff?: true;
   /** With `not-running`: the resource left this host by a migration. */
   readonly migrated?: true;
   /** With `not-running`: proof that the resource has not run here since the target of its migration received it. */

@@ -19,7 +19,7 @@ import {
 import { acceptMeta } from './meta-attributes.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
 import { readOldFlag, warnAboutOldFlag } from './old-flags.ts';
-import { startOrder } from './order.ts';
+import { startOrder, withDescendants } from './order.ts';
 import type { Problems } from './problems.ts';
 import { isAction } from './resource-definition.ts';
 import { type ResourceReader, TAKEN_HINT } from './resources.ts';
@@ -101,7 +101,22 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
   attributes.finish();
   const service = { ...settings, resources: readTree(element, label, context) };
   if (everywhere) refuseSingles(service, attributes);
+  checkOnShutdown(service, element, context);
   return { service, everywhere, attributes };
+}
+
+/** `on_shutdown="stay"` disables the whole service, so it applies only to a guest on which the service depends. */
+function checkOnShutdown(service: ServiceConfig, element: XmlElement, { problems }: ServiceContext): void {
+  const all = startOrder(service);
+  const guests = all.filter(({ type }) => type === 'vm');
+  const independent = all.filter((one) => one.independent !== 'no').flatMap(withDescendants);
+  for (const guest of guests)
+    if (guest.attributes['on_shutdown'] === 'stay' && (guests.length > 1 || independent.includes(guest)))
+      problems.warning(
+        element,
+        `on_shutdown="stay" has no effect on ${guest.id}, which ${guests.length > 1 ? 'shares its service with another guest' : 'is in an independent subtree'}`,
+        'move the guest to its own service',
+      );
 }
 
 /** Rejects resources that can be active on only one node in a service that runs on every node. */

@@ -3,7 +3,7 @@
  * 20 MiB, so it runs only if libvirt's socket cannot be used.
  */
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
-import { subscribe } from './lifecycle-events.ts';
+import { BY_GUEST, subscribe } from './lifecycle-events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 export type Listener = () => void;
@@ -12,6 +12,8 @@ export interface EventListener {
   /** `listener` is called when that guest may have died, and when events may have been missed. */
   add(guest: string, listener: Listener): void;
   remove(guest: string, listener: Listener): void;
+  /** Whether the last run of a watched guest has ended in a shutdown that the guest initiated. False if unknown. */
+  hasPoweredOff(guest: string): boolean;
 }
 
 export interface EventListenerPorts {
@@ -34,6 +36,7 @@ export function createEventListener(
   empty: () => void,
 ): EventListener {
   const listeners = new Map<string, Set<Listener>>();
+  const poweredOff = new Set<string>();
   let pauseNext = FIRST_PAUSE_MS;
   let warned = false;
   let stop: Cancel = () => {};
@@ -42,6 +45,7 @@ export function createEventListener(
     const begun = clock.now();
     const ended = (how: string): void => {
       settled();
+      poweredOff.clear();
       notifyAll();
       if (clock.now() - begun >= STEADY_MS) pauseNext = FIRST_PAUSE_MS;
       if (!warned) log.warn({ how }, 'libvirt event stream ended; relying on periodic monitors');
@@ -73,8 +77,12 @@ export function createEventListener(
     for (const all of listeners.values()) call(all);
   }
 
-  function handle(event: Pick<GuestEvent, 'guest' | 'what'> | undefined): void {
-    if (event !== undefined && isAlarming(event)) call(listeners.get(event.guest) ?? new Set());
+  function handle(event: GuestEvent | undefined): void {
+    const own = event && listeners.get(event.guest);
+    if (event === undefined || own === undefined) return;
+    if (event.what === 'Shutdown' && event.detail === BY_GUEST) poweredOff.add(event.guest);
+    else if (event.what === 'Shutdown' || event.what === 'Started') poweredOff.delete(event.guest);
+    if (isAlarming(event)) call(own);
   }
 
   listen();
@@ -82,10 +90,14 @@ export function createEventListener(
     add(guest, listener) {
       listeners.set(guest, new Set([...(listeners.get(guest) ?? []), listener]));
     },
+    hasPoweredOff: (guest) => poweredOff.has(guest),
     remove(guest, listener) {
       const own = listeners.get(guest);
       own?.delete(listener);
-      if (own?.size === 0) listeners.delete(guest);
+      if (own?.size === 0) {
+        listeners.delete(guest);
+        poweredOff.delete(guest);
+      }
       if (listeners.size > 0) return;
       stop();
       empty();

@@ -6,13 +6,18 @@ import { openRpc, type Rpc } from './rpc.ts';
 import { createXdrReader, joined, word } from './xdr.ts';
 
 export interface Subscriber {
-  /** `what` is the name that virsh prints for the event. */
-  event(event: { readonly guest: string; readonly what: string }): void;
+  /** `what` and `detail` are the texts that virsh prints. `detail` is empty unless it is `BY_GUEST`. */
+  event(event: { readonly guest: string; readonly what: string; readonly detail: string }): void;
   /** The subscription was established and has ended. */
   ended(how: string): void;
   /** The subscription could not be established. */
   unavailable(): void;
 }
+
+/** The detail of a `Shutdown` that the guest has initiated, as opposed to a signal to QEMU. */
+export const BY_GUEST = 'Finished after guest request';
+/** VIR_DOMAIN_EVENT_SHUTDOWN_GUEST. */
+const SHUTDOWN_GUEST = 1;
 
 const REGISTER_CALLBACK = 316;
 const LIFECYCLE_EVENT = 318;
@@ -42,7 +47,10 @@ export function subscribe({ clock, commands }: DaemonPorts, uri: string, subscri
     const reader = createXdrReader(content);
     // Skip the callback ID.
     reader.word();
-    subscriber.event({ guest: readDomain(reader), what: EVENTS[reader.word()] ?? '' });
+    const guest = readDomain(reader);
+    const what = EVENTS[reader.word()] ?? '';
+    const detail = what === 'Shutdown' && reader.word() === SHUTDOWN_GUEST ? BY_GUEST : '';
+    subscriber.event({ guest, what, detail });
   }
 
   async function register(path: string): Promise<boolean> {

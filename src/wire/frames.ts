@@ -65,6 +65,8 @@ export type Request =
       readonly resource: string;
       readonly reason: string;
       readonly partial?: readonly PartReport[];
+      /** `resource` is a guest that has powered itself off and must stay off. */
+      readonly poweredOff?: true;
     }
   | { readonly type: 'forward'; readonly command: string; readonly argument: string }
   /** Asks, after the sender has stalled, whether the view is still active. The reply is `done` or `refused`. */
@@ -356,6 +358,7 @@ function readBody(wire: picket.Frame): Frame['body'] {
       service: wire.report.service ?? '',
       resource: wire.report.resource ?? '',
       reason: wire.report.reason ?? '',
+      ...(wire.report.poweredOff && { poweredOff: true as const }),
     } as const;
     return wire.report.runs ? { ...report, partial: (wire.report.partial ?? []).map(readPart) } : report;
   }

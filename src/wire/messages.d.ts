@@ -1959,6 +1959,9 @@ export namespace picket {
         /** Report partial. */
         partial: picket.Part.$Properties[];
 
+        /** Report poweredOff. */
+        poweredOff: boolean;
+
         /**
          * Encodes the specified Report message. Does not implicitly {@link picket.Report.verify|verify} messages.
          * @param message Report message or plain object to encode
@@ -2000,6 +2003,9 @@ export namespace picket {
 
             /** Report partial */
             partial?: (picket.Part.$Properties[]|null);
+
+            /** Report poweredOff */
+            poweredOff?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

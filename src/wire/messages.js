@@ -5055,6 +5055,7 @@ export const picket = $root.picket = (() => {
          * @property {string|null} [reason] Report reason
          * @property {boolean|null} [runs] Report runs
          * @property {Array.<picket.Part.$Properties>|null} [partial] Report partial
+         * @property {boolean|null} [poweredOff] Report poweredOff
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -5136,6 +5137,14 @@ export const picket = $root.picket = (() => {
         Report.prototype.partial = $util.emptyArray;
 
         /**
+         * Report poweredOff.
+         * @member {boolean} poweredOff
+         * @memberof picket.Report
+         * @instance
+         */
+        Report.prototype.poweredOff = false;
+
+        /**
          * Encodes the specified Report message. Does not implicitly {@link picket.Report.verify|verify} messages.
          * @function encode
          * @memberof picket.Report
@@ -5164,6 +5173,8 @@ export const picket = $root.picket = (() => {
             if (message.partial != null && message.partial.length)
                 for (let i = 0; i < message.partial.length; ++i)
                     $root.picket.Part.encode(message.partial[i], writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
+            if (message.poweredOff != null && $Object.hasOwnProperty.call(message, "poweredOff") && message.poweredOff !== false)
+                writer.uint32(/* id 7, wireType 0 =*/56).bool(message.poweredOff);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5256,6 +5267,15 @@ export const picket = $root.picket = (() => {
                         if (!(message.partial && message.partial.length))
                             message.partial = [];
                         message.partial.push($root.picket.Part.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.poweredOff = value;
+                        else
+                            delete message.poweredOff;
                         continue;
                     }
                 }

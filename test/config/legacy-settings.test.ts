@@ -63,6 +63,13 @@ describe('rgmanager settings', () => {
       ],
     ],
     ['<vm name="g" migrate_options="--unsafe --live"/>', []],
+    ['<service name="s"><vm name="g" on_shutdown="stay"/></service>', []],
+    [
+      '<service name="s"><vm name="g" on_shutdown="stay"/><vm name="h"/></service>',
+      [
+        'warning: on_shutdown="stay" has no effect on vm:g, which shares its service with another guest (move the guest to its own service)',
+      ],
+    ],
     [
       '<vm name="g" migrate_options="--bandwidth 100 --compressed"/>',
       [

@@ -267,7 +267,7 @@ it('reports lifecycle events until libvirt closes the connection', async () => {
   await expect.poll(() => count(REGISTER)).toBe(1);
   emit(5);
   disconnect();
-  expect(subscriber.event.mock.calls).toEqual([[{ guest: 'g1', what: 'Stopped' }]]);
+  expect(subscriber.event.mock.calls).toEqual([[{ guest: 'g1', what: 'Stopped', detail: '' }]]);
   expect(subscriber.ended).toHaveBeenCalledOnce();
   expect(subscriber.unavailable).not.toHaveBeenCalled();
 });

@@ -44,7 +44,17 @@ const request: fc.Arbitrary<Request> = fc.oneof(
       'convalesce',
     ),
   }),
-  fc.record({ type: type('report'), epoch, service: shortText, resource: shortText, reason: shortText }),
+  fc.record(
+    {
+      type: type('report'),
+      epoch,
+      service: shortText,
+      resource: shortText,
+      reason: shortText,
+      poweredOff: fc.constant(true as const),
+    },
+    { requiredKeys: ['type', 'epoch', 'service', 'resource', 'reason'] },
+  ),
   fc.record({
     type: type('report'),
     epoch,

@@ -131,6 +131,11 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
     ...LIVE,
   }),
   attribute(
+    'on_shutdown',
+    'What happens when the guest is shut down from inside. `restart` recovers it as after a failure. `stay` disables its service until `picket enable`.',
+    { default: 'restart', choices: ['restart', 'stay'], ...LIVE },
+  ),
+  attribute(
     'snapshot',
     "Directory on shared storage. A stop saves the guest's memory there, and the next start restores it.",
     {

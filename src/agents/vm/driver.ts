@@ -8,6 +8,7 @@ export type DriverAttribute =
   | 'auto_converge'
   | 'migrate_bandwidth'
   | 'migrate_unsafe'
+  | 'on_shutdown'
   | 'postcopy'
   | 'snapshot';
 
@@ -52,6 +53,7 @@ const XEN: Driver = {
     auto_converge: 'Xen cannot throttle a guest',
     migrate_bandwidth: 'Xen has no bandwidth limit',
     migrate_unsafe: 'Xen does not check for unsafe disks',
+    on_shutdown: 'under Xen, libvirt reports a failed reboot as a shutdown',
     postcopy: 'Xen does not support post-copy',
     snapshot: 'under Xen, Picket cannot detect whether the guest has run since its memory was saved',
   },

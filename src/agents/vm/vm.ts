@@ -17,6 +17,7 @@ import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
+import { withPowerOff } from './power-off.ts';
 import { prepareGuest } from './prepare.ts';
 import { startGuest } from './start.ts';
 import { stopGuest } from './stop.ts';
@@ -29,6 +30,7 @@ export function createVmAgent(): Agent {
   const residents = createResidents();
   const fullDisks = createFullDisks();
   const liveness = createLiveness();
+  const listeners = new Map<string, EventListener>();
   const shareBandwidth = createBandwidthShares();
   return {
     type: 'vm',
@@ -58,12 +60,11 @@ export function createVmAgent(): Agent {
     },
     async monitor(operation, depth) {
       const guest = await openGuest(operation);
-      return liveness.judge(
-        guest,
-        await residents.judge(operation, await monitorGuest(guest, depth, fullDisks)),
-      );
+      const result = await residents.judge(operation, await monitorGuest(guest, depth, fullDisks));
+      const hasEvent = (): boolean => listeners.get(guest.uri)?.hasPoweredOff(guest.name) === true;
+      return liveness.judge(guest, await withPowerOff(guest, result, hasEvent));
     },
-    watch: createGuestWatch(),
+    watch: createGuestWatch(listeners),
     migration: {
       prepare(operation) {
         liveness.forget(operation);
@@ -120,8 +121,7 @@ function isPaused(observation: Observation): boolean {
 }
 
 /** Watches guests with one shared event listener per libvirt connection. */
-function createGuestWatch(): WatchGuest {
-  const listeners = new Map<string, EventListener>();
+function createGuestWatch(listeners: Map<string, EventListener>): WatchGuest {
   return (operation, changed) => {
     const { name } = operation.resource;
     let leave: Cancel | undefined;

@@ -75,6 +75,16 @@ export function declareGuest(program: Command, end: End): void {
       const { guestEditCommand } = await import('./guest-edit.ts');
       await end(command, (client) => guestEditCommand(client, name, command.opts()));
     });
+  guest
+    .command('console <name>')
+    .description("open a guest's serial console from any node; Ctrl+] closes it")
+    .option('--graphical', 'print the virt-viewer command for a workstation instead')
+    .option('--force', 'disconnect another session that uses the console')
+    .addHelpText('after', '\nExample:\n  picket guest console web0')
+    .action(async (name: string, _options: unknown, command: Command) => {
+      const { guestConsoleCommand } = await import('./guest-console.ts');
+      await end(command, (client) => guestConsoleCommand(client, name, command.opts()));
+    });
   subcommand(
     guest,
     'end-schedule <target>',

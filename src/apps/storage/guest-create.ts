@@ -3,6 +3,8 @@
  * afterward the guest by a marker in its definition.
  */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { absentNodes, withAbsentNodes } from './absent-nodes.ts';
@@ -103,11 +105,18 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     },
     addition.start,
   );
-  return withAbsentNodes(cluster, request.domain, `the guest ${name}`, {
+  const plan = withAbsentNodes(cluster, request.domain, `the guest ${name}`, {
     steps,
     warnings,
     result: addition.result,
   });
+  return { ...plan, result: () => withConsoleHint(plan.result(), name) };
+}
+
+function withConsoleHint(result: ReturnType<Plan['result']>, name: string): ReturnType<Plan['result']> {
+  const command = commandLine(picket('guest', 'console', name));
+  const hint = `To open its serial console, run: ${command}\nFor its screen, add --graphical`;
+  return { ...result, message: `${result.message}\n${hint}` };
 }
 
 export async function planGuestMedia(

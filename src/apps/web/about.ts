@@ -2,12 +2,16 @@
  * The page of a service or node: the output of `picket why`, the eligible nodes, and the available actions.
  */
 
+import { viewerCommand } from '#src/agents/vm/viewer-command.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { clockTime, since } from '#src/conditions/times.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { mapTexts, oneLine } from '#src/config/safe-text.ts';
+import { createFiles } from '#src/host/files.ts';
+import { hostUri } from '#src/libvirt/host-uri.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
 import { commandOf, richTextOf } from '#src/views/web/rich-text.ts';
 import { resourceTree } from '#src/views/web/services.ts';
@@ -42,9 +46,22 @@ export async function describeSubject(
       ...(service === undefined ? [] : serviceChoices(service, places, status)),
       ...(node === undefined ? [] : nodeChoices(node, status)),
     ],
+    viewers: await viewersOf(service, config),
     resources: configured === undefined ? [] : resourceTree(configured, status),
   };
   return mapTexts(about, oneLine);
+}
+
+async function viewersOf(
+  service: ServiceStatus | undefined,
+  config: ClusterConfig | undefined,
+): Promise<AboutView['viewers']> {
+  if (service === undefined || service.owner === null || config === undefined) return [];
+  const { id, owner } = service;
+  const here = await hostUri(createFiles());
+  return [...guestsOf(config).values()]
+    .filter((guest) => guest.service === id)
+    .map(({ resource }) => ({ ...commandOf(viewerCommand(resource, owner, here)), on: 'your workstation' }));
 }
 
 function describeWhy(

@@ -118,13 +118,18 @@ export function handleReport(deps: ReportDeps, from: NodeId, report: ReportReque
 function handleFailure(
   { services }: Coordinator,
   node: NodeId,
-  { service, resource, reason, partial }: ReportRequest,
+  { service, resource, reason, partial, poweredOff }: ReportRequest,
 ): Reply {
   const entry = services.entry(service);
   if (entry === undefined) return NO_SERVICE;
   if (partial === undefined) {
     const message = resource === '' ? reason : `${resource}: ${reason}`;
-    services.apply(service, { type: 'resource-failed', node, reason: message });
+    services.apply(service, {
+      type: 'resource-failed',
+      node,
+      reason: message,
+      ...(poweredOff && { poweredOff }),
+    });
     services.evaluate();
   } else if (!sameParts(partial, entry.partial)) services.apply(service, { type: 'parts', node, partial });
   return { type: 'done' };

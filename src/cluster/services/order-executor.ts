@@ -47,7 +47,7 @@ export interface OrderExecutor {
   /** Applies the ledger's record of which services run here and which are frozen. */
   follow(): void;
   /** Reports a failed monitor to the coordinator. */
-  failed(service: string, resource: string, reason: string): void;
+  failed(service: string, resource: string, reason: string, poweredOff?: true): void;
   /**
    * Whether this node is certain that it owns the service, and may therefore restart its resources without a command.
    */
@@ -68,7 +68,10 @@ const RESEND_MS = 1_000;
 
 export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
   const { self, local, log, clock } = deps;
-  const failures = new Map<string, { readonly resource: string; readonly reason: string }>();
+  const failures = new Map<
+    string,
+    { readonly resource: string; readonly reason: string; readonly poweredOff?: true }
+  >();
   const adopted = new Set<string>();
   let sending = false;
   let cancelResend: Cancel = () => {};
@@ -286,8 +289,8 @@ export function createOrderExecutor(deps: OrderExecutorDeps): OrderExecutor {
       parts.check();
       forcedOff.follow();
     },
-    failed(service, resource, reason) {
-      failures.set(service, { resource, reason });
+    failed(service, resource, reason, poweredOff) {
+      failures.set(service, { resource, reason, ...(poweredOff && { poweredOff }) });
       void reportFailures();
     },
     doubts() {

@@ -10,7 +10,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
-import { needsEnable } from '#src/resources/rules/service-record.ts';
+import { isPoweredOff, needsEnable } from '#src/resources/rules/service-record.ts';
 import { yieldedTo } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -40,10 +40,11 @@ export function serviceWhy(
   return whyOf(id, entry, config.nodes);
 }
 
-/** Returns a phrase such as `disabled by root`, if the entry records an operator's stop or disable command. */
+/** Returns a phrase such as `disabled by root`, if the entry records an operator's stop or disable command, or a guest's shutdown. */
 export function turnedOff({ state, held, told }: ServiceEntry): string | undefined {
   if (told === undefined) return undefined;
   if (state === 'disabled' && told.verb === 'disable') return `disabled${byWhom(told)}`;
+  if (state === 'disabled' && isPoweredOff({ told })) return 'shut down from inside';
   return held && state === 'stopped' ? `stopped${byWhom(told)} until the next cluster change` : undefined;
 }
 

@@ -23,7 +23,7 @@ import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { downtimeText } from '#src/resources/rules/move-effects.ts';
-import { causeOf, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
+import { causeOf, isPoweredOff, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
 import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
@@ -90,6 +90,8 @@ function explainState(given: Case): Answer {
   }
   if (mayRunOn(entry).some((node) => nodeRecord(input.ledger, node).standing === 'lost'))
     return orphaned(given);
+  if (state === 'disabled' && isPoweredOff(entry))
+    return off(given, 'is disabled', 'the guest was shut down from inside, and has on_shutdown="stay"');
   if (state === 'disabled')
     return off(given, 'is disabled', told?.verb === 'disable' ? `${operator(told)} disabled it` : entry.why);
   if (entry.held)

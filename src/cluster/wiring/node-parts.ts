@@ -342,8 +342,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
 
   function reported(event: LocalEvent): void {
     if (event.type === 'migrating') migrations.progress(event.service, event);
-    else context.emit(localEvent(event, node.self.name));
-    if (event.type === 'failed') orderExecutor.failed(event.service, event.resource, event.reason);
+    else if (!('poweredOff' in event)) context.emit(localEvent(event, node.self.name));
+    if (event.type === 'failed')
+      orderExecutor.failed(event.service, event.resource, event.reason, event.poweredOff);
     if (event.type === 'part') orderExecutor.partsChanged();
     // The target may have begun to leave before the migration started.
     if (event.type === 'migrating') departure.abortMigrations();

@@ -48,7 +48,7 @@ export function createLocalServices(deps: LocalDeps): LocalServices {
     runner,
     slots: createSlots(() => 2 * maxParallel()),
     reported: deps.reported,
-    failed: (service, resource, reason) => performer.recovery.failed(local(service), resource, reason),
+    failed: (service, ...failure) => performer.recovery.failed(local(service), ...failure),
   });
   const prerequisites = createPrerequisiteKeeper({
     registry: deps.registry,

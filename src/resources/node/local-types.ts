@@ -179,7 +179,14 @@ export type LocalEvent =
       readonly ms: Millis;
       readonly reason: string;
     }
-  | { readonly type: 'failed'; readonly service: string; readonly resource: string; readonly reason: string }
+  | {
+      readonly type: 'failed';
+      readonly service: string;
+      readonly resource: string;
+      readonly reason: string;
+      /** See MonitorResult. */
+      readonly poweredOff?: true;
+    }
   /** The start waits for the image lock of a fenced node. */
   | { readonly type: 'locked'; readonly service: string; readonly resource: string; readonly reason: string }
   /** The recovery of an independent resource. See ServicePart for `stopped`, `retried` and `may-run`. */

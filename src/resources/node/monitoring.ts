@@ -27,7 +27,7 @@ export interface Monitoring {
 
 export interface MonitoringDeps extends WatchDeps {
   /** Called when a resource (Place.name) has failed. It is no longer monitored, but the other resources are. */
-  readonly failed: (service: string, name: string, reason: string) => void;
+  readonly failed: (service: string, name: string, reason: string, poweredOff?: true) => void;
   readonly reported: (event: LocalEvent) => void;
 }
 
@@ -47,10 +47,10 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       first,
       degraded: (reason, progress, silent) =>
         reportDegraded({ service, resource: name, reason, progress, silent }),
-      failed: (reason) => {
+      failed: (reason, poweredOff) => {
         if (session.get(name) === own) session.delete(name);
         degraded.delete(`${service} ${name}`);
-        deps.failed(service, name, reason);
+        deps.failed(service, name, reason, poweredOff);
       },
     });
     session.set(name, own);

@@ -1,4 +1,5 @@
 /** Executes a service command on this node: validates it, journals it and tracks the resulting state. */
+import { guestsOf } from '#src/config/guests.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { errorMessage, type ProcessId } from '#src/host/ports.ts';
@@ -111,12 +112,15 @@ export function createPerformer(deps: PerformerDeps): Performer {
   });
 
   /** Reports the failure once, and stops monitoring the service. */
-  function serviceFailed(service: Local, resource: string, reason: string): void {
+  function serviceFailed(service: Local, resource: string, reason: string, poweredOff?: true): void {
     if (service.phase !== 'running') return;
     void monitoring.end(service.id);
     step(service, 'resource-failed');
     service.failure = `${resource}: ${reason}`;
-    reported({ type: 'failed', service: service.id, resource, reason });
+    // Disabling the service would shut down its other guests too.
+    const staysOff =
+      poweredOff && service.active !== undefined && guestsOf({ services: [service.active] }).size === 1;
+    reported({ type: 'failed', service: service.id, resource, reason, ...(staysOff && { poweredOff }) });
   }
 
   /** Never rejects. After an unexpected error, the service is treated as possibly running. */

@@ -23,8 +23,8 @@ export interface Watched {
   readonly first: 'interval' | 'now';
   /** Reports a degraded resource, or a healthy one if the reason is empty. See MonitorResult for the details. */
   readonly degraded: (reason: string, progress?: MigrationProgress, silent?: true) => void;
-  /** Called when the resource has failed and is no longer monitored. */
-  readonly failed: (reason: string) => void;
+  /** Called when the resource has failed and is no longer monitored. See MonitorResult.poweredOff. */
+  readonly failed: (reason: string, poweredOff?: true) => void;
 }
 
 export interface ResourceWatch {
@@ -125,7 +125,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     release();
   }
 
-  function judge(monitor: Monitor, { status, reason, progress, silent }: MonitorResult): void {
+  function judge(monitor: Monitor, { status, reason, progress, silent, poweredOff }: MonitorResult): void {
     const explained = (verdict: string): string => (reason === '' ? verdict : `${verdict}: ${reason}`);
     if (status === 'unknown') {
       repeat(monitor, explained('state unknown'));
@@ -134,7 +134,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     schedule(monitor.depth);
     if (status === 'running') watched.degraded([...unknown.values()][0] ?? '');
     else if (status === 'degraded') watched.degraded(reason || 'degraded', progress, silent);
-    else fail(explained(status.replace('-', ' ')));
+    else fail(explained(status.replace('-', ' ')), poweredOff);
   }
 
   /**
@@ -151,16 +151,16 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     else watched.degraded(message);
   }
 
-  function fail(reason: string): void {
+  function fail(reason: string, poweredOff?: true): void {
     const found = tolerate(resource, failures, clock.now());
     failures = found.failures;
-    if (found.tolerated) {
+    if (found.tolerated && !poweredOff) {
       const count = `${failures.length} of ${resource.maxFailures}`;
       watched.degraded(`${reason} (tolerated monitor failure ${count})`);
       return;
     }
     void end();
-    watched.failed(reason);
+    watched.failed(reason, poweredOff);
   }
 
   async function end(): Promise<void> {

@@ -39,13 +39,13 @@ export interface RecoveryDeps<S extends Recoverable> {
   /** Whether this node is certain that it still owns the service. */
   readonly mayRestartResources: (service: S) => boolean;
   readonly scheduleRecovery: (service: S) => void;
-  readonly serviceFailed: (service: S, resource: string, reason: string) => void;
+  readonly serviceFailed: (service: S, resource: string, reason: string, poweredOff?: true) => void;
   readonly reported: (event: LocalEvent) => void;
 }
 
 export interface SubtreeRecovery<S extends Recoverable> {
   /** Called when a resource (Place.name) has failed and is no longer monitored. */
-  failed(service: S, name: string, reason: string): void;
+  failed(service: S, name: string, reason: string, poweredOff?: true): void;
   /** Handles all pending failures. `problem` is the reason why the command could not be journaled. */
   recover(service: S, order: Order, problem: string | undefined): Promise<void>;
   /** Restarts all resources that are down, at an operator's request. Succeeds if none remains down. */
@@ -247,10 +247,10 @@ export function createSubtreeRecovery<S extends Recoverable>(deps: RecoveryDeps<
   }
 
   return {
-    failed(service, name, reason) {
+    failed(service, name, reason, poweredOff) {
       const nearest = find(service, name)?.root.roots[0];
       if (!isManaged(service)) return;
-      if (nearest === undefined) return deps.serviceFailed(service, name, reason);
+      if (nearest === undefined) return deps.serviceFailed(service, name, reason, poweredOff);
       const message = nearest.name === name ? reason : `${name} ${reason}`;
       if (!service.subtrees.failing.has(nearest.name)) service.subtrees.failing.set(nearest.name, message);
       deps.scheduleRecovery(service);

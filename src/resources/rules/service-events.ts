@@ -60,6 +60,8 @@ export type FactEvent =
       readonly type: 'resource-failed';
       readonly node: number;
       readonly reason: string;
+      /** The service's guest has powered itself off, and has `on_shutdown="stay"`. */
+      readonly poweredOff?: true;
       readonly diskInUse?: true;
     }
   /** The service runs on the node except for these parts, which the node recovers or leaves stopped. */

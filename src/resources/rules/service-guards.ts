@@ -74,6 +74,7 @@ export const serviceSetup = setup({
     startsWithoutTarget: ({ context: { owner, after, target } }) =>
       owner !== 0 && (after === 'restart' || (after === 'relocate' && target === 0)),
     failsUnfrozen: (moment) => ofOwner(moment) && !moment.context.frozen,
+    staysOff: (moment) => ofOwner(moment) && !moment.context.frozen && 'poweredOff' in moment.event,
     ownerRuns: (moment) => ofOwner(moment) && found(moment) === 'running',
     ownerRunsUnwanted: (moment) =>
       ofOwner(moment) &&

@@ -181,11 +181,10 @@ export const serviceMachine = serviceSetup.createMachine({
     },
     started: {
       on: {
-        'resource-failed': {
-          guard: 'failsUnfrozen',
-          target: 'recovering',
-          actions: [set(update.recovering), order('stop')],
-        },
+        'resource-failed': [
+          { guard: 'staysOff', target: 'stopping', actions: [set(update.poweredOff), order('stop')] },
+          { guard: 'failsUnfrozen', target: 'recovering', actions: [set(update.recovering), order('stop')] },
+        ],
         parts: { guard: 'ofOwner', actions: [set(update.partsReported)] },
         'owner-fenced': [...released],
         reported: [...released, recheck('started')],

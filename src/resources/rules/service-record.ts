@@ -46,6 +46,18 @@ export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
   return { cause: summary, facts };
 }
 
+/** A shutdown from inside is recorded like an operator's command, so that the next command replaces it. */
+export function byGuest(at: Millis): Pick<ServiceEntry, 'told'> {
+  return { told: { who: 'the guest', verb: POWEROFF, at } };
+}
+
+const POWEROFF = 'poweroff';
+
+/** Whether the last request for the service was a shutdown from inside its guest. */
+export function isPoweredOff({ told }: Pick<ServiceEntry, 'told'>): boolean {
+  return told?.verb === POWEROFF;
+}
+
 /** Whether an operator has disabled or stopped the service, and only `enable` starts it again. */
 export function needsEnable({ state, held }: Pick<ServiceEntry, 'state' | 'held'>): boolean {
   return state === 'disabled' || held;

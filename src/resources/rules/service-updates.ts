@@ -10,7 +10,7 @@ import { chooseRecovery } from '#src/resources/restart-history.ts';
 import type { Attribution, Failure, ServiceEntry } from '#src/resources/service-entry.ts';
 import { diskConflict, failureReason, unrefutedFailures } from './failed-starts.ts';
 import type { ServiceEvent, StepContext } from './service-events.ts';
-import { byOperator, causeOf, pausedOn } from './service-record.ts';
+import { byGuest, byOperator, causeOf, isPoweredOff, pausedOn } from './service-record.ts';
 
 /** The entry without its state, which the machine itself holds. */
 export type Context = Omit<ServiceEntry, 'state'>;
@@ -260,6 +260,12 @@ export function recovering(entry: Context, event: EventOf<'resource-failed'>): P
   };
 }
 
+/** The shutdown is not treated as a failure. The stop releases the guest's disks. */
+export function poweredOff(_: Context, event: EventOf<'resource-failed'>): Patch {
+  const why = 'the guest was shut down from inside (on_shutdown="stay")';
+  return { ...disabled(), ...byGuest(event.by.now), after: 'disable', why };
+}
+
 /** The service restarts in place after a delay, or elsewhere if its node is not eligible. `targetBy` is kept. */
 export function pausing(entry: Context): Patch {
   return { owner: 0, lastOwner: entry.owner, after: undefined, held: false, target: entry.owner };
@@ -387,6 +393,7 @@ export function enabled(entry: Context, event: EventOf<'enable' | 'restart' | 'r
     clearedFailures: unrefutedFailures(entry),
     unsteady: undefined,
     stoppedFor: undefined,
+    ...(isPoweredOff(entry) && { told: undefined }),
     ...(byPicket ? { why: event.why } : byOperator(event.type)),
   };
 }
@@ -486,7 +493,7 @@ function died(event: EventOf<'migrated'>): string {
 }
 
 function whatFollows(entry: Context, event: MachineEvent): readonly [detail: string, consequence: string] {
-  if (entry.after === 'disable') return ['', ''];
+  if (entry.after === 'disable') return [isPoweredOff(entry) ? ' after a shutdown from inside' : '', ''];
   if (entry.after === 'stop') return [' by an operator', ''];
   if (entry.frozen) {
     if (event.by.maintenance === true) return ['', '; maintenance: stays stopped until maintenance ends'];

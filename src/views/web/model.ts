@@ -330,6 +330,8 @@ export interface AboutView {
   readonly rules: readonly string[];
   readonly places: readonly { readonly node: string; readonly eligible: boolean; readonly why: string }[];
   readonly choices: readonly ChoiceView[];
+  /** The virt-viewer command for each guest of a service that has a node. */
+  readonly viewers: readonly Command[];
   /** A service's resources, in start order. */
   readonly resources: readonly ResourceView[];
 }

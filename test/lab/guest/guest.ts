@@ -13,6 +13,8 @@ export interface GuestOptions {
   readonly deaf?: boolean;
   /** The guest only waits for the power button. Thirty guests that count would saturate two CPUs. */
   readonly idle?: boolean;
+  /** The serial port is a pseudo-terminal, for `virsh console`. */
+  readonly pty?: boolean;
   /** Memory besides `fill`, MiB; it needs 4. */
   readonly memory?: number;
   /** QEMU allocates all memory when it starts, in transparent huge pages or in pages of 4 KiB. */
@@ -63,7 +65,7 @@ export function guestUuid(name: string): string {
 export function domainXml(
   name: string,
   { disk, console, isFile = false }: GuestFiles,
-  { fill = 0, memory = 4, pages }: GuestOptions,
+  { fill = 0, memory = 4, pages, pty }: GuestOptions,
 ): string {
   return `<domain type='qemu'>
   <name>${name}</name>
@@ -84,7 +86,7 @@ export function domainXml(
       <source ${isFile ? 'file' : 'dev'}='${disk}'/>
       <target dev='vda' bus='virtio'/>
     </disk>
-    <serial type='file'><source path='${console}' append='on'/></serial>
+    <serial ${pty ? `type='pty'><log file` : `type='file'><source path`}='${console}' append='on'/></serial>
   </devices>
 </domain>
 `;

@@ -166,3 +166,24 @@ it('a service that may run outside the cluster is not free when its node is fenc
   expect(applyEvents(running, [died, stopFailed, fenced]).entry.state).toBe('stopped');
   expect(applyEvents(running, [died, outside, fenced]).entry).toMatchObject({ state: 'error', owner: 1 });
 });
+
+describe('a guest with on_shutdown="stay" that has powered itself off', () => {
+  const poweredOff: ServiceEvent = { type: 'resource-failed', node: 1, reason: 'off', poweredOff: true };
+  const fenced: ServiceEvent = { type: 'owner-fenced', node: 1, why: 'n1 was fenced' };
+
+  it.for([stopped, fenced])('is disabled without a recorded failure after $type', (proof) => {
+    expect(applyEvents(entry('started'), [poweredOff, proof]).entry).toMatchObject({
+      state: 'disabled',
+      restarts: [],
+      failedOn: [],
+      why: expect.stringContaining('after a shutdown from inside'),
+    });
+  });
+
+  it('keeps its owner if its disks cannot be released', () => {
+    expect(applyEvents(entry('started'), [poweredOff, stopFailed]).entry).toMatchObject({
+      state: 'failed',
+      owner: 1,
+    });
+  });
+});

@@ -36,6 +36,7 @@ function eventsOf(nodes: readonly number[]): readonly ServiceEvent[] {
       { type: 'stopped', node },
       { type: 'stop-failed', node, reason: 'timed out' },
       { type: 'resource-failed', node, reason: 'died' },
+      { type: 'resource-failed', node, reason: 'off', poweredOff: true },
       { type: 'owner-fenced', node, why: 'fenced' },
       { type: 'found-elsewhere', node },
       { type: 'parts', node, partial: [{ resource: 'ip:a', state: 'stopped', why: 'it failed' }] },

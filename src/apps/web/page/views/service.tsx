@@ -3,6 +3,7 @@ import type { VNode } from 'preact';
 import type { GuestView, ResourceView } from '#src/views/web/model.ts';
 import { Backup, Card, Empty, Facts, Grid, Progress, State } from '../components/basics.tsx';
 import { RecentEvents } from '../components/events.tsx';
+import { Text } from '../components/rich-text.tsx';
 import { Explanation, Heading, useAbout } from '../components/subject.tsx';
 import { usePage } from '../context.ts';
 import { useQuery } from '../requests.ts';
@@ -13,7 +14,7 @@ export function Service({ id }: { readonly id: string }): VNode {
   const { view } = usePage();
   const service = view.services.find((one) => one.id === id);
   const about = useAbout(id);
-  const { choices = [], resources = [], rules = [], places = [] } = about?.ok ? about.body : {};
+  const { choices = [], resources = [], rules = [], places = [], viewers = [] } = about?.ok ? about.body : {};
   // A guest gets its address some time after its start, so the query is repeated every minute.
   const guest = useQuery<GuestView>('/guest', { name: id }, [
     service?.state,
@@ -70,6 +71,7 @@ export function Service({ id }: { readonly id: string }): VNode {
                       <span class="dim">Unknown. The QEMU guest agent can report them.</span>
                     )),
                   Memory: service.memory.text,
+                  Console: viewers.length > 0 && <Text text={viewers} />,
                   Backup: service.backup !== undefined && (
                     <Backup name={service.name} backup={service.backup} />
                   ),

@@ -1,0 +1,44 @@
+/**
+ * Decides whether a guest with `on_shutdown="stay"` has powered itself off. libvirt's reason `shutdown` is not enough,
+ * because QEMU reports a shutdown after a SIGTERM too. Only the lifecycle event shows that the guest initiated it.
+ */
+import { readTree, textAt } from '#src/config/xml/tree.ts';
+import type { MonitorResult } from '../agent.ts';
+import { callSystemctl } from '../systemctl.ts';
+import { kindOf } from './domain-state.ts';
+import type { Guest } from './guest.ts';
+import { guestSettings } from './settings.ts';
+
+/** `hasEvent` returns whether libvirt has reported a shutdown by the guest since its last start. */
+export async function withPowerOff(
+  guest: Guest,
+  result: MonitorResult,
+  hasEvent: () => boolean,
+): Promise<MonitorResult> {
+  const { periodic, resource } = guest.operation;
+  if (periodic !== true || result.status !== 'not-running' || !guestSettings(resource.attributes).staysOff)
+    return result;
+  if ('on_shutdown' in guest.driver.lacks) return result;
+  const seen = await guest.observe();
+  if (seen.kind !== 'known' || kindOf(seen.domain) !== 'off' || seen.domain.reason !== 'shutdown')
+    return result;
+  const doubt = await findDoubt(guest, hasEvent);
+  return doubt === undefined
+    ? { ...result, poweredOff: true }
+    : { ...result, reason: `on_shutdown="stay" does not apply, because ${doubt}` };
+}
+
+async function findDoubt(guest: Guest, hasEvent: () => boolean): Promise<string | undefined> {
+  const defined = await guest.call(['dumpxml', '--inactive', guest.name]);
+  if (!hasEvent()) return 'QEMU was terminated, or picketd did not see the guest shut down';
+  const root = defined.kind === 'done' ? readTree(defined.stdout) : undefined;
+  if (root === undefined) return "the guest's definition cannot be read";
+  if (textAt(root, 'on_reboot') === 'destroy') return 'a reboot also powers this guest off (<on_reboot>)';
+  // During the shutdown of a host, libvirt-guests or a script may press the power buttons of its guests.
+  const system = await callSystemctl({ ...guest.operation, timeout: guest.left() / 2 }, [
+    'is-system-running',
+  ]);
+  if (system.kind === 'not-started') return undefined;
+  if (system.kind !== 'exited') return 'systemd does not report whether the host is shutting down';
+  return system.stdout.trim() === 'stopping' ? 'the host is shutting down' : undefined;
+}

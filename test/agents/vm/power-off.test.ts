@@ -1,0 +1,53 @@
+/** `on_shutdown="stay"` applies only with evidence that the guest has powered itself off. */
+import { expect, test } from 'vitest';
+import type { Commands } from '#src/host/ports.ts';
+import { type Script, scriptLibvirt } from './scripted-libvirt.ts';
+
+const BY_GUEST = 'Shutdown Finished after guest request';
+/** The stream of events ends here, as in a restart of libvirt. */
+const GAP = 'gap';
+
+async function monitor(events: readonly string[], script: Script = {}, attributes = {}) {
+  const world = scriptLibvirt(
+    { domstate: ['shut off (shutdown)'], dumpxml: ['<domain/>'], systemctl: ['running'], ...script },
+    { on_shutdown: 'stay', ...attributes },
+    { periodic: true },
+  );
+  const { promise: followed, resolve } = Promise.withResolvers<void>();
+  const follow: Commands['follow'] = (_program, line, ended) => {
+    for (const event of events)
+      if (event === GAP) ended('closed');
+      else line(`event 'lifecycle' for domain 'g': ${event}`);
+    resolve();
+    return () => {};
+  };
+  const { ports } = world.operation;
+  const operation = { ...world.operation, ports: { ...ports, commands: { ...ports.commands, follow } } };
+  const unwatch = world.agent.watch?.(operation, () => {});
+  await world.during(followed);
+  const result = await world.during(world.agent.monitor(operation, 0));
+  unwatch?.();
+  return result;
+}
+
+test('a guest that has powered itself off stays off', async () => {
+  expect(await monitor([BY_GUEST, 'Stopped Shutdown'])).toMatchObject({
+    status: 'not-running',
+    poweredOff: true,
+  });
+});
+
+test.for<[string, readonly string[], Script?, object?]>([
+  ['by default', [BY_GUEST], {}, { on_shutdown: '' }],
+  ['after a SIGTERM to QEMU', ['Shutdown Finished after host request', 'Stopped Shutdown']],
+  ['without an event', []],
+  ['if events may have been missed', [BY_GUEST, GAP]],
+  ['if it has run again', [BY_GUEST, 'Started Booted']],
+  ['if it was destroyed', [BY_GUEST], { domstate: ['shut off (destroyed)'] }],
+  ['if it may have rebooted', [BY_GUEST], { dumpxml: ['<domain><on_reboot>destroy</on_reboot></domain>'] }],
+  ['while the host shuts down', [BY_GUEST], { systemctl: ['stopping\n'] }],
+  ['if systemd does not respond', [BY_GUEST], { systemctl: [{ late: true }] }],
+])('a guest is recovered %s', async ([, events, script, attributes]) => {
+  const result = await monitor(events, script, attributes);
+  expect([result.status, result.poweredOff]).toEqual(['not-running', undefined]);
+});
