@@ -6,8 +6,8 @@ export const SERVICE_COMMANDS: readonly (readonly [
   summary: string,
   takesNode: boolean,
 ])[] = [
-  ['enable', 'start a service on its preferred node, or on NODE', true],
-  ['disable', 'stop a service until it is enabled again', false],
+  ['enable', 'start services on their preferred nodes, or on NODE', true],
+  ['disable', 'stop services until they are enabled again', false],
   ['stop', 'stop a service until a node joins or fails', false],
   ['restart', 'restart a service on the same node', false],
   ['relocate', 'stop a service and start it on another node, or on NODE', true],

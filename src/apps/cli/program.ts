@@ -256,20 +256,21 @@ function build(): Command {
 
 function declareServiceCommands(program: Command): void {
   for (const [verb, summary, takesNode] of SERVICE_COMMANDS) {
+    if (verb === 'enable') declareSelection(program, verb, summary).alias('start');
+    if (verb === 'disable')
+      declareSelection(program, verb, summary).option(
+        '--although-unclear',
+        'disable a service in state failed or error even if a node cannot determine whether it is running',
+      );
+    if (verb === 'enable' || verb === 'disable') continue;
     // `convalesce` is rgmanager's name, which the API uses too.
     const name = verb === 'convalesce' ? 'repair' : verb;
     const target = takesNode ? ' [node]' : '';
     const example = `${name} ${verb === 'migrate' ? 'vm:web0' : 'service:web'}${takesNode ? ' node2' : ''}`;
     const declared = subcommand(program, `${name} <service>${target}`, summary, example);
     if (verb === 'convalesce') declared.alias(verb);
-    if (verb === 'enable') declared.alias('start');
     if (verb === 'migrate')
       declared.option('--cancel', 'cancel a running or pending migration, and keep the guest on its node');
-    if (verb === 'disable')
-      declared.option(
-        '--although-unclear',
-        'disable a service in state failed or error even if a node cannot determine whether it is running',
-      );
     declared
       .option('-q, --quiet', 'do not show progress')
       .action(async (service: string, ...rest: readonly unknown[]) => {
@@ -281,12 +282,23 @@ function declareServiceCommands(program: Command): void {
       });
   }
 
-  subcommand(program, 'move <service> [node]', 'migrate a guest live, or relocate any other service')
+  declareSelection(program, 'move', 'migrate guests live, or relocate any other services');
+}
+
+function declareSelection(program: Command, verb: 'enable' | 'disable' | 'move', summary: string): Command {
+  const declared = subcommand(program, `${verb} <service...>`, summary);
+  if (verb !== 'disable')
+    declared
+      .usage('[options] <service...> [node]')
+      .option('--to <node>', 'target node; all arguments are then treated as services');
+  const examples =
+    verb === 'disable' ? ['service:web', 'web0 db0'] : ['vm:web0 node2', 'web0 db0 --to node2'];
+  return declared
     .option('-q, --quiet', 'do not show progress')
-    .addHelpText('after', '\nExamples:\n  picket move vm:web0 node2\n  picket move service:web')
-    .action(async (service: string, node: string | undefined, _options: unknown, command: Command) => {
-      const { moveCommand } = await import('./service-command.ts');
-      await end(command, (client) => moveCommand(client, service, node, command.opts()));
+    .addHelpText('after', `\nExamples:${examples.map((names) => `\n  picket ${verb} ${names}`).join('')}`)
+    .action(async (names: readonly string[], _options: unknown, command: Command) => {
+      const { selectionCommand } = await import('./selection/command.ts');
+      await end(command, (client) => selectionCommand(client, verb, names, command.opts()));
     });
 }
 

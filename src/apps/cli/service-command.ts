@@ -14,7 +14,7 @@ export interface OutputOptions {
   readonly quiet?: boolean;
 }
 
-interface ServiceOptions extends OutputOptions {
+export interface ServiceOptions extends OutputOptions {
   readonly althoughUnclear?: boolean;
   readonly cancel?: boolean;
 }

@@ -3,15 +3,13 @@
  * devices of guests. These queries wait for other nodes, so the status never waits for them.
  */
 
-import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { activeConfig } from '#src/apps/cli/active-config.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { loadConfig } from '#src/config/load.ts';
 import { mapTexts, oneLine } from '#src/config/safe-text.ts';
-import { MASK } from '#src/config/secrets/secrets.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { GuestDisksView, GuestView } from '#src/views/web/model.ts';
 import type { Details } from '#src/views/web/page-view.ts';
@@ -36,11 +34,6 @@ const CONCURRENCY = 3;
 /** An older DRBD state is treated as unknown. */
 const MAX_AGE_MS: Millis = 15_000;
 
-/** The active cluster.xml. Passwords arrive masked, which is invalid in a file, so they are replaced by a placeholder. */
-export async function configText(client: ControlClient): Promise<string> {
-  return (await client.config.show()).text.replaceAll(MASK, 'hidden');
-}
-
 export function createDetailSource(client: ControlClient, clock: Clock, changed: () => void): DetailSource {
   let current: Details = {};
   let loadedVersion = '';
@@ -64,10 +57,7 @@ export function createDetailSource(client: ControlClient, clock: Clock, changed:
     const version = `${configVersion} ${configDigest}`;
     try {
       if (version !== loadedVersion) {
-        set({
-          ...current,
-          config: loadConfig(await configText(client), 'cluster.xml', agents, false).config,
-        });
+        set({ ...current, config: await activeConfig(client) });
         loadedVersion = version;
       }
       if (current.config !== undefined && drbdResourcesOf(current.config).size > 0) {

@@ -5,6 +5,7 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
+import { configText } from '#src/apps/cli/active-config.ts';
 import {
   type AllFailuresResult,
   everyFailureRows,
@@ -14,7 +15,6 @@ import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';
 import type { WhatIfView } from '#src/views/web/model.ts';
 import { TONES, tableOf } from '#src/views/web/tones.ts';
-import { configText } from './details.ts';
 import { once } from './doctor.ts';
 
 export interface WhatIfOptions {

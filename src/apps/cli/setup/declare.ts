@@ -141,8 +141,17 @@ export function declareService(program: Command, end: End): void {
 export function declareNode(program: Command, end: End): void {
   const node = program
     .command('node')
-    .description('add, remove or rebuild cluster nodes')
+    .description('list, add, remove or rebuild cluster nodes')
     .addHelpText('after', '\nExample:\n  picket node add 10.20.0.3');
+  node
+    .command('list')
+    .description('list all nodes, with their states, links and numbers of services')
+    .option('--json', 'print JSON')
+    .addHelpText('after', '\nExample:\n  picket node list')
+    .action(async (options: { readonly json?: boolean }, command: Command) => {
+      const { nodeListCommand } = await import('../node-list.ts');
+      await end(command, (client) => nodeListCommand(client, options));
+    });
   node
     .command('add <host>')
     .description(

@@ -3,9 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import type { ServiceStatus } from '#src/api/types/status.ts';
 import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
 import type { RichText } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
 import type { ResolvedOrder } from './questions.ts';
@@ -15,55 +13,18 @@ export interface Outcome {
   readonly text: RichText;
 }
 
-/** With `from`, the command is skipped if the service has left that node, for example together with its group. */
-export async function execute(
-  client: ControlClient,
-  order: ResolvedOrder,
-  who: string,
-  from?: string,
-): Promise<Outcome> {
-  const verb = order.kind === 'service' || order.kind === 'restrict' ? order.command.verb : order.kind;
+export async function execute(client: ControlClient, order: ResolvedOrder, who: string): Promise<Outcome> {
   try {
-    const services = from === undefined ? [] : (await client.status()).services;
-    const moved = services.find(
-      ({ id, owner }) => id === subjectOf(order) && owner !== null && owner !== from,
-    );
-    if (moved !== undefined) return { ok: true, text: [`${moved.id} has already moved to ${moved.owner}`] };
-    const result = await send(client, order, who);
-    return { ok: isGood(result), text: richTextOf(resultLine(result, subjectOf(order), verb), result.steps) };
+    return outcomeOf(order, await send(client, order, who));
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;
-    return {
-      ok: false,
-      text: [resultLine({ code: 'FAIL', message: error.message, owner: null }, subjectOf(order), verb)],
-    };
+    return outcomeOf(order, { code: 'FAIL', message: error.message, owner: null });
   }
 }
 
-const POLL_MS: Millis = 500;
-const FOLLOW_MS: Millis = 2 * 60_000;
-const FOLLOWING = ['stopping', 'stopped', 'recovering', 'starting', 'migrating'];
-
-/**
- * Waits for a service that the cluster moves or restarts together with its dependency. `before` is its earlier state.
- * Returns undefined if that has not happened, in which case the service's own command reports the reason.
- */
-export async function followDependency(
-  client: ControlClient,
-  clock: Clock,
-  order: ResolvedOrder,
-  before: ServiceStatus,
-): Promise<Outcome | undefined> {
-  const isRestart = order.kind === 'service' && order.command.verb === 'restart';
-  for (const end = clock.now() + FOLLOW_MS; clock.now() < end; ) {
-    const status = await client.status().catch(() => undefined);
-    const { id, state = '', owner, since } = status?.services.find((one) => one.id === before.id) ?? {};
-    if (state === 'started' && (isRestart ? since !== before.since : owner !== before.owner))
-      return { ok: true, text: [`${id} is now running on ${owner}`] };
-    if (!FOLLOWING.includes(state)) break;
-    await new Promise<void>((resolve) => clock.after(POLL_MS, resolve));
-  }
-  return undefined;
+export function outcomeOf(order: ResolvedOrder, result: CommandResult): Outcome {
+  const verb = order.kind === 'service' || order.kind === 'restrict' ? order.command.verb : order.kind;
+  return { ok: isGood(result), text: richTextOf(resultLine(result, subjectOf(order), verb), result.steps) };
 }
 
 function send(client: ControlClient, order: ResolvedOrder, who: string): Promise<CommandResult> {

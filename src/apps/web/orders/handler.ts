@@ -5,8 +5,11 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import type { ClusterEvent, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { ServiceCommand } from '#src/api/types/commands.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { CliError } from '#src/apps/cli/run.ts';
+import { inDependencyOrder } from '#src/apps/cli/selection/dependencies.ts';
+import { runSelection } from '#src/apps/cli/selection/run.ts';
 import { moveOf } from '#src/apps/cli/service-command.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -14,8 +17,7 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { dependenciesOf, stoppedWith } from './dependencies.ts';
-import { cancels, continues, execute, followDependency, type Outcome, subjectOf } from './execute.ts';
+import { cancels, continues, execute, type Outcome, outcomeOf, subjectOf } from './execute.ts';
 import { questionFor, type ResolvedOrder, servicePlan } from './questions.ts';
 
 export interface CommandRequest {
@@ -44,20 +46,14 @@ export interface CommandHandler {
 interface Step {
   readonly line: string;
   readonly order: ResolvedOrder;
-  /** For a move, the owner at the time of the confirmation. */
-  readonly from?: string | undefined;
-  /** The dependencies of the service. Those in the same selection are processed first. */
-  readonly after?: readonly string[];
-  /** The state at the time of the confirmation, if the command for a selected dependency also moves or restarts this service. */
-  readonly follows?: ServiceStatus | undefined;
 }
 
 interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
   readonly steps: readonly Step[];
   readonly since: Millis;
   readonly outcomes: (Outcome & { readonly canceled: boolean })[];
-  /** The steps that have not begun. */
-  readonly queue: Step[];
+  /** The commands of a selection that have not begun. */
+  readonly queue: ServiceCommand[];
   ended?: Millis;
 }
 
@@ -65,8 +61,6 @@ interface Job extends Pick<OrderView, 'id' | 'line' | 'who'> {
 const SHOWN: Millis = 5 * 60_000;
 /** The limit on concurrent commands, which is well above what an operator needs. */
 const MAX_RUNNING = 20;
-/** How many of the selected services are processed concurrently. Migrations compete for the same network. */
-const CONCURRENCY = 4;
 
 /** `configured` returns the services in the active cluster.xml. `changed` is called when a command starts, advances or finishes. */
 export function createCommandHandler(
@@ -79,28 +73,27 @@ export function createCommandHandler(
   let last = 0;
 
   /** Whether a later command from the page has canceled this step, which the daemon reports like any other failure. */
-  function wasCanceled({ id }: Job, { order }: Step): boolean {
+  function wasCanceled({ id }: Job, order: ResolvedOrder): boolean {
     const later = jobs.flatMap((job) => (job.id > id ? job.steps : []));
     return later.some((step) => cancels(step.order, order));
   }
 
-  async function run(job: Job): Promise<void> {
-    const begun = new Map<string, Promise<Outcome>>();
-    const perform = async ({ order, from, after = [], follows }: Step): Promise<Outcome> => {
-      await Promise.all(after.flatMap((id) => begun.get(id) ?? []));
-      const followed = follows && (await followDependency(client, clock, order, follows));
-      return followed ?? execute(client, order, job.who, from);
+  async function run(job: Job, status: StatusDocument): Promise<void> {
+    const { steps, queue, who } = job;
+    const record = (order: ResolvedOrder, outcome: Outcome): void => {
+      job.outcomes.push({ ...outcome, canceled: !outcome.ok && wasCanceled(job, order) });
+      changed();
     };
-    const work = async (): Promise<void> => {
-      for (let step = job.queue.shift(); step !== undefined; step = job.queue.shift()) {
-        const outcome = perform(step);
-        begun.set(subjectOf(step.order), outcome);
-        const result = await outcome;
-        job.outcomes.push({ ...result, canceled: !result.ok && wasCanceled(job, step) });
-        changed();
-      }
-    };
-    await Promise.all(Array.from({ length: CONCURRENCY }, work));
+    const [only, second] = steps;
+    if (only !== undefined && second === undefined)
+      record(only.order, await execute(client, only.order, who));
+    else {
+      queue.push(...steps.flatMap((step) => commandOf(step) ?? []).map((command) => ({ ...command, who })));
+      await runSelection(client, clock, { queue, services: configured(), status }, (command, result) => {
+        const order = { kind: 'service', command } as const;
+        record(order, outcomeOf(order, result));
+      });
+    }
     job.ended = clock.wall();
     changed();
   }
@@ -126,8 +119,8 @@ export function createCommandHandler(
       const status = await client.status();
       const steps = inDependencyOrder(
         lines.map((command) => readStep(command, status)),
+        commandOf,
         configured(),
-        status,
       );
       if (services !== undefined && steps.some(({ order }) => order.kind !== 'service'))
         throw new ProblemError(problem(400, 'only service commands can be run for a selection'));
@@ -149,9 +142,9 @@ export function createCommandHandler(
         steps.length === 1
           ? commandLine({ command: lines.flat() })
           : `${commandLine({ command: args })} (${steps.length} services)`;
-      const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [], queue: [...steps] };
+      const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [], queue: [] };
       jobs = [job, ...jobs];
-      void run(job);
+      void run(job, status);
       changed();
       return undefined;
     },
@@ -182,32 +175,14 @@ function readStep(command: readonly string[], status: StatusDocument): Step {
     return {
       line: commandLine({ command: ['picket', verb, service, ...(node === undefined ? [] : [node])] }),
       order: { kind: 'service', command: { verb, service, ...(node !== undefined && { node }) } },
-      from: status.services.find(({ id }) => id === service)?.owner ?? undefined,
     };
   } catch (error) {
     throw error instanceof CliError ? new ProblemError(problem(409, error.message)) : error;
   }
 }
 
-function inDependencyOrder(
-  steps: readonly Step[],
-  services: readonly ServiceConfig[],
-  status: StatusDocument,
-): readonly Step[] {
-  const displaced = new Set(
-    steps.flatMap(({ order }) =>
-      order.kind === 'service' && ['relocate', 'migrate', 'restart'].includes(order.command.verb)
-        ? stoppedWith(order.command.service, services, status)
-        : [],
-    ),
-  );
-  return steps
-    .map((step) => {
-      const id = subjectOf(step.order);
-      const follows = displaced.has(id) ? status.services.find((one) => one.id === id) : undefined;
-      return { ...step, after: dependenciesOf(id, services), follows };
-    })
-    .sort((a, b) => a.after.length - b.after.length);
+function commandOf({ order }: Step): ServiceCommand | undefined {
+  return order.kind === 'service' ? order.command : undefined;
 }
 
 function stateOf({ steps, outcomes, ended }: Job): OrderView['state'] {

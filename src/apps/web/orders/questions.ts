@@ -9,6 +9,7 @@ import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
+import { stoppedWith } from '#src/apps/cli/selection/dependencies.ts';
 import { inState, listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
@@ -16,7 +17,6 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { rebootPlanText, shutdownPlanText } from '#src/views/plans.ts';
 import type { Question } from '#src/views/web/model.ts';
 import type { Order } from '#src/views/web/orders.ts';
-import { stoppedWith } from './dependencies.ts';
 
 /** A `move` has been resolved to a migration or a relocation. */
 export type ResolvedOrder = Exclude<Order, { kind: 'move' }>;

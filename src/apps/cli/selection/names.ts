@@ -1,0 +1,58 @@
+/** Resolves the service names on a command line, and the target node that may follow them. */
+
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { findNode } from '#src/config/node-names.ts';
+import { requireNode } from '../given-node.ts';
+import { CliError } from '../run.ts';
+
+type Known = Pick<StatusDocument, 'nodes' | 'services'>;
+
+/** A name without a prefix refers to a guest if no service has that name. The name of a service with instances is valid. */
+export function findService(name: string, known: readonly string[]): string | undefined {
+  const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
+  return ids.find((id) => known.some((other) => isInstanceOrSame(other, id)));
+}
+
+export function isInstanceOrSame(id: string, service: string): boolean {
+  return id === service || id.startsWith(`${service}@`);
+}
+
+/** Whether two names have the form `SERVICE NODE`. A node takes precedence over a service with the same name. */
+export function isServiceAndNode(status: Known, [, second = '']: readonly string[]): boolean {
+  return findNode(status.nodes, second) !== undefined || findService(second, idsOf(status)) === undefined;
+}
+
+/** `to` is the value of `--to`. Without it, the last name may be the node. Throws CliError if any name is unknown. */
+export function readNames(
+  status: Known,
+  names: readonly string[],
+  to: string | undefined,
+  takesNode: boolean,
+): { readonly services: readonly string[]; readonly node: string | undefined } {
+  const known = idsOf(status);
+  const last = names.at(-1) ?? '';
+  const endsWithNode =
+    takesNode && to === undefined && names.length > 1 && findNode(status.nodes, last) !== undefined;
+  const namesake = endsWithNode && names.length > 2 ? findService(last, known) : undefined;
+  if (namesake !== undefined)
+    throw new CliError(
+      `${last} is both a node and a service. Write --to ${last} for the node, or ${namesake} for the service`,
+      2,
+    );
+  const wanted = endsWithNode ? names.slice(0, -1) : names;
+  const unknown = wanted.filter((name) => findService(name, known) === undefined);
+  if (unknown.length > 0) {
+    const hasNode = takesNode && unknown.some((name) => findNode(status.nodes, name) !== undefined);
+    const remedy = hasNode ? 'Specify the node with --to' : 'To list the services, run: picket service list';
+    throw new CliError(`unknown service ${unknown.join(', ')}; nothing was changed. ${remedy}`);
+  }
+  const node = endsWithNode ? last : to;
+  return {
+    services: [...new Set(wanted.flatMap((name) => findService(name, known) ?? []))],
+    node: node === undefined ? undefined : requireNode(status, node),
+  };
+}
+
+function idsOf({ services }: Known): readonly string[] {
+  return services.map(({ id }) => id);
+}
