@@ -72,6 +72,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guests-behind',
   'guests-drain',
   'guests-migration-links',
+  'guests-rebalance',
   'guests-reboot',
   'guests-recovery',
   'guests-released',

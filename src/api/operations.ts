@@ -22,6 +22,7 @@ import * as commands from './types/commands.ts';
 import { DoctorResult, ReplicationResult } from './types/doctor.ts';
 import * as guests from './types/guest-commands.ts';
 import { clientOperationFields } from './types/in-progress.ts';
+import * as moves from './types/move-plans.ts';
 import { NotifyTestResult, notifyTestFields } from './types/notify.ts';
 import * as maintenance from './types/reboots.ts';
 import { ReportAnswer, type ReportRequest } from './types/report.ts';
@@ -145,6 +146,53 @@ const TABLE = {
     summary: 'Cancel a running or pending migration, and keep the guest on its node',
     description: BLOCKS,
     request: commands.cancelMigrationFields,
+    reply: commandReply,
+  }),
+  plans: {
+    move: operation({
+      route: 'POST /v1/plans/move',
+      access: 'operators',
+      forward: 'move-plan',
+      summary: 'Show what moving services would do',
+      description: 'A refusal also returns status 200; see `code`.',
+      request: moves.movePlanFields,
+      reply: json(moves.MovePlan),
+    }),
+    standby: operation({
+      route: 'POST /v1/plans/standby',
+      access: 'operators',
+      forward: 'standby-plan',
+      summary: 'Show what a standby of a node would do',
+      description: 'A refusal also returns status 200; see `code`.',
+      request: moves.standbyPlanFields,
+      reply: json(moves.MovePlan),
+    }),
+    rebalance: operation({
+      route: 'POST /v1/plans/rebalance',
+      access: 'operators',
+      forward: 'rebalance-plan',
+      summary: 'Show which guests a rebalance would migrate',
+      description: 'A refusal also returns status 200; see `code`.',
+      reply: json(moves.MovePlan),
+    }),
+  },
+  rebalance: operation({
+    route: 'POST /v1/rebalance',
+    access: 'operators',
+    forward: 'rebalance',
+    summary: 'Migrate the guests of a rebalance plan, without ever restarting one',
+    description: BLOCKS,
+    bodyLimit: 1024 * 1024,
+    request: moves.rebalanceFields,
+    reply: commandReply,
+    timeout: () => LONGEST_MIGRATION_MS,
+  }),
+  cancelRebalance: operation({
+    route: 'POST /v1/rebalance/cancel',
+    access: 'operators',
+    forward: 'rebalance-cancel',
+    summary: 'Begin no further migration of a rebalance',
+    request: { who },
     reply: commandReply,
   }),
   fence: operation({

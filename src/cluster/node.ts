@@ -168,6 +168,9 @@ export class Node implements ClusterControl {
     this.#forwarded.track(command, this.#parts.rpc.forward('service', command));
   readonly cancelMigration: ClusterControl['cancelMigration'] = (command) =>
     this.#serviceCommands?.cancelMigration(command) ?? this.#parts.rpc.forward('migration-cancel', command);
+  readonly rebalance: ClusterControl['rebalance'] = (command) => this.#parts.moves.rebalance(command);
+  readonly cancelRebalance: ClusterControl['cancelRebalance'] = (command) =>
+    this.#parts.moves.cancelRebalance(command);
   readonly explain: ClusterControl['explain'] = async (service) => {
     const { services } = this.#coordinator ?? {};
     const { config, readiness, membership } = this.#parts;
@@ -197,6 +200,10 @@ export class Node implements ClusterControl {
   readonly reload: ClusterControl['reload'] = (wait) => this.#parts.daemon.reload(wait);
   readonly restart: ClusterControl['restart'] = () => this.#parts.daemon.restart();
   readonly startObjection = (): Promise<string | undefined> => this.#parts.daemon.startObjection();
+
+  get plans(): ClusterControl['plans'] {
+    return this.#parts.moves.plans;
+  }
 
   get reboots(): ClusterControl['reboots'] {
     return this.#parts.reboots;

@@ -1,5 +1,6 @@
-/** The plans that the command line and the web page show before a rolling reboot, a drill or a shutdown. */
+/** The plans that the command line and the web page show before they move or stop services. */
 
+import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownPlan } from '#src/api/types/shutdown.ts';
 import { estimateText } from '#src/conditions/estimate-text.ts';
@@ -20,6 +21,35 @@ function nodeLines({ node, migrate, restart, stop, estimate }: NodePlan): readon
     ids.length === 0 ? [] : `  ${label}: ${ids.join(', ')}`,
   );
   return [`Drain ${node}`, ...(lines.length === 0 ? ['  No services to move'] : lines)];
+}
+
+const ACTIONS = { migrate: 'Migrate live', restart: 'Stop and start again', stop: 'Stop' } as const;
+
+/** Services with the same route and reason share a line. Empty if the plan has no content. */
+export function movePlanText({ moves, stays, warnings }: MovePlan): string {
+  const sections = Object.entries(ACTIONS).flatMap(([action, title]) => {
+    const rows = moves.filter((move) => move.action === action);
+    const where = ({ from, to }: (typeof rows)[number]): string =>
+      to === null || to === from ? ` on ${from}` : ` from ${from} to ${to}`;
+    return section(title, rows, where);
+  });
+  return [
+    ...sections,
+    ...section('Stay', stays, ({ node }) => (node === null ? '' : ` on ${node}`)),
+    ...warnings.map((warning) => `Warning: ${oneLine(warning)}`),
+  ].join('\n');
+}
+
+function section<Row extends { readonly service: string; readonly why: string }>(
+  title: string,
+  rows: readonly Row[],
+  where: (row: Row) => string,
+): readonly string[] {
+  const alike = Map.groupBy(rows, (row) => `${where(row)}${row.why === '' ? '' : `: ${row.why}`}`);
+  const lines = [...alike].map(
+    ([text, same]) => `  ${oneLine(same.map(({ service }) => service).join(', ') + text)}`,
+  );
+  return lines.length === 0 ? [] : [`${title}:`, ...lines];
 }
 
 /** `within` is the time limit as the operator entered it. */

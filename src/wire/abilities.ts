@@ -15,6 +15,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'optional-witness',
   'bmc-timer',
   'extends-stop-timeout',
+  'live-only-migration',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -28,6 +29,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'optional-witness',
   'bmc-timer',
   'extends-stop-timeout',
+  'live-only-migration',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

@@ -1106,7 +1106,10 @@ export namespace picket {
         BMC_TIMER = 10,
 
         /** EXTENDS_STOP_TIMEOUT value */
-        EXTENDS_STOP_TIMEOUT = 11
+        EXTENDS_STOP_TIMEOUT = 11,
+
+        /** LIVE_ONLY_MIGRATION value */
+        LIVE_ONLY_MIGRATION = 12
     }
 
     /**

@@ -2937,6 +2937,7 @@ export const picket = $root.picket = (() => {
      * @property {number} OPTIONAL_WITNESS=9 OPTIONAL_WITNESS value
      * @property {number} BMC_TIMER=10 BMC_TIMER value
      * @property {number} EXTENDS_STOP_TIMEOUT=11 EXTENDS_STOP_TIMEOUT value
+     * @property {number} LIVE_ONLY_MIGRATION=12 LIVE_ONLY_MIGRATION value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2951,6 +2952,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[9] = "OPTIONAL_WITNESS"] = 9;
         values[valuesById[10] = "BMC_TIMER"] = 10;
         values[valuesById[11] = "EXTENDS_STOP_TIMEOUT"] = 11;
+        values[valuesById[12] = "LIVE_ONLY_MIGRATION"] = 12;
         return values;
     })();
 

@@ -92,7 +92,8 @@ export type Ability =
   | 'accepts-disks-down'
   | 'optional-witness'
   | 'bmc-timer'
-  | 'extends-stop-timeout';
+  | 'extends-stop-timeout'
+  | 'live-only-migration';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

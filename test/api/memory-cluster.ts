@@ -21,6 +21,7 @@ import type {
 } from '#src/api/types/commands.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestAddCommand, GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
@@ -32,6 +33,7 @@ export type ReceivedCommand =
   | ({ readonly kind: 'fence-test' } & FenceTestCommand)
   | ({ readonly kind: 'confirm-down' } & ConfirmDownCommand)
   | { readonly kind: 'reboot-plan' | 'reboot-all' | 'reboot-cancel' | 'drill' }
+  | { readonly kind: 'move-plan' | 'standby-plan' | 'rebalance-plan' | 'rebalance' | 'rebalance-cancel' }
   | ({ readonly kind: 'shutdown' | 'shutdown-cancel' } & ShutdownCommand)
   | ({ readonly kind: 'restrict' } & RestrictCommand)
   | ({ readonly kind: 'drbd-fence-peer' } & DrbdFencePeerCommand)
@@ -165,6 +167,13 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       useData: () => Promise.resolve({ code: 'SUCCESS', message: 'accepted', owner: null }),
       synced: (command) => void cluster.received.push({ kind: 'drbd-synced', ...command }),
     },
+    plans: {
+      move: (command) => movePlan({ kind: 'move-plan', ...command }),
+      standby: (command) => movePlan({ kind: 'standby-plan', ...command }),
+      rebalance: () => movePlan({ kind: 'rebalance-plan' }),
+    },
+    rebalance: (command) => act({ kind: 'rebalance', ...command }),
+    cancelRebalance: (command) => act({ kind: 'rebalance-cancel', ...command }),
     reboots: {
       plan: (command) => plan({ kind: 'reboot-plan', ...command }),
       all: (command) => plan({ kind: 'reboot-all', ...command }),
@@ -219,6 +228,12 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     cluster.received.push(reports);
     return await cluster.outcome(reports);
   };
+  const movePlan = async (command: ReceivedCommand): Promise<MovePlan> => ({
+    moves: [],
+    stays: [],
+    warnings: [],
+    ...(await act(command)),
+  });
   const plan = async (command: ReceivedCommand): Promise<PlanResult> => ({
     nodes: [],
     warnings: [],

@@ -59,6 +59,13 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/nodes/n2/online', { who });
   await check(404, '/v1/nodes/n9/reboot', { who });
   await check(200, '/v1/nodes/n2/reboot-plan', {});
+  await check(200, '/v1/plans/move', { services: ['a'] });
+  await check(400, '/v1/plans/move', { services: [] });
+  await check(200, '/v1/plans/standby', { node: 'n1' });
+  await check(200, '/v1/plans/rebalance', {});
+  await check(200, '/v1/rebalance', { who, moves: [] });
+  await check(404, '/v1/rebalance', { who, moves: [{ service: 'a', to: 'n9' }] });
+  await check(200, '/v1/rebalance/cancel', { who });
   await check(200, '/v1/rolling-reboot', { who, dryRun: true });
   await check(200, '/v1/rolling-reboot/cancel', {});
   await check(200, '/v1/nodes/n2/drill', { who, dryRun: true });

@@ -9,6 +9,7 @@ import * as commands from '#src/api/types/commands.ts';
 import * as doctor from '#src/api/types/doctor.ts';
 import * as fencing from '#src/api/types/fencing-status.ts';
 import * as guests from '#src/api/types/guest-commands.ts';
+import { MovePlan } from '#src/api/types/move-plans.ts';
 import * as maintenance from '#src/api/types/reboots.ts';
 import * as readiness from '#src/api/types/readiness.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
@@ -19,7 +20,7 @@ import { VERSION } from '#src/wire/version.ts';
 
 /** An exported schema whose name starts with a capital letter becomes a named component. */
 export const COMPONENTS = Object.fromEntries(
-  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, ...backups, Step, ReportAnswer, Problem })
+  Object.entries({ ...status, ...fencing, ...commands, ...guests, ...doctor, ...readiness, ...maintenance, ...rolling, ...backups, MovePlan, Step, ReportAnswer, Problem })
     .filter(([name, value]) => /^[A-Z]/.test(name) && (value as { kind?: unknown }).kind === 'schema')
     .sort(([a], [b]) => (a < b ? -1 : 1)),
 ) as Record<string, v.GenericSchema>;

@@ -352,6 +352,12 @@ export const StatusDocument = object({
   fences: list(FenceStatus, 'Recent fences, newest first'),
   lastFailover: v.optional(FailoverStatus),
   readiness: v.optional(Readiness),
+  rebalance: v.optional(
+    object(
+      { node: text(), moves: integer('The number of guests that would migrate') },
+      'One node runs all services, and `picket rebalance` would migrate some of them',
+    ),
+  ),
   eventsAfter: optional(integer('Events since this daemon started have a higher sequence number')),
   conditions: optional(list(Condition, 'All waits, warnings and states as data; absent from older daemons')),
   waits: list(Wait),

@@ -5,7 +5,16 @@ import type { Command } from 'commander';
 const GROUPS: Readonly<Record<string, readonly string[]>> = {
   'Get started': ['demo', 'init'],
   'Monitor and troubleshoot': ['status', 'why', 'doctor', 'events', 'web', 'report', 'metrics'],
-  'Control services and guests': ['enable', 'disable', 'restart', 'move', 'repair', 'freeze', 'thaw'],
+  'Control services and guests': [
+    'enable',
+    'disable',
+    'restart',
+    'move',
+    'rebalance',
+    'repair',
+    'freeze',
+    'thaw',
+  ],
   'Maintain nodes': ['standby', 'online', 'reboot', 'drill', 'shutdown', 'restart-daemon', 'maintenance'],
   'Configure the cluster': [
     'config',
@@ -49,6 +58,8 @@ const DETAILS: Readonly<Record<string, string>> = {
   disable: 'The service stays down even if all nodes restart. Use `picket enable` to start it again.',
   stop: 'The service starts again automatically when a node joins or fails, or the configuration changes. To keep it down, use `picket disable`.',
   move: 'A guest is moved as with `picket migrate`, and any other service as with `picket relocate`.',
+  rebalance:
+    'Use this after a failover. Guests go to the node that their failover domain prefers, or else even out the load. Nothing is stopped or restarted.',
   migrate: 'Only guests can be migrated. `picket move` accepts both guests and other services.',
   relocate:
     'The service is stopped and started, even if it is a guest. To keep a guest running, use `picket move`.',

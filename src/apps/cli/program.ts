@@ -98,6 +98,22 @@ function build(): Command {
     });
 
   declareServiceCommands(program);
+  subcommand(
+    program,
+    'rebalance',
+    'spread the guests over the nodes by live migration',
+    'rebalance --dry-run',
+  )
+    .option('--dry-run', 'show the plan without migrating anything')
+    .addOption(
+      new Option('--cancel', 'begin no further migration of a running rebalance').conflicts('dryRun'),
+    )
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('-q, --quiet', 'do not show progress')
+    .action(async (_options: unknown, command: Command) => {
+      const { rebalanceCommand } = await import('./move-plans.ts');
+      await end(command, (client) => rebalanceCommand(client, command.opts()));
+    });
   declareRestrict(program, end);
   declareService(program, end);
   declareNode(program, end);
@@ -291,6 +307,7 @@ function declareSelection(program: Command, verb: 'enable' | 'disable' | 'move',
     declared
       .usage('[options] <service...> [node]')
       .option('--to <node>', 'target node; all arguments are then treated as services');
+  if (verb === 'move') declared.option('--dry-run', 'show what would happen, and change nothing');
   const examples =
     verb === 'disable' ? ['service:web', 'web0 db0'] : ['vm:web0 node2', 'web0 db0 --to node2'];
   return declared

@@ -12,6 +12,7 @@ import { user } from './user.ts';
 interface StandbyOptions extends OutputOptions {
   readonly wait?: boolean;
   readonly stop?: boolean;
+  readonly dryRun?: boolean;
 }
 
 const STAY = 'do not migrate the guests back';
@@ -25,6 +26,7 @@ export function declareRestrict(program: Command, end: End): void {
   )
     .option('-w, --wait', 'wait for the services to start elsewhere, and fail if one does not')
     .option('--stop', 'stop services that no other node can run or start')
+    .option('--dry-run', 'show what would happen, and change nothing')
     .option('-q, --quiet', 'do not show progress')
     .action((node: string, options: StandbyOptions, command: Command) =>
       end(command, (client) => standby(client, node, options)),
@@ -120,9 +122,13 @@ async function sendDirective(
 async function standby(
   client: ControlClient,
   wanted: string,
-  { json, quiet, wait = false, stop = false }: StandbyOptions,
+  { json, quiet, wait = false, stop = false, dryRun }: StandbyOptions,
 ): Promise<number> {
   const node = await nodeAsNamed(client, wanted);
+  if (dryRun === true) {
+    const { reportMovePlan } = await import('./move-plans.ts');
+    return reportMovePlan(await client.plans.standby({ node, stop }), json === true);
+  }
   const request = (): ReturnType<ControlClient['restrict']> =>
     client.restrict({ verb: 'standby', node, who: user(), wait, stop });
   const silent = json === true || quiet === true || !wait;

@@ -6,6 +6,7 @@ import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
 import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
 import { guestDevices } from '#src/api/types/guest-commands.ts';
+import * as moves from '#src/api/types/move-plans.ts';
 import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
 import * as reboots from '#src/api/types/reboots.ts';
 import { ReportAnswer } from '#src/api/types/report.ts';
@@ -98,6 +99,11 @@ export const CALLS = {
     }),
   ),
   'migration-cancel': command(object(commands.cancelMigrationFields)),
+  'move-plan': command(object(moves.movePlanFields), moves.movePlanParts),
+  'standby-plan': command(object(moves.standbyPlanFields), moves.movePlanParts),
+  'rebalance-plan': command(none, moves.movePlanParts),
+  rebalance: migrating(command(object(moves.rebalanceFields))),
+  'rebalance-cancel': command(object({ who: optional(text()) })),
   explain: command(object({ service: text() }), { explanations: list(Explanation) }),
   fence: command(object({ ...commands.fenceFields, action: strict(commands.fenceFields.action) })),
   'fence-test': command(object(commands.fenceTestFields), { paths: list(commands.FencePath) }),

@@ -26,6 +26,8 @@ export interface CancelMigrationDeps extends Pick<NodeContext, 'clock' | 'nodeNa
   readonly coordinator: Coordinator;
   readonly rpc: Pick<ClusterRpc, 'ask'>;
   readonly leaving: () => ReadonlySet<NodeId>;
+  /** Removes the guest from the queue of a rebalance. Returns false if it is not queued. */
+  readonly skipRebalance: (service: string, why: string) => boolean;
   readonly commands: Pick<ServiceCommands, 'wait' | 'check'>;
   readonly queue: Pick<CommandQueue, 'cancelMigrations'>;
 }
@@ -47,12 +49,13 @@ export async function cancelMigration(
     id,
     `migrate --cancel ${id}${who === '' ? '' : ` (${who})`}`,
   );
+  const wasQueued = deps.skipRebalance(id, 'its migration was canceled');
   deps.commands.check();
   if (entry.owner !== from) return tooLate(deps, id, entry);
   if (
     entry.state !== 'migrating' &&
     !isPending(deps, service, entry) &&
-    !(hadCommand && entry.state === 'started')
+    !((hadCommand || wasQueued) && entry.state === 'started')
   )
     return reply(deps, id, 'INVAL', `${id} is not migrating; it ${whereIs(deps, entry)}`);
   const need = mustLeave(deps, from);

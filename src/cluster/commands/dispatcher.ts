@@ -15,7 +15,7 @@ export interface CommandDispatcher
 }
 
 export function createCommandDispatcher(
-  deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving'>,
+  deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving' | 'skipRebalance'>,
 ): CommandDispatcher {
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);

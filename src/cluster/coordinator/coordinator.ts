@@ -70,6 +70,8 @@ export interface Coordinator extends CoordinatorParts {
     readonly memory: ClusterMemory['onReport'];
     store(key: string, fact: unknown): void;
   };
+  /** Why no optional move may begin now. */
+  movesBlocked(): string | undefined;
   /** Admits a node that a fence loop excludes, on an operator's request. Resolves with whether that was committed. */
   letIn(node: NodeId, directive: LetIn): Promise<boolean>;
   /** Stops this view's work. Resolves when all of its fence agents have exited. */
@@ -311,6 +313,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     quorum: verdict,
     decisionsBlocked,
     startsBlocked,
+    movesBlocked,
     recordLeft(node) {
       if (stopped) return Promise.resolve(false);
       gone.add(node);

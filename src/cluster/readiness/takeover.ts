@@ -3,7 +3,7 @@
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
 import { createMemoryBudget } from '#src/cluster/services/memory-budget.ts';
-import { createPlacement } from '#src/cluster/services/placer.ts';
+import { createPlacement, type Placement, type PlacingDeps } from '#src/cluster/services/placer.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -48,46 +48,16 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
   const starting: string[] = [];
   const displaced = new Set<ServiceConfig>();
   const overcommitted: WithoutMemory[] = [];
-  const placement = createPlacement({
-    ...survey.ports,
-    config: () => config,
-    index: () => index,
-    budget: createMemoryBudget({
-      config: () => config,
-      index: () => index,
-      members: survivors,
-      memory: survey.memory,
-      awaitsMemory: () => false,
-    }),
-    nodes: () => config.nodes.filter(({ id }) => survivors.has(id)),
-    members: survivors,
-    leaving: () => NO_NODES,
-    toLeave: () => NO_NODES,
-    standby: () => undefined,
-    behind: () => undefined,
-    isChanging: () => false,
-    almostReady: () => false,
-    // The reasons that depend on a single node all take this route, so that their kind and fix are preserved.
-    needsPrerequisites: () => true,
-    unready(node, service) {
-      const found = survey.obstacle(node, service);
-      return found === undefined ? {} : { start: found.text };
-    },
-    unhealthy: survey.unhealthy,
-    networks: survey.networks,
-    startsBlocked: () => undefined,
-    doubtAbout: () => undefined,
-    apply(id, event) {
-      if (event.type !== 'start') return;
-      for (const one of displacedBy(index, [index.find(id) ?? []].flat(), event.node)) {
-        displaced.add(one);
-        update(index, one.id, released(survey.entry(one)));
-      }
-      // Unless cluster.xml enforces the memory rule, placement starts a guest that does not fit.
-      if (shortage(survey, index, event.node, [id]) > 0) overcommitted.push({ id, node: event.node });
-      update(index, id, { state: 'starting', owner: event.node });
-      starting.push(id);
-    },
+  const placement = placementOn(survey, index, survivors, (id, event) => {
+    if (event.type !== 'start') return;
+    for (const one of displacedBy(index, [index.find(id) ?? []].flat(), event.node)) {
+      displaced.add(one);
+      update(index, one.id, released(survey.entry(one)));
+    }
+    // Unless cluster.xml enforces the memory rule, placement starts a guest that does not fit.
+    if (shortage(survey, index, event.node, [id]) > 0) overcommitted.push({ id, node: event.node });
+    update(index, id, { state: 'starting', owner: event.node });
+    starting.push(id);
   });
   // As in a real failover, dependents are placed in a later round, when their dependencies have started.
   for (placement.place(false); starting.length > 0; placement.place(true))
@@ -145,6 +115,47 @@ export function takeover(current: Survey, failed: NodeId): Takeover {
     causes,
     moves,
   };
+}
+
+/** The coordinator's placement for a copy of the services, with the facts of the survey. */
+export function placementOn(
+  survey: Survey,
+  index: ServiceIndex,
+  members: ReadonlySet<NodeId>,
+  apply: PlacingDeps['apply'],
+): Placement {
+  const { config } = survey;
+  return createPlacement({
+    ...survey.ports,
+    config: () => config,
+    index: () => index,
+    budget: createMemoryBudget({
+      config: () => config,
+      index: () => index,
+      members,
+      memory: survey.memory,
+      awaitsMemory: () => false,
+    }),
+    nodes: () => config.nodes.filter(({ id }) => members.has(id)),
+    members,
+    leaving: () => NO_NODES,
+    toLeave: () => NO_NODES,
+    standby: () => undefined,
+    behind: () => undefined,
+    isChanging: () => false,
+    almostReady: () => false,
+    // The reasons that depend on a single node all take this route, so that their kind and fix are preserved.
+    needsPrerequisites: () => true,
+    unready(node, service) {
+      const found = survey.obstacle(node, service);
+      return found === undefined ? {} : { start: found.text };
+    },
+    unhealthy: survey.unhealthy,
+    networks: survey.networks,
+    startsBlocked: () => undefined,
+    doubtAbout: () => undefined,
+    apply,
+  });
 }
 
 function networkCauses(survey: Survey, service: ServiceConfig, id: NodeId): readonly Cause[] {

@@ -126,16 +126,29 @@ export interface ServiceController
   /** See Relocation.waits. */
   leaveWaits(): readonly Condition[];
   readonly migratable: (service: ServiceConfig) => Migratable;
+  /** See OrderRunner.dropDoubts. */
+  dropDoubts(service: string): void;
+  /** Returns a controller with the same entries and facts, whose effects go to the given ports. See dry-run.ts. */
+  copy(ports: CopyPorts): ServiceController;
   /** The services and their assigned nodes. */
   readonly index: ServiceIndex;
   stop(): void;
 }
 
-const REVIEW_AFTER_MS = 20;
+type CopyPorts = Required<
+  Pick<
+    ServiceControllerDeps,
+    'clock' | 'submit' | 'perform' | 'changed' | 'reportMigrationProgress' | 'shutdown' | 'standby'
+  >
+>;
 
-export function createServiceController(deps: ServiceControllerDeps): ServiceController {
+export const REVIEW_AFTER_MS = 20;
+
+export function createServiceController(
+  deps: ServiceControllerDeps,
+  entries = new Map<string, ServiceEntry>(),
+): ServiceController {
   const { clock } = deps;
-  const entries = new Map<string, ServiceEntry>();
   const stored = new Map<string, Promise<boolean>>();
   const forgotten = new Set<string>();
   const halting = new Set<string>();
@@ -377,6 +390,14 @@ export function createServiceController(deps: ServiceControllerDeps): ServiceCon
     mustQueue: moving.mustQueue,
     moveRanks: moving.moveRanks,
     migratable: deps.migratable,
+    dropDoubts: runner.dropDoubts,
+    copy: (ports) =>
+      createServiceController(
+        { ...deps, ...ports, doubts: [] },
+        new Map(
+          index().services.map((service) => [service.id, index().entry(service.id) ?? entryOf(service)]),
+        ),
+      ),
     get index() {
       return index();
     },

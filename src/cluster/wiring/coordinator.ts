@@ -126,6 +126,7 @@ export function coordinate(
       coordinator,
       nodes,
       rpc,
+      skipRebalance: parts.moves.skip,
       leaving: () => parts.departure.leavers(),
       clock: ports.clock,
     }),

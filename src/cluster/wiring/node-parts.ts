@@ -5,6 +5,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
+import { createPlannedMoves } from '#src/cluster/commands/planned-moves.ts';
 import { createConfigManager } from '#src/cluster/config/manager.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { createReportExchange } from '#src/cluster/diagnostics/report-exchange.ts';
@@ -335,6 +336,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     testFencing: watches.tests.run,
     hasLibvirt: connections !== undefined,
   });
+  const moves = createPlannedMoves({ ...shared, agents: node.agents, hasLibvirt: connections !== undefined });
 
   function isUnanswered(peer: Member): boolean {
     return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
@@ -374,6 +376,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     rolling,
     operators,
     reboots,
+    moves,
     directives,
     drbd,
     lockspaces,

@@ -1,5 +1,6 @@
 /** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
 
+import type { PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
 import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
@@ -60,6 +61,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;
   readonly reboots: PlannedReboots;
+  readonly moves: PlannedMoves;
   readonly drbd: DrbdController;
   readonly lockspaces: LockspaceManager;
   readonly disks: DiskManager;

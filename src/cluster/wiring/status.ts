@@ -54,6 +54,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...parts.shutdownCommands.waits(),
       ...parts.operations.waits(),
       ...state.commands,
+      ...parts.moves.waits(),
       ...parts.watches.waits(),
       ...parts.quorum.waits(),
       ...parts.configManager.waits(),
@@ -140,6 +141,9 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     },
     get readiness() {
       return parts.readiness.current();
+    },
+    get rebalance() {
+      return document.view?.mayStart === true ? parts.moves.suggestion() : undefined;
     },
     get lastFailover() {
       return lastFailover(

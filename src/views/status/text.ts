@@ -1,9 +1,11 @@
 /** Renders `picket status` as text: first the problems, then what runs where. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { aftermath, failoverLine, isAway } from '../../conditions/derived/failover.ts';
@@ -62,6 +64,9 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
   const fencing = healthyFencingLine(status);
   const lockspaces = healthyLockspacesLine(status);
   const after = aftermath(status);
+  const balance =
+    status.rebalance &&
+    advise`${status.rebalance.node} runs all services. To spread the guests by live migration, run: ${picket('rebalance')}`;
   const healthy: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
     ['Nodes', nodes],
     ['Fencing', fencing],
@@ -69,6 +74,7 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
     ['Backups', backupsLine(status)],
     ['Last failover', isAway(status) ? undefined : failoverLine(status)],
     ['Recovery', after?.text, after?.steps],
+    ['Balance', balance?.text, balance?.steps],
     ['Last fence', lastFence(status)],
   ];
   const lines = healthy.flatMap(([title, text = '', steps]): readonly (readonly Cell[])[] =>

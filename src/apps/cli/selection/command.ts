@@ -4,6 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
+import { reportMovePlan } from '../move-plans.ts';
 import { whenInterrupted, withProgress } from '../progress.ts';
 import { CliError } from '../run.ts';
 import {
@@ -22,6 +23,7 @@ import { runSelection, type Selection } from './run.ts';
 
 interface SelectionOptions extends ServiceOptions {
   readonly to?: string;
+  readonly dryRun?: boolean;
 }
 
 const PROGRESS = ['service.starting', 'service.stopping', 'service.migrating'];
@@ -34,6 +36,11 @@ export async function selectionCommand(
   options: SelectionOptions,
 ): Promise<number> {
   const { to, althoughUnclear } = options;
+  if (options.dryRun === true) {
+    const { services, node } = readNames(await client.status(), names, to, true);
+    const plan = await client.plans.move({ services, ...(node !== undefined && { node }) });
+    return reportMovePlan(plan, options.json === true);
+  }
   const takesNode = verb !== 'disable';
   const [name = '', second] = names;
   const single = (node: string | undefined): Promise<number> =>

@@ -1,0 +1,226 @@
+/**
+ * Routes the plans of moves and the rebalance to the coordinator. Each plan is a call of its own, so that an older
+ * coordinator refuses it instead of executing the command.
+ */
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { ClusterControl } from '#src/api/operations.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { MovePlan, RebalanceCommand } from '#src/api/types/move-plans.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { ArgumentOf } from '#src/cluster/base/calls.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { OperationTracker } from '#src/cluster/operations/tracker.ts';
+import { type BalanceInput, planBalance } from '#src/cluster/readiness/balance.ts';
+import { createSurvey } from '#src/cluster/readiness/survey.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { noSuchService, serviceId } from '#src/config/no-service.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
+import { canMoveExternally, migratableAmong } from '#src/resources/migratable.ts';
+import { type PlanContext, planMove, planStandby } from './move-plans.ts';
+import { beginRebalance, guestCount, type Rebalance } from './rebalance.ts';
+
+export interface PlannedMovesDeps extends NodeContext {
+  readonly agents: AgentRegistry;
+  readonly hasLibvirt: boolean;
+  readonly operations: Pick<OperationTracker, 'current'>;
+  readonly coordinator: () => Coordinator | undefined;
+}
+
+export interface PlannedMoves extends Pick<ClusterControl, 'plans' | 'rebalance' | 'cancelRebalance'> {
+  /** Removes a guest from the queue of the rebalance. Returns false if it is not queued. */
+  skip(service: string, why: string): boolean;
+  /** The caller must have checked that services may start. */
+  suggestion(): StatusDocument['rebalance'];
+  waits(): readonly Condition[];
+}
+
+const NOTHING = { moves: [], stays: [], warnings: [] };
+/** The plan also depends on the time, because the retry delays of placement expire. */
+const REUSE_MS: Millis = 60_000;
+
+export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
+  const { clock, config, agents, membership, nodeName } = deps;
+  let current: (Rebalance & { readonly command: string; readonly since: Millis }) | undefined;
+  const forwarded = new Set<Condition>();
+  let cached: { readonly key: readonly unknown[]; readonly moves: number } | undefined;
+
+  /** Tests the migration connections. A member that does not reply is assumed to have no fault. */
+  async function contextOf(coordinator: Coordinator): Promise<PlanContext> {
+    const { members } = coordinator.view;
+    const tested = deps.hasLibvirt && guestsOf(config()).size > 0 ? members : [];
+    const replies = await Promise.all(tested.map(({ id }) => deps.rpc().ask(id, 'check-migration', {})));
+    return {
+      ...deps,
+      coordinator,
+      hasGuest: (service) => canMoveExternally(service, agents),
+      migrationFault(service, from, to) {
+        const reply = replies[tested.findIndex(({ id }) => id === from)];
+        const faults = reply instanceof Error ? [] : reply?.faults;
+        const fault = faults?.find((one) => one.to === to && one.services.includes(service));
+        return fault && `${fault.cause} (${fault.fix.text})`;
+      },
+      hostFault(service, node) {
+        const boot = members.find(({ id }) => id === node)?.incarnation.boot;
+        return fitnessOf(deps.ledger(), node, boot)[service]?.find(({ unknown }) => !unknown)?.cause;
+      },
+    };
+  }
+
+  async function planned<Name extends 'move-plan' | 'standby-plan' | 'rebalance-plan'>(
+    name: Name,
+    command: ArgumentOf<Name>,
+    plan: (context: PlanContext) => CommandResult | Promise<CommandResult>,
+  ): Promise<MovePlan> {
+    const coordinator = deps.coordinator();
+    if (coordinator === undefined) return { ...NOTHING, ...(await deps.rpc().forward(name, command)) };
+    const outcome = await plan(await contextOf(coordinator));
+    const isCurrent = deps.coordinator() === coordinator;
+    return { ...NOTHING, ...(isCurrent ? outcome : result('AGAIN', 'the membership changed; try again')) };
+  }
+
+  function balanceInput(view: View): BalanceInput {
+    const { ledger } = membership().agreement;
+    return {
+      survey: createSurvey({ config: config(), view, ledger, agents, ports: deps }),
+      migratable: (service) => migratableAmong(config().services, service, agents),
+    };
+  }
+
+  /** An older node that takes over as the coordinator could restart a guest whose migration has failed. */
+  function clusterObjection(): string | undefined {
+    const old = nodesWithout('live-only-migration', config().nodes, membership());
+    if (old.length === 0) return deps.operations.current()[0]?.summary;
+    return `it requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`;
+  }
+
+  function refusal(): CommandResult | undefined {
+    const running =
+      current && `${current.command} is in progress. To cancel it, run: picket rebalance --cancel`;
+    const why = running ?? clusterObjection() ?? deps.coordinator()?.startsBlocked();
+    return why === undefined ? undefined : result('FAIL', `Cannot rebalance: ${why}`);
+  }
+
+  function planRebalance({ coordinator, migrationFault }: PlanContext): MovePlan {
+    const { moves, stays } = planBalance({
+      ...balanceInput(coordinator.view),
+      obstacle: (id, from, to) =>
+        coordinator.services
+          .moveRanks(id)
+          .find(({ node }) => node === to)
+          ?.objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message ??
+        migrationFault(id, from, to),
+    });
+    const message = moves.length === 0 ? 'Nothing to migrate' : `Would migrate ${guestCount(moves.length)}`;
+    const absent = config().nodes.filter((one) => !coordinator.view.members.some(({ id }) => id === one.id));
+    const warnings = absent.map(({ name }) => `${name} is offline, so it gets no guests`);
+    return { ...result('SUCCESS', message), moves, stays, warnings };
+  }
+
+  async function rebalance(request: RebalanceCommand): Promise<CommandResult> {
+    const refused = refusal();
+    const coordinator = deps.coordinator();
+    if (refused !== undefined) return refused;
+    const command = `rebalance${request.who ? ` (${request.who})` : ''}`;
+    if (coordinator === undefined) {
+      const wait = condition('command.forwarded', { command, since: clock.wall() });
+      forwarded.add(wait);
+      return deps
+        .rpc()
+        .forward('rebalance', request)
+        .finally(() => forwarded.delete(wait));
+    }
+    const moves = request.moves.map(({ service, to }) => ({ service: serviceId(service), to }));
+    for (const { service, to } of moves) {
+      if (coordinator.services.entry(service) === undefined)
+        return result('NOSERVICE', noSuchService(service, config().services));
+      if (!config().nodes.some(({ name }) => name === to))
+        return result('NODE', `there is no node ${to} in cluster.xml`);
+    }
+    const running = beginRebalance(
+      {
+        ...deps,
+        coordinator,
+        isCurrent: () => deps.coordinator() === coordinator,
+        objection: () => clusterObjection() ?? coordinator.startsBlocked(),
+      },
+      { ...request, moves },
+    );
+    current = { ...running, command, since: clock.wall() };
+    return running.done.finally(() => {
+      current = undefined;
+    });
+  }
+
+  /** The node that runs all services, if there are several and none of them is in transition. */
+  function soleOwner(): NodeId | undefined {
+    const owners = config().services.flatMap(({ id, only }) => {
+      const { state, owner = 0 } =
+        (only === undefined && serviceEntry(membership().agreement.ledger, id)) || {};
+      return owner === 0 ? [] : state === 'started' ? owner : 0;
+    });
+    return owners.length > 1 && owners.every((one) => one !== 0 && one === owners[0]) ? owners[0] : undefined;
+  }
+
+  return {
+    plans: {
+      move: (command) => planned('move-plan', command, (context) => planMove(context, command)),
+      standby: (command) =>
+        planned('standby-plan', command, (context) => {
+          const node = config().nodes.find(({ name }) => name === command.node);
+          return node === undefined
+            ? result('NODE', `there is no node ${command.node} in cluster.xml`)
+            : planStandby(context, node, command.stop === true);
+        }),
+      async rebalance() {
+        const refused = refusal();
+        return refused === undefined
+          ? planned('rebalance-plan', {}, planRebalance)
+          : { ...NOTHING, ...refused };
+      },
+    },
+    rebalance,
+    async cancelRebalance(command) {
+      if (deps.coordinator() === undefined) return deps.rpc().forward('rebalance-cancel', command);
+      if (current === undefined) return result('SUCCESS', 'No rebalance is in progress');
+      const queued = current.queued();
+      for (const id of queued) current.skip(id, `canceled${command.who ? ` by ${command.who}` : ''}`);
+      return result(
+        'SUCCESS',
+        `Removed ${guestCount(queued.length)} from the queue. Running migrations continue; to cancel one, run: picket migrate --cancel GUEST`,
+      );
+    },
+    skip: (service, why) => current?.skip(service, why) ?? false,
+    suggestion() {
+      const { activeView: view, ledger } = membership().agreement;
+      const owner = view === undefined || view.members.length < 2 ? undefined : soleOwner();
+      if (view === undefined || owner === undefined || clusterObjection() !== undefined) return undefined;
+      const key = [ledger, view, config(), Math.floor(clock.now() / REUSE_MS)];
+      if (cached === undefined || cached.key.some((part, index) => part !== key[index]))
+        cached = { key, moves: planBalance(balanceInput(view)).moves.length };
+      return cached.moves === 0 ? undefined : { node: nodeName(owner), moves: cached.moves };
+    },
+    waits() {
+      if (current === undefined) return [...forwarded];
+      const { command, since } = current;
+      const end = advise`its guests have migrated; ${picket('rebalance', '--cancel')} empties the queue`;
+      return [
+        condition('command.running', {
+          command,
+          state: `: ${guestCount(current.queued().length)} queued`,
+          since,
+          end,
+        }),
+      ];
+    },
+  };
+}

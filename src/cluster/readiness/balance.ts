@@ -1,0 +1,225 @@
+/** Plans a rebalance by running the placement on a copy of the services. It uses only the ledger, so any member can. */
+import type { PlannedMove, PlannedStay } from '#src/api/types/move-plans.ts';
+import { inState } from '#src/conditions/format.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { fallsBack, type Migratable } from '#src/resources/migratable.ts';
+import { colocated } from '#src/resources/rules/dependents.ts';
+import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';
+import { memoryShortage, shortageText } from '#src/resources/rules/memory.ts';
+import { CRITERIA, type NodeRank, preferenceOf, summaries } from '#src/resources/rules/placement.ts';
+import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
+import type { Survey } from './survey.ts';
+import { placementOn } from './takeover.ts';
+
+export interface BalanceInput {
+  readonly survey: Survey;
+  readonly migratable: (service: ServiceConfig) => Migratable;
+  /** An obstacle that the ledger does not show. */
+  readonly obstacle?: (service: string, from: NodeId, to: NodeId) => string | undefined;
+}
+
+/** Services that share a node, and can only move together. */
+export type Group = readonly ServiceConfig[];
+
+interface Unit {
+  readonly group: Group;
+  readonly weight: number;
+  readonly from: NodeId;
+  /** The rank of each member's failover domain, by node. */
+  readonly preferences: ReadonlyMap<NodeId, readonly number[]>;
+  /** Why the group cannot move to any node. */
+  readonly fixed: string | undefined;
+  at: NodeId;
+}
+
+interface Improvement {
+  readonly unit: Unit;
+  readonly to: NodeId;
+  /** The sum of the improvements in the failover domains. */
+  readonly preference: number;
+  /** Half of the decrease in the sum of the squared loads. */
+  readonly load: number;
+}
+
+/** The service and those that share its node, except the ones that are not running. */
+export function groupOf(index: ServiceIndex, service: ServiceConfig): Group {
+  return colocated(index, service).filter(({ id }) => (index.entry(id)?.owner ?? 0) !== 0);
+}
+
+/** Why the group cannot move without the risk of a stop. */
+export function whyFixed(
+  index: ServiceIndex,
+  group: Group,
+  migratable: BalanceInput['migratable'],
+): string | undefined {
+  for (const service of group) {
+    const subject = group.length === 1 ? 'it' : service.id;
+    const entry = index.entry(service.id);
+    if (entry === undefined) continue;
+    if (entry.frozen) return `${subject} is frozen`;
+    if (entry.state !== 'started') return `${subject} ${inState(entry.state)}`;
+    const dependent = index.dependents(service.id).find((one) => group.includes(one));
+    if (dependent !== undefined) return `${dependent.id} depends on ${service.id}, and would be restarted`;
+    const live = migratable(service);
+    if (!live.can) return `${subject} cannot migrate live: ${live.why}`;
+    // After a partial failure, Picket reunites the group with ordinary migrations.
+    if (group.length > 1 && fallsBack(service))
+      return `${subject} has migrate="fallback", so a failed migration of its keep_together group could restart it`;
+    if (group.some(({ id }) => index.entry(id)?.owner !== entry.owner))
+      return 'its keep_together group is split';
+  }
+  return undefined;
+}
+
+/** Why a move that is not necessary avoids the node. */
+export function whyAvoided(rank: NodeRank): string | undefined {
+  if (!rank.eligible) return summaries(rank).join('; ');
+  if (rank.displaces.length > 0) return `${rank.displaces.join(', ')} would have to yield`;
+  return rank.score[CRITERIA.indexOf('company')] === 0
+    ? undefined
+    : 'it prefers a node without other services';
+}
+
+/**
+ * Repeatedly makes the best move: to a node that the failover domain prefers, or else the one that evens out the weights
+ * most. Each move is a strict improvement, so the plan ends, and a second plan is empty.
+ */
+export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
+  readonly moves: readonly PlannedMove[];
+  readonly stays: readonly PlannedStay[];
+} {
+  const { config, members } = survey;
+  const name = (id: NodeId): string => nameOfNode(config.nodes, id);
+  const index = createServiceIndex(config.services, survey.entry);
+  const { ranks } = placementOn(survey, index, new Set(members), () => {});
+  const units = unitsOf(survey, index, migratable);
+
+  function improvements(unit: Unit): readonly Improvement[] {
+    const { at, weight, preferences } = unit;
+    return members.flatMap((to) => {
+      const gains = preferences.get(to)?.map((rank, one) => (preferences.get(at)?.[one] ?? 0) - rank) ?? [];
+      if (to === at || gains.some((gain) => gain < 0)) return [];
+      const preference = gains.reduce((sum, gain) => sum + gain, 0);
+      const load = weight * (index.load(at).weight - index.load(to).weight - weight);
+      return preference > 0 || load > 0 ? { unit, to, preference, load } : [];
+    });
+  }
+
+  /** Without `overcommit`, placement ignores memory. A rebalance must still not make the shortage worse. */
+  function memoryObstacle({ group, at }: Unit, to: NodeId): string | undefined {
+    if (config.overcommit !== undefined) return undefined;
+    const ids = group.map(({ id }) => id);
+    const entry: ServiceIndex['entry'] = (id) => (ids.includes(id) ? undefined : index.entry(id));
+    const [here, there] = [at, to].map((node) =>
+      memoryShortage({ index: { entry }, node, memory: survey.memory(node) }, ids),
+    );
+    return there !== undefined && there.shortMiB > (here?.shortMiB ?? 0) ? shortageText(there) : undefined;
+  }
+
+  function serviceObstacle(service: ServiceConfig, from: NodeId, to: NodeId): string | undefined {
+    const entry = survey.entry(service);
+    const home = abandonedReturn(entry) === undefined ? awayFrom(entry) : undefined;
+    if (home !== undefined && home !== to) return `it is waiting to return to ${name(home)}`;
+    const rank = ranks(service.id, { withGroup: true, live: true }).find(({ node }) => node === to);
+    if (rank?.eligible && rank.lastResort && entry.failedOn.some(({ node }) => node === to))
+      return 'it has recently failed there';
+    return (rank && whyAvoided(rank)) ?? obstacle?.(service.id, from, to);
+  }
+
+  function whyNot({ unit, to }: Improvement): string | undefined {
+    if (unit.fixed !== undefined) return unit.fixed;
+    for (const service of unit.group) {
+      const why = serviceObstacle(service, unit.from, to) ?? memoryObstacle(unit, to);
+      if (why !== undefined)
+        return `${name(to)} cannot take ${unit.group.length === 1 ? 'it' : service.id}: ${why}`;
+    }
+    return undefined;
+  }
+
+  const order = new Set<Unit>();
+  // A refused move is reconsidered only in the next pass, because a ranking is expensive.
+  for (let hasMoved = true; hasMoved; ) {
+    hasMoved = false;
+    const open = new Map(
+      units.flatMap((unit) => (unit.fixed === undefined ? [[unit, new Set(members)]] : [])),
+    );
+    for (;;) {
+      const candidates = [...open].flatMap(([unit, nodes]) =>
+        improvements(unit).filter(({ to }) => nodes.has(to)),
+      );
+      const next = candidates.sort(compare).find((one) => {
+        open.get(one.unit)?.delete(one.to);
+        return whyNot(one) === undefined;
+      });
+      if (next === undefined) break;
+      for (const one of next.unit.group) index.set(one.id, { ...survey.entry(one), owner: next.to });
+      next.unit.at = next.to;
+      order.add(next.unit);
+      hasMoved = true;
+    }
+  }
+
+  const moves = [...order].flatMap(({ group, from, at, preferences }) =>
+    (at === from ? [] : group).map(({ id, domain }, one): PlannedMove => {
+      const isPreferred = preferences.get(at)?.[one] !== preferences.get(from)?.[one];
+      const other = group.length === 1 ? 'evens out the load' : 'moves with its keep_together group';
+      const why = isPreferred ? `preferred by failover domain ${domain}` : other;
+      return { service: id, action: 'migrate', from: name(from), to: name(at), why };
+    }),
+  );
+  const stays = units.flatMap((unit) => {
+    if (unit.at !== unit.from) return [];
+    const [wanted] = improvements(unit).toSorted(compare);
+    const isPreferred = [...unit.preferences.values()].some((other) =>
+      other.some((rank, one) => rank > (unit.preferences.get(unit.at)?.[one] ?? 0)),
+    );
+    const fine = isPreferred ? 'preferred by the failover domain' : 'a move would not even out the load';
+    const why = (wanted && whyNot(wanted)) ?? unit.fixed ?? fine;
+    return unit.group.map((one) => ({ service: one.id, node: name(survey.entry(one).owner), why }));
+  });
+  return { moves, stays };
+}
+
+function compare(a: Improvement, b: Improvement): number {
+  const byDomain = Math.sign(b.preference) - Math.sign(a.preference);
+  // The most important guest gets the memory of its preferred node, and goes to the best one.
+  const byPriority = a.preference > 0 ? priorityOf(b.unit) - priorityOf(a.unit) : 0;
+  return (
+    byDomain ||
+    byPriority ||
+    b.preference - a.preference ||
+    b.load - a.load ||
+    a.unit.group.length - b.unit.group.length
+  );
+}
+
+function priorityOf({ group }: Unit): number {
+  return Math.max(...group.map(({ priority }) => priority));
+}
+
+function unitsOf(
+  survey: Survey,
+  index: ServiceIndex,
+  migratable: BalanceInput['migratable'],
+): readonly Unit[] {
+  const seen = new Set<ServiceConfig>();
+  return index.services.toSorted(index.compare).flatMap((service) => {
+    const from = survey.entry(service).owner;
+    if (seen.has(service) || service.only !== undefined || !survey.members.includes(from)) return [];
+    const group = groupOf(index, service);
+    for (const one of group) seen.add(one);
+    const domains = group.map(({ domain }) => survey.config.domains.find(({ name }) => name === domain));
+    return {
+      group,
+      weight: group.reduce((sum, { weight }) => sum + weight, 0),
+      from,
+      preferences: new Map(
+        survey.members.map((node) => [node, domains.map((one) => preferenceOf(node, one))]),
+      ),
+      fixed: whyFixed(index, group, migratable),
+      at: from,
+    };
+  });
+}

@@ -1,0 +1,59 @@
+/** `picket rebalance` after a failover, and the dry runs of `picket move` and `picket standby`, with real guests. */
+import { expect, test } from 'vitest';
+import { createGuestHosts } from '#test/lab/guest-hosts.ts';
+import { libvirtMissing } from '#test/lab/libvirt.ts';
+import { DEADTIME } from '#test/lab/picket.ts';
+
+test('guests return after a failover without a reboot', { timeout: 300_000 }, async ({
+  skip,
+  onTestFinished,
+}) => {
+  const missing = await libvirtMissing();
+  skip(missing !== undefined, missing);
+  const plans = { a: { home: 'n1' }, b: { home: 'n2' }, c: { home: 'n2', attributes: { migrate: 'never' } } };
+  const hosts = await createGuestHosts(plans, { deadtime: DEADTIME });
+  onTestFinished(() => hosts.destroy());
+  const names = Object.keys(plans);
+  const owners = async (): Promise<string> =>
+    (await hosts.status('n1')).services.map(({ owner }) => owner).join(' ');
+  async function picket(code: number, ...args: readonly string[]): Promise<string> {
+    const run = await hosts.picket('n2', ...args);
+    const output = run.stdout + run.stderr;
+    console.log(args.join(' '), '\n' + output);
+    expect.soft(run.code, `picket ${args.join(' ')}: ${output}`).toBe(code);
+    return output;
+  }
+
+  for (const name of names) await hosts.guest(name).ticks();
+  await hosts.lab.powerOff('n2');
+  for (const name of names) await hosts.started(name, 'n1', 120_000);
+  for (const name of names) await hosts.guest(name).ticks();
+  await hosts.together();
+  const boots = await Promise.all(names.map(hosts.boots));
+  await hosts.statusShows('n2', /Balance: +n1 runs all services.*picket\s+rebalance/s, 60_000);
+  expect.soft((await hosts.picket('n2', 'status', '--check')).stdout).not.toContain('rebalance');
+  console.log(
+    (await hosts.picket('n2', 'status')).stdout,
+    (await hosts.picket('n2', 'status', '--check')).stdout,
+  );
+
+  expect
+    .soft(await picket(0, 'standby', 'n1', '--dry-run'))
+    .toMatch(/Migrate live:\n.*vm:a, vm:b.*\nStop and start again:\n.*vm:c/);
+  expect.soft(await picket(0, 'move', 'a', 'b', 'n2', '--dry-run')).toContain('vm:a, vm:b from n1 to n2');
+  expect.soft(await picket(1, 'move', 'c', '--dry-run')).toContain('cannot migrate');
+  expect
+    .soft(await picket(0, 'rebalance', '--dry-run'))
+    .toMatch(/vm:b from n1 to n2.*vm:c on n1: it cannot migrate/s);
+  expect.soft(await picket(2, 'rebalance')).toContain('--yes');
+  expect.soft(await owners()).toBe('n1 n1 n1');
+
+  expect.soft(await picket(0, 'rebalance', '--yes')).toContain('Migrated 1 guest');
+  expect.soft(await owners()).toBe('n1 n2 n1');
+  expect
+    .soft(JSON.parse(await picket(0, 'rebalance', '--json')))
+    .toMatchObject({ code: 'SUCCESS', moves: [] });
+  for (const name of names) await hosts.guest(name).ticks();
+  expect(await Promise.all(names.map(hosts.boots))).toEqual(boots);
+  await hosts.neverTwice();
+});
