@@ -196,6 +196,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'quorum',
     'lockspaces',
   ],
+  web: ['ledger', 'events'],
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
   commands: ['ledger', 'services', 'fencing', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],

@@ -30,6 +30,7 @@ import * as rolling from './types/rolling.ts';
 import { count, described, type Fields, flag, names, optional, shortText, text } from './types/schema.ts';
 import { ShutdownPlan, shutdownFields } from './types/shutdown.ts';
 import { ClusterEvent, Explanation, StatusDocument, Why } from './types/status.ts';
+import * as web from './types/web-links.ts';
 
 const BLOCKS = 'The response is sent when the command completes. It continues if the client disconnects.';
 
@@ -638,6 +639,40 @@ const TABLE = {
       request: { target: backupTarget },
       args: ['target'],
       reply: commandReply,
+    }),
+  },
+  webLinks: {
+    list: operation({
+      route: 'GET /v1/web-links',
+      access: 'operators',
+      summary: 'List the links to the web page that are valid on all nodes',
+      reply: json(web.ClusterLinks),
+    }),
+    issue: operation({
+      route: 'POST /v1/web-links/issue',
+      access: 'operators',
+      summary: 'Store the hash of a new link on all members, for picket-web',
+      request: web.issueFields,
+      reply: commandReply,
+      // picket-web must have time to issue a local link instead.
+      timeout: () => 7_000,
+    }),
+    revoke: operation({
+      route: 'POST /v1/web-links/revoke',
+      access: 'operators',
+      summary: 'Revoke links to the web page on all nodes',
+      description: 'A refusal also returns status 200; see `code`.',
+      request: web.revokeFields,
+      reply: json(web.RevokeResult),
+      timeout: () => 120_000,
+    }),
+    record: operation({
+      route: 'POST /v1/web-links/record',
+      access: 'operators',
+      summary: 'Add the use of a link to the event log of all members, for picket-web',
+      request: web.activityFields,
+      reply: emptyReply,
+      timeout: () => 10_000,
     }),
   },
   rolling: {

@@ -5,6 +5,7 @@ import { request } from 'node:http';
 import type { Millis } from '#src/host/ports.ts';
 import { DEFAULT_SOCKET } from './client.ts';
 import { asControlError, ControlError } from './client-error.ts';
+import type { RevokeLinks, WebLink } from './types/web-links.ts';
 
 export interface LinkRequest {
   readonly right: 'look' | 'command';
@@ -12,6 +13,10 @@ export interface LinkRequest {
   readonly length: Millis;
   /** The user name under which commands are recorded. */
   readonly who: string;
+  /** The operator who issues the link, if that is another person. */
+  readonly by?: string;
+  /** Requests a link that only this node accepts. */
+  readonly local?: boolean;
 }
 
 export interface Link {
@@ -20,6 +25,11 @@ export interface Link {
   readonly expires: Millis;
   /** The loopback port for an SSH tunnel; null if the page has its own address. */
   readonly port: number | null;
+  /** The remaining fields are absent if the running picket-web is of an older version. */
+  readonly id?: string;
+  readonly local?: boolean;
+  /** Why the link is local although that was not requested. */
+  readonly cause?: string;
 }
 
 /** Returns the paths of picket-web's socket and link file for a given picketd. */
@@ -31,16 +41,31 @@ export function webPlaces(controlSocket: string): { readonly socket: string; rea
   return { socket: `${directory}web.sock`, links: `${directory}web-links` };
 }
 
-const RESPONSE_TIMEOUT: Millis = 10_000;
+const RESPONSE_TIMEOUT: Millis = 15_000;
+const OLD_SERVER =
+  'the running picket-web is too old for this option. After an update, run: systemctl restart picket-web';
 
 /** Returns undefined if picket-web is not running. Rejects with ControlError. */
 export function askForLink(socket: string, wanted: LinkRequest): Promise<Link | undefined> {
   return ask(socket, '/link', wanted) as Promise<Link | undefined>;
 }
 
-/** Revokes all links and ends their sessions. Returns false if picket-web is not running. Rejects with ControlError. */
-export async function revokeLinks(socket: string): Promise<boolean> {
-  return (await ask(socket, '/revoke', {})) !== undefined;
+/** Returns no links if picket-web is not running. Rejects with ControlError. */
+export async function localLinks(socket: string): Promise<readonly WebLink[]> {
+  const reply = (await ask(socket, '/list', {})) as { readonly links: readonly WebLink[] } | undefined;
+  return reply?.links ?? [];
+}
+
+/** Revokes local links, and returns their IDs. Returns undefined if picket-web is not running. Rejects with ControlError. */
+export async function revokeLinks(
+  socket: string,
+  { match, by }: RevokeLinks,
+): Promise<readonly string[] | undefined> {
+  // A released version would ignore `match` on its own route, and revoke all links.
+  const reply = await ask(socket, match === undefined ? '/revoke' : '/revoke-matching', { match, by });
+  return reply === undefined
+    ? undefined
+    : ((reply as { readonly revoked?: readonly string[] }).revoked ?? []);
 }
 
 async function ask(socketPath: string, path: string, body: object): Promise<unknown> {
@@ -48,7 +73,10 @@ async function ask(socketPath: string, path: string, body: object): Promise<unkn
     const { status, text } = await post(socketPath, path, JSON.stringify(body));
     const found = JSON.parse(text) as Readonly<Record<string, unknown>>;
     if (status === 200) return found;
-    throw new ControlError('refused', String(found['detail']));
+    const detail = String(found['detail']);
+    // Released versions treat every unknown request as one for a link.
+    const isOld = detail.startsWith('unknown field') || (status === 400 && path === '/list');
+    throw new ControlError('refused', isOld ? OLD_SERVER : detail);
   } catch (error) {
     const failure = asControlError(error, socketPath, 'picket-web');
     if (failure.kind === 'no-daemon' && failure.code !== 'EINVAL') return undefined;

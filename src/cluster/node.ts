@@ -221,6 +221,10 @@ export class Node implements ClusterControl {
     return this.#parts.backups;
   }
 
+  get webLinks(): ClusterControl['webLinks'] {
+    return this.#parts.webLinks;
+  }
+
   get rolling(): ClusterControl['rolling'] {
     return this.#parts.rolling;
   }
@@ -278,6 +282,7 @@ export class Node implements ClusterControl {
     configManager.viewEnded();
     watches.viewEnded();
     lockspaces.viewEnded();
+    this.#parts.webLinks.viewEnded();
     this.#ledgerBeforeDoubt = membership.agreement.ledgerBeforeDoubt ?? this.#ledgerBeforeDoubt;
     const coordinator = this.#coordinator;
     this.#coordinator = undefined;
@@ -313,6 +318,7 @@ export class Node implements ClusterControl {
     parts.directives.reboots.follow();
     parts.quorum.watchdog?.follow();
     parts.backups.follow();
+    parts.webLinks.follow();
     // 6. Wake the waiters last, so that they see the updated parts.
     parts.changes.wake();
   }

@@ -205,6 +205,12 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       misconfigured: () => {},
       endSchedule: async (target) => ({ code: 'SUCCESS', message: `ended ${target}`, owner: null }),
     },
+    webLinks: {
+      list: async () => ({ cluster: 'memory', node: 'node1', quorum: 'present', links: [], suspended: [] }),
+      issue: async () => ({ code: 'FAIL', message: 'this cluster has no ledger', owner: null }),
+      revoke: async () => ({ code: 'SUCCESS', message: 'revoked', owner: null, revoked: [] }),
+      record: () => {},
+    },
     rolling: {
       applyConfig: async () => ({ state: 'done', message: 'version 7 is already active', problems: [] }),
       rotateKey: async () => ({

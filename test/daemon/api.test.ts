@@ -89,6 +89,12 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/status');
   await check(200, '/v1/backups/misconfigured', { error: 'no target' });
   await check(200, '/v1/backups/end-schedule', { target: backup.target });
+  const link = { id: '0123abcd', who, right: 'look', by: who, expires: Date.now() + 3_600_000 };
+  await check(400, '/v1/web-links/issue', { ...link, tokenHash: 'secret' });
+  await check(200, '/v1/web-links/issue', { ...link, tokenHash: 'a'.repeat(64) });
+  await check(200, '/v1/web-links');
+  await check(200, '/v1/web-links/record', { ...link, kind: 'command', detail: 'picket lock' });
+  await check(200, '/v1/web-links/revoke', { match: link.id, by: who });
   await check(200, '/v1/nodes/n1/fence-test', { who });
   await check(409, '/v1/nodes/n1/confirm-down', { who });
   await check(200, '/v1/config/diff', { text: text.replace('<service name="a"', '<service name="z"') });

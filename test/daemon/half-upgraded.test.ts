@@ -38,6 +38,15 @@ test.each([
     return stdout;
   }
 
+  // An older node could neither accept nor revoke a link, so picket-web must issue a local one.
+  const { webLinks } = (old === 'n1' ? n2 : n1).client;
+  const link = { id: '0123abcd', who: 'alice', right: 'look', by: 'root', tokenHash: 'a'.repeat(64) } as const;
+  expect(await webLinks.issue({ ...link, expires: Date.now() + 60_000 })).toMatchObject({
+    code: 'FAIL',
+    message: `Picket is not upgraded yet on ${old}`,
+  });
+  expect(await webLinks.revoke({ by: 'root' })).toMatchObject({ code: 'SUCCESS' });
+
   // The member forwards these commands to the coordinator.
   await picket('n2', 'relocate', 'a', 'n2');
   await picket('n2', 'disable', 'b');

@@ -42,7 +42,7 @@ test('a link expires, and can be revoked earlier', async () => {
   expect(access.check(long.token)).toBeDefined();
   await access.revoke();
   expect(access.check(long.token)).toBeUndefined();
-  expect(access.inUse()).toBe(false);
+  expect(access.list()).toEqual([]);
   expect((await openAt(path)).check(long.token)).toBeUndefined();
 });
 
@@ -52,7 +52,7 @@ test.each(['', '{', '[]', '{"cookie":"x; Path=/","passes":{}}', '{"cookie":"pick
     const path = join(await tempDirectory(), 'links');
     await writeFile(path, text);
     const access = await openAt(path);
-    expect(access.inUse()).toBe(false);
+    expect(access.list()).toEqual([]);
     const { token } = await access.grant('look', 'erika', HOUR);
     expect(access.check(token)).toBeDefined();
   },

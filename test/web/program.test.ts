@@ -51,7 +51,7 @@ test('picket web prints a link that opens the page, even after a restart, until 
   expect(await enter(next)).toBe(200);
   expect(await runCli('picket', ['web', '--revoke'], { socket })).toMatchObject({
     code: 0,
-    stdout: 'all links were revoked\n',
+    stdout: 'all links that this node has issued were revoked\n',
   });
   expect(await enter(next)).toBe(401);
 });

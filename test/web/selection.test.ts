@@ -37,7 +37,7 @@ async function dependentServices() {
     () => {},
   );
   const give = (verb: string, services: readonly string[], answer?: string) =>
-    handler.give({ args: ['picket', verb], services, answer, digest: undefined, who: 'erika' });
+    handler.give({ args: ['picket', verb], services, answer, digest: undefined, who: 'erika', started() {} });
   return {
     world,
     plan: async (verb: string, ...services: readonly string[]) => (await give(verb, services))?.text,

@@ -1,35 +1,39 @@
 /**
- * Access control for the page. Each link contains a token, which is stored only as a hash, together with its permission
- * and expiry time. Reading the file therefore does not grant access.
+ * The local links, which only this node accepts. They work without picketd and without quorum. Each link contains a
+ * token, which is stored only as a hash, so reading the file does not grant access.
  */
 import { createHash } from 'node:crypto';
+import type { WebLink } from '#src/api/types/web-links.ts';
 import type { Host, Millis } from '#src/host/ports.ts';
 
 /** `look` is read-only access. `command` also allows running commands. */
-export type Right = 'look' | 'command';
+export type Right = WebLink['right'];
 
-export interface Pass {
-  readonly right: Right;
-  /** The user who requested the link. Commands are recorded under this name. */
-  readonly who: string;
-  /** Wall-clock ms, because the expiry must survive a restart. A clock error of an hour is harmless here. */
-  readonly expires: Millis;
-}
+/** A valid link. Only a link of the cluster has the `node` that issued it. */
+export type Pass = WebLink & { readonly node?: string };
+
+/** Released versions do not store `by`. */
+type StoredPass = Pick<Pass, 'right' | 'who' | 'expires'> & { readonly by?: string };
 
 export interface Access {
   /** The cookie name is unique to this node, because a browser shares cookies among all ports of a host. */
   readonly cookie: string;
   /** Creates a token. Rejects with HostError if it cannot be stored. */
-  grant(right: Right, who: string, length: Millis): Promise<{ readonly token: string; readonly pass: Pass }>;
+  grant(
+    right: Right,
+    who: string,
+    length: Millis,
+    by?: string,
+  ): Promise<{ readonly token: string; readonly pass: Pass }>;
   check(token: string): Pass | undefined;
-  /** Revokes all tokens. Rejects with HostError. */
-  revoke(): Promise<void>;
-  inUse(): boolean;
+  list(): readonly Pass[];
+  /** Revokes the links with that ID or name, or all links, and returns them. Rejects with HostError. */
+  revoke(match?: string): Promise<readonly Pass[]>;
 }
 
 interface Stored {
   readonly cookie: string;
-  readonly passes: Readonly<Record<string, Pass>>;
+  readonly passes: Readonly<Record<string, StoredPass>>;
 }
 
 export type AccessPorts = Pick<Host, 'clock' | 'random' | 'files' | 'log'>;
@@ -46,35 +50,58 @@ export async function openAccess(path: string, { files, random, clock, log }: Ac
     log.warn({ path }, 'the links file is damaged; existing links are invalid, but new links will work');
   const cookie = stored?.cookie ?? `picket-${hex(random.bytes(4))}`;
   const passes = new Map(Object.entries(stored?.passes ?? {}));
-  const isValid = ({ expires }: Pass): boolean => expires > clock.wall();
+  const isValid = ({ expires }: StoredPass): boolean => expires > clock.wall();
   const store = async (): Promise<void> => {
     for (const [hash, pass] of passes) if (!isValid(pass) || passes.size > MAX_LINKS) passes.delete(hash);
     const text = JSON.stringify({ cookie, passes: Object.fromEntries(passes) } satisfies Stored);
     await files.writeDurably(path, new TextEncoder().encode(text), 0o600);
   };
+  const list = (): readonly Pass[] => [...passes].map(([hash, pass]) => passOf(hash, pass)).filter(isValid);
   return {
     cookie,
-    async grant(right, who, length) {
-      const token = Buffer.from(random.bytes(TOKEN_BYTES)).toString('base64url');
-      const pass = { right, who, expires: clock.wall() + length };
-      passes.set(hashOf(token), pass);
+    async grant(right, who, length, by = who) {
+      const { token, tokenHash } = newToken(random);
+      const pass = { right, who, by, expires: Math.round(clock.wall() + length) };
+      passes.set(tokenHash, pass);
       await store();
-      return { token, pass };
+      return { token, pass: passOf(tokenHash, pass) };
     },
     check(token) {
-      const pass = passes.get(hashOf(token));
-      return pass !== undefined && isValid(pass) ? pass : undefined;
+      const hash = hashOf(token);
+      const pass = passes.get(hash);
+      return pass !== undefined && isValid(pass) ? passOf(hash, pass) : undefined;
     },
-    async revoke() {
-      passes.clear();
+    list,
+    async revoke(match) {
+      const revoked = list().filter(({ id, who }) => match === undefined || match === id || match === who);
+      for (const hash of passes.keys()) if (revoked.some(({ id }) => id === idOf(hash))) passes.delete(hash);
       await store();
+      return revoked;
     },
-    inUse: () => [...passes.values()].some(isValid),
   };
 }
 
-function hashOf(token: string): string {
-  return createHash('sha256').update(token).digest('hex');
+export function newToken(random: Host['random']): {
+  readonly token: string;
+  readonly tokenHash: string;
+  readonly id: string;
+} {
+  const token = Buffer.from(random.bytes(TOKEN_BYTES)).toString('base64url');
+  const tokenHash = hashOf(token);
+  return { token, tokenHash, id: idOf(tokenHash) };
+}
+
+export function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}
+
+/** The ID is public, so it is not a part of the hash. */
+function idOf(hash: string): string {
+  return hashOf(hash).slice(0, 8);
+}
+
+function passOf(hash: string, { right, who, by = who, expires }: StoredPass): Pass {
+  return { id: idOf(hash), who, right, by, expires: Math.round(expires) };
 }
 
 function hex(bytes: Uint8Array): string {
@@ -91,7 +118,7 @@ function parse(data: Uint8Array): Stored | undefined {
   }
 }
 
-function isPass(value: Partial<Pass> | null): boolean {
+function isPass(value: Partial<StoredPass> | null): boolean {
   const isRight = value?.right === 'look' || value?.right === 'command';
   return isRight && typeof value.who === 'string' && typeof value.expires === 'number';
 }

@@ -35,8 +35,9 @@ export function isLoopback(hostname: string): boolean {
   return /^(?:localhost|127(?:\.\d{1,3}){3}|\[?::1\]?)$/i.test(hostname);
 }
 
-/** Returns the value of a cookie, or undefined if it is not set. */
-export function cookieOf({ cookie = '' }: IncomingHttpHeaders, name: string): string | undefined {
-  const found = cookie.split(';').find((one) => one.trimStart().startsWith(`${name}=`));
-  return found?.trim().slice(name.length + 1);
+/** Returns the values of the cookies by name. */
+export function cookiesOf({ cookie = '' }: IncomingHttpHeaders): ReadonlyMap<string, string> {
+  return new Map(
+    [...cookie.matchAll(/(?:^|;) *([^=;]+)=([^;]*)/g)].map(([, name = '', value = '']) => [name, value]),
+  );
 }

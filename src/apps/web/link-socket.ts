@@ -3,14 +3,17 @@
  * users who may run commands on this host can authorize a browser. Only the requester sees a token; it is never stored.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
 import type { SocketFiles } from '#src/api/server.ts';
-import type { Link } from '#src/api/web-links.ts';
-import { HostError, type Log, type Millis } from '#src/host/ports.ts';
-import type { Access } from './access.ts';
+import type { Link, LinkRequest } from '#src/api/web-links.ts';
+import { type Host, HostError, type Millis } from '#src/host/ports.ts';
+import { type Access, newToken, type Pass } from './access.ts';
+import { recordActivity } from './record-activity.ts';
 
-export interface LinkSocketOptions {
+export interface LinkSocketOptions extends Pick<Host, 'clock' | 'random' | 'log'> {
   readonly socketPath: string;
   readonly sockets: Pick<SocketFiles, 'publish'> & {
     claim(path: string, program: string): Promise<string>;
@@ -20,8 +23,7 @@ export interface LinkSocketOptions {
   readonly url: string;
   /** See Link. */
   readonly port: number | null;
-  readonly revoked: () => void;
-  readonly log: Log;
+  readonly client: ControlClient;
 }
 
 const MAX_VALIDITY: Millis = 366 * 86_400_000;
@@ -35,9 +37,9 @@ export async function openLinkSocket(options: LinkSocketOptions): Promise<void> 
       (found) => reply(response, 200, found),
       (error: unknown) => {
         if (error instanceof ProblemError) return reply(response, error.problem.status, error.problem);
-        log.error({ err: error }, 'cannot create a link');
+        log.error({ err: error }, 'cannot store the links');
         const why = error instanceof HostError ? error.message : 'see its log for details';
-        reply(response, 500, problem(500, `picket-web cannot create a link: ${why}`));
+        reply(response, 500, problem(500, `picket-web cannot store its links: ${why}`));
       },
     );
   });
@@ -50,28 +52,50 @@ export async function openLinkSocket(options: LinkSocketOptions): Promise<void> 
   await sockets.publish(bound, socketPath, 'write');
 }
 
-async function answer(
-  { access, url, port, revoked, log }: LinkSocketOptions,
-  request: IncomingMessage,
-): Promise<object> {
+async function answer(options: LinkSocketOptions, request: IncomingMessage): Promise<object> {
+  const { access, client, log } = options;
   const body = await readBody(request);
-  if (request.url === '/revoke') {
-    await access.revoke();
-    revoked();
-    log.info({}, 'all links were revoked');
-    return {};
+  if (request.url === '/list') return { links: access.list() };
+  if (request.url === '/revoke' || request.url === '/revoke-matching') {
+    const revoked = await access.revoke(textField(body, 'match'));
+    for (const pass of revoked)
+      recordActivity(client, log, pass, 'revoked', textField(body, 'by') ?? 'an operator');
+    return { revoked: revoked.map(({ id }) => id) };
   }
-  onlyFields(body, ['right', 'length', 'who']);
-  const { right, length } = body;
-  const who = textField(body, 'who') ?? '';
+  onlyFields(body, ['right', 'length', 'who', 'by', 'local']);
+  const { right, length, local } = body;
+  const who = textField(body, 'who') ?? 'unknown';
   if (right !== 'look' && right !== 'command')
     throw new ProblemError(problem(400, 'right must be look or command'));
   if (typeof length !== 'number' || !(length > 0 && length <= MAX_VALIDITY))
     throw new ProblemError(problem(400, 'a link can be valid for at most one year'));
-  const { token, pass } = await access.grant(right, who, length);
-  log.info({ right, who, expires: new Date(pass.expires).toISOString() }, 'link created');
+  return issue(options, { right, length, who, by: textField(body, 'by') ?? who, local: local === true });
+}
+
+/** Issues a local link if the cluster cannot store one, because an operator needs the page most during an outage. */
+async function issue(
+  { access, client, clock, random, url, port, log }: LinkSocketOptions,
+  { right, length, who, by, local }: Required<LinkRequest>,
+): Promise<Link> {
   // Browsers do not send the URL fragment to a server, so the token appears in no log.
-  return { url: `${url}/#${token}`, expires: pass.expires, port } satisfies Link;
+  const linkOf = (token: string, { id, expires }: Pass) => ({ url: `${url}/#${token}`, expires, port, id });
+  let cause: string | undefined;
+  if (!local) {
+    const { token, tokenHash, id } = newToken(random);
+    const pass = { id, who, right, by, expires: Math.round(clock.wall() + length) };
+    try {
+      const { code, message } = await client.webLinks.issue({ ...pass, tokenHash });
+      if (code === 'SUCCESS') return { ...linkOf(token, pass), local: false };
+      cause = message;
+    } catch (error) {
+      if (!(error instanceof ControlError)) throw error;
+      cause = error.summary;
+    }
+  }
+  // The cluster may have stored the first token after all, so it is discarded.
+  const { token, pass } = await access.grant(right, who, length, by);
+  recordActivity(client, log, pass, 'issued');
+  return { ...linkOf(token, pass), local: true, ...(cause && { cause }) };
 }
 
 function reply(response: ServerResponse, status: number, document: object): void {

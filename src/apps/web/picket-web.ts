@@ -9,7 +9,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
-import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { createControlClient, DEFAULT_SOCKET, TOO_OLD } from '#src/api/client.ts';
 import { webPlaces } from '#src/api/web-links.ts';
 import { versionLine } from '#src/apps/cli/version.ts';
 import { escapeControls } from '#src/config/safe-text.ts';
@@ -181,14 +181,21 @@ async function run({ socket, listen, certificate, key, whileUsed }: Settings): P
     access,
     url,
     port,
-    revoked: server.dismiss,
+    client: commander,
+    clock,
+    random,
     log,
   });
   log.info({ url, picketd: socket, pid: process.pid }, 'picket-web is ready');
 
   const exitIfUnused = async (): Promise<void> => {
     const isFound = (await files.stat(places.socket).catch(() => undefined)) !== undefined;
-    if (!access.inUse() || !isFound) process.exit(0);
+    // While picketd does not respond, the links of the cluster are unknown.
+    const isShared = await commander.webLinks.list().then(
+      ({ links }) => links.length > 0,
+      (error: Error) => error.message !== TOO_OLD,
+    );
+    if (!isFound || !(isShared || access.list().length > 0)) process.exit(0);
     clock.after(IDLE_CHECK_MS, () => void exitIfUnused());
   };
   if (whileUsed) clock.after(IDLE_CHECK_MS, () => void exitIfUnused());

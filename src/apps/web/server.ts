@@ -1,5 +1,5 @@
 /**
- * The web server. The page's static files are public; everything else requires a link. Unauthenticated requests cause
+ * The web server. The page's static files are public; everything else requires a link. Requests without a token cause
  * no query to picketd, and browsers never connect to picketd directly.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -12,11 +12,12 @@ import { clockTime } from '#src/conditions/times.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { DoctorView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
-import type { Access, Pass } from './access.ts';
-import { cookieOf, objection, type Place } from './guard.ts';
+import type { Pass } from './access.ts';
+import { objection, type Place } from './guard.ts';
 import type { LiveStreams } from './live-streams.ts';
 import type { CommandHandler } from './orders/handler.ts';
 import type { PageFile } from './page-files.ts';
+import type { Sessions } from './sessions.ts';
 
 export interface WebOptions {
   readonly place: Place;
@@ -25,7 +26,9 @@ export interface WebOptions {
   /** Certificate and key in PEM format, for `https` only. */
   readonly tls?: { readonly cert: string; readonly key: string };
   readonly page: ReadonlyMap<string, PageFile>;
-  readonly access: Access;
+  readonly sessions: Sessions;
+  /** Called with the line of each command that starts. */
+  readonly started: (pass: Pass, line: string) => void;
   readonly audience: LiveStreams;
   readonly commandHandler: CommandHandler;
   /** The GET routes that any valid link may use, by path. */
@@ -42,8 +45,6 @@ export interface WebOptions {
 
 export interface WebServer {
   readonly port: number;
-  /** Closes all live streams. Browsers whose link is still valid reconnect automatically. */
-  dismiss(): void;
   close(): void;
 }
 
@@ -101,7 +102,6 @@ export async function serveWeb(options: WebOptions): Promise<WebServer> {
   const bound = server.address();
   return {
     port: typeof bound === 'object' && bound !== null ? bound.port : address.port,
-    dismiss: () => options.audience.close(),
     close() {
       server.close();
       options.audience.close();
@@ -152,7 +152,7 @@ async function dispatch(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const { page, audience, place, commandHandler } = options;
+  const { page, audience, place, commandHandler, sessions } = options;
   const { method = 'GET', headers, url = '/' } = request;
   const why = objection(method, headers, place);
   if (why !== undefined) throw new ProblemError(problem(403, why));
@@ -162,7 +162,7 @@ async function dispatch(
   if (isRead && file !== undefined) return sendFile(request, response, file);
   const query = Object.hasOwn(options.queries, path) ? options.queries[path] : undefined;
   if (isRead && query !== undefined) {
-    passOf(options, request);
+    await sessions.reader(headers);
     return send(response, await query(Object.fromEntries(new URLSearchParams(search))));
   }
 
@@ -170,23 +170,23 @@ async function dispatch(
     case 'POST /session':
       return openSession(options, request, response);
     case 'GET /session':
-      return send(response, sessionOf(passOf(options, request), options.clock));
+      return send(response, sessionOf(await sessions.reader(headers), options.clock));
     case 'GET /live': {
-      const { expires } = passOf(options, request);
+      await sessions.reader(headers);
       if (audience.size() >= MAX_STREAMS)
         throw new ProblemError(
           problem(503, `${MAX_STREAMS} browsers are already connected: close some of them`),
         );
-      return audience.join(response, expires);
+      return audience.join(response, () => sessions.check(headers));
     }
     case 'POST /exam':
-      operatorOf(options, request);
+      await sessions.operator(headers);
       return send(response, await options.doctor());
     case 'POST /what-if':
-      operatorOf(options, request);
+      await sessions.operator(headers);
       return send(response, await options.whatIf());
     case 'POST /orders': {
-      const { who } = operatorOf(options, request);
+      const pass = await sessions.operator(headers);
       const body = await readBody(request, COMMAND_LIMIT);
       onlyFields(body, ['words', 'services', 'answer', 'digest']);
       const question = await commandHandler.give({
@@ -194,65 +194,38 @@ async function dispatch(
         services: 'services' in body ? listField(body, 'services') : undefined,
         answer: textField(body, 'answer'),
         digest: textField(body, 'digest'),
-        who,
+        who: pass.who,
+        started: (line) => options.started(pass, line),
       });
       return send(response, { question: question ?? null });
     }
     case 'POST /orders/cancel': {
-      operatorOf(options, request);
+      await sessions.operator(headers);
       const body = await readBody(request, BODY_LIMIT);
       onlyFields(body, ['id']);
       commandHandler.cancel(Number(textField(body, 'id')));
       return send(response, {});
     }
     default:
-      passOf(options, request);
+      await sessions.reader(headers);
       throw new ProblemError(problem(404, 'not found'));
   }
 }
 
-/** Throws ProblemError if the client has a read-only link or no link. */
-function operatorOf(options: WebOptions, request: IncomingMessage): Pass {
-  const pass = passOf(options, request);
-  if (pass.right === 'command') return pass;
-  throw new ProblemError(
-    problem(403, 'this link is read-only; to run commands, get a link with: picket web'),
-  );
-}
-
-/** Throws ProblemError 401 if the client has no valid link. */
-function passOf({ access }: WebOptions, { headers }: IncomingMessage): Pass {
-  const pass = access.check(cookieOf(headers, access.cookie) ?? '');
-  if (pass === undefined)
-    throw new ProblemError(problem(401, 'a link is required: run picket web on this host'));
-  return pass;
-}
-
-/** Exchanges the link's token for a cookie that scripts cannot read and other sites cannot send. */
 async function openSession(
-  { access, place, clock }: WebOptions,
+  { sessions, clock }: WebOptions,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   const body = await readBody(request, BODY_LIMIT);
   onlyFields(body, ['token']);
-  const token = textField(body, 'token') ?? '';
-  const pass = access.check(token);
-  if (pass === undefined)
-    throw new ProblemError(
-      problem(401, 'this link has expired: run picket web on this host to get a new one'),
-    );
-  const age = Math.max(1, Math.floor((pass.expires - clock.wall()) / SECOND));
-  const secure = place.scheme === 'https' ? '; Secure' : '';
-  response.setHeader(
-    'set-cookie',
-    `${access.cookie}=${token}; Path=/; Max-Age=${age}; HttpOnly; SameSite=Strict${secure}`,
-  );
+  const { pass, cookies } = await sessions.open(textField(body, 'token') ?? '');
+  response.setHeader('set-cookie', cookies);
   send(response, sessionOf(pass, clock));
 }
 
-function sessionOf({ right, who, expires }: Pass, clock: Clock): SessionView {
-  return { right, who, until: clockTime(expires, clock.wall()) };
+function sessionOf({ right, who, expires, node }: Pass, clock: Clock): SessionView {
+  return { right, who, until: clockTime(expires, clock.wall()), local: node === undefined };
 }
 
 function listField(body: Readonly<Record<string, unknown>>, name: string): readonly string[] {

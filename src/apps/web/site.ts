@@ -6,21 +6,27 @@ import type { Live } from '#src/views/web/model.ts';
 import { pageView } from '#src/views/web/page-view.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
 import { describeSubject } from './about.ts';
+import type { Access } from './access.ts';
+import { createLinkVerifier } from './cluster-links.ts';
 import { createDetailSource } from './details.ts';
 import { createDoctor } from './doctor.ts';
 import { createLiveStreams } from './live-streams.ts';
 import { createCommandHandler } from './orders/handler.ts';
+import { recordActivity } from './record-activity.ts';
 import { serveWeb, type WebOptions, type WebServer } from './server.ts';
+import { createSessions } from './sessions.ts';
 import { createWatcher } from './watcher.ts';
 
-export interface SiteOptions extends Omit<WebOptions, 'audience' | 'commandHandler' | 'queries' | 'doctor'> {
+export interface SiteOptions
+  extends Omit<WebOptions, 'audience' | 'commandHandler' | 'queries' | 'doctor' | 'sessions' | 'started'> {
+  readonly access: Access;
   /** Client for queries. It uses the public socket, which is not served by the heartbeat thread. */
   readonly reader: ControlClient;
   readonly commander: ControlClient;
 }
 
 /** Rejects with HostError if the address cannot be bound. */
-export function openSite({ reader, commander, ...options }: SiteOptions): Promise<WebServer> {
+export function openSite({ reader, commander, access, ...options }: SiteOptions): Promise<WebServer> {
   const { clock } = options;
   const details = createDetailSource(commander, clock, () => audience.show());
   const watcher = createWatcher(reader, clock, details);
@@ -42,6 +48,8 @@ export function openSite({ reader, commander, ...options }: SiteOptions): Promis
   const audience = createLiveStreams(watcher, live, clock);
   return serveWeb({
     ...options,
+    sessions: createSessions(access, createLinkVerifier(commander, clock), options.place, clock),
+    started: (pass, line) => recordActivity(commander, options.log, pass, 'command', line),
     audience,
     commandHandler,
     doctor: createDoctor(commander, clock),

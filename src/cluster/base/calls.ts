@@ -29,6 +29,7 @@ import {
 } from '#src/api/types/schema.ts';
 import { shutdownFields } from '#src/api/types/shutdown.ts';
 import { Explanation } from '#src/api/types/status.ts';
+import * as web from '#src/api/types/web-links.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
@@ -140,6 +141,14 @@ export const CALLS = {
     object({ run: BackupRun, guest: optional(text()) }),
     object({ isRunning: flag(), percent: v.optional(number()) }),
   ),
+
+  'web-issue': command(web.ClusterLink),
+  /** `from` is the node on which the operator runs the command. */
+  'web-revoke': command(object({ ...web.revokeFields, from: text() }), { revoked: texts, warning: text() }),
+  /** Tests whether the member accepts the links in the ledger. */
+  'web-supported': member(none, object({ isSupported: flag() })),
+  /** Adds the use of a link on the sender to the member's event log. */
+  'web-activity': member(object(web.activityFields), object({ isSupported: flag() })),
 
   /** Returns the member's versions of cluster.xml. */
   look: configure(none, schemas.ConfigVersions),

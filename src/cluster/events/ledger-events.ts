@@ -24,6 +24,7 @@ import {
   readFence,
 } from '#src/cluster/ledger/records.ts';
 import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
+import { isWebKey } from '#src/cluster/ledger/web-records.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { inState } from '#src/conditions/format.ts';
@@ -37,6 +38,7 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
 import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
+import { webRecordEvents } from './web-events.ts';
 
 export interface EventDiff {
   /**
@@ -107,6 +109,7 @@ export function ledgerEvents(
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
       if (isBackupKey(key)) return backupEvents(before.get(key), after.get(key), nodeName);
+      if (isWebKey(key)) return webRecordEvents(key, before, after);
       return plannedRebootEvents(key, before, after, nodeName);
     });
 }

@@ -13,6 +13,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     ...parts.operations.handlers,
     ...parts.rolling.handlers,
     ...parts.watches.tests.handlers,
+    ...parts.webLinks.handlers,
     alerts: parts.watches.alerts.receive,
     preview: parts.preview.answer,
     service: control.service,

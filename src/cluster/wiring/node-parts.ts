@@ -52,6 +52,7 @@ import { createRollingChanges } from '../operations/rolling/changes.ts';
 import { createOperationTracker } from '../operations/tracker.ts';
 import { createPreview } from '../readiness/preview.ts';
 import { createStrayGuard } from '../services/stray-guard.ts';
+import { createWebLinks } from '../web/links.ts';
 import { wireDrbd } from './drbd.ts';
 import { wireLocalServices } from './local-services.ts';
 import { wireMigrationWatch, wireUnencryptedMigrations } from './migration.ts';
@@ -155,7 +156,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...hooks.membership,
       ...quorumDelegate(() => quorum),
       report: () => fences.afterAgents(() => orderExecutor.report()),
-      resumes: () => watches.lifeSign.since() !== undefined,
+      resumes,
       isToBeFenced: (peer) => operators.wish(peer) !== undefined,
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
@@ -338,6 +339,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   });
   const moves = createPlannedMoves({ ...shared, agents: node.agents, hasLibvirt: connections !== undefined });
 
+  function resumes(): boolean {
+    return watches.lifeSign.since() !== undefined;
+  }
+
   function isUnanswered(peer: Member): boolean {
     return quorum.now().quorate && isEchoWithheld(membership.agreement.ledger, peer);
   }
@@ -373,6 +378,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     preview,
     operations,
     backups,
+    webLinks: createWebLinks({ ...shared, mayAct: quorum.mayAct, resumes }),
     rolling,
     operators,
     reboots,

@@ -37,6 +37,7 @@ import type { Preview } from '../readiness/preview.ts';
 import type { ReadinessWatch } from '../readiness/watch.ts';
 import type { OrderExecutor } from '../services/order-executor.ts';
 import type { RunningMigrations } from '../services/running-migrations.ts';
+import type { WebLinks } from '../web/links.ts';
 import type { Watches } from './monitors.ts';
 
 export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
@@ -57,6 +58,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly preview: Preview;
   readonly operations: OperationTracker;
   readonly backups: BackupTracker;
+  readonly webLinks: WebLinks;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;

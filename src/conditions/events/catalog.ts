@@ -28,6 +28,8 @@ function rules(scope: EventScope) {
 const nodeEvent = rules('node');
 const clusterEvent = rules('cluster');
 
+const WEB_LINK = ['id', 'who', 'role', 'by', 'until'] as const;
+
 /** Grouped by subject: `failed` under `fence` defines `fence.failed`. */
 const CATALOG = {
   backup: {
@@ -475,6 +477,11 @@ const CATALOG = {
     stopped: nodeEvent('info', 'the watchdog was stopped because this node runs no services'),
     'timer-failed': nodeEvent('warning', "the BMC's timer cannot be fed; the host is not reset"),
     'timer-fed': nodeEvent('info', "the BMC's timer is being fed, so a peer can detect a crash from it"),
+  },
+  web: {
+    command: clusterEvent('info', 'a command was started from the web page', ...WEB_LINK),
+    issued: clusterEvent('info', '`picket web`: a link to the web page was issued', ...WEB_LINK),
+    revoked: clusterEvent('info', 'a link to the web page was revoked', ...WEB_LINK),
   },
   witness: {
     back: nodeEvent('info', 'the witness responds again'),

@@ -12,6 +12,7 @@ export const DATA = {
   action: 'the action passed to the fence agent: `off`, `on` or `reboot`',
   agent: 'the fence agent',
   agentMs: 'duration of the successful attempt, in ms',
+  by: 'the operator who issued the web link',
   coordinator: 'the coordinator of this view',
   deafFor: 'time since the peer last received a heartbeat from this node, in ms',
   device: 'the fence device',
@@ -20,6 +21,7 @@ export const DATA = {
   evidence: 'the evidence that the node is off or has crashed',
   from: 'the member that runs the fence on behalf of the coordinator',
   handler: 'the handler that DRBD called',
+  id: 'the public ID of the web link',
   identity: 'the name that the watchdog device reports',
   link: 'the link name',
   members: 'the members of this view',
@@ -34,6 +36,7 @@ export const DATA = {
   resource: 'the resource; for `drbd.` events, its name in DRBD',
   retryAt: 'when all methods are retried; null if the next method is tried immediately',
   rgmanager: 'the numbered message that rgmanager logged for this event',
+  role: '`look` for a read-only web link, otherwise `command`',
   round: 'the number of the pass through all methods, starting at 1',
   services: 'the affected services',
   shotMs: 'the part of that duration spent on power commands, in ms',
@@ -41,7 +44,7 @@ export const DATA = {
   timeout: 'the watchdog timeout, in ms',
   until: 'the deadline',
   version: '`config_version`',
-  who: 'the operator who made the decision',
+  who: 'the operator who made the decision, or the holder of the web link',
   why: 'the known state of the peer',
 } as const;
 

@@ -361,4 +361,6 @@ export interface SessionView {
   readonly who: string;
   /** When the link expires, by the server's clock. */
   readonly until: string;
+  /** Whether only this node accepts the link. */
+  readonly local: boolean;
 }

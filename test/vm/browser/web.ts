@@ -19,16 +19,18 @@ export interface Visit {
 export type OpenPage = (right: 'look' | 'command', options?: BrowserContextOptions) => Promise<Visit>;
 export type AtEnd = (cleanUp: () => void | Promise<void>) => void;
 
-export function launchBrowser(): Promise<Browser> {
+/** `names` maps further host names to loopback addresses. */
+export function launchBrowser(names: Readonly<Record<string, string>> = {}): Promise<Browser> {
+  const mapped = Object.entries(names).map(([name, address]) => `MAP ${name} ${address}, `);
   return chromium.launch({
     executablePath: process.env['PICKET_CHROMIUM'] ?? '/usr/bin/chromium',
     // Chromium looks up its vendor's hosts at every start.
-    args: ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost'],
+    args: [`--host-resolver-rules=${mapped.join('')}MAP * ~NOTFOUND, EXCLUDE 127.*, EXCLUDE localhost`],
   });
 }
 
-/** Starts picket-web for this control socket, and returns a function that opens the page. */
-export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd): OpenPage {
+/** Starts picket-web for this control socket, and returns a function that opens the page, optionally with a local link. */
+export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd, local = false): OpenPage {
   const child = spawn(`${PICKET_HOME}/bin/picket-web`, ['--socket', socket, '--listen', '127.0.0.1:0'], {
     env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
     stdio: 'ignore',
@@ -36,7 +38,7 @@ export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd): OpenPa
   atEnd(() => void child.kill('SIGKILL'));
   const places = webPlaces(socket);
   return async (right, options = {}) => {
-    const wanted = { right, length: 3_600_000, who: 'admin' };
+    const wanted = { right, length: 3_600_000, who: 'admin', ...(local && { local }) };
     const { url } = await until('picket-web', () => askForLink(places.socket, wanted), 60_000);
     const context = await browser.newContext({ viewport: DESKTOP, ...options });
     context.setDefaultTimeout(90_000);

@@ -1,6 +1,7 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
-import { askForLink, type Link, type LinkRequest, revokeLinks, webPlaces } from '#src/api/web-links.ts';
+import { askForLink, type Link, type LinkRequest, webPlaces } from '#src/api/web-links.ts';
 import { clockTime } from '#src/conditions/times.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -11,12 +12,17 @@ import { CliError } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
 import { print, printError } from '../terminal.ts';
 import { user } from '../user.ts';
+import { listCommand, revokeCommand } from './manage.ts';
 
 export interface WebOptions {
   readonly readOnly?: boolean;
   readonly look?: boolean;
   readonly hours: string;
-  readonly revoke?: boolean;
+  readonly name?: string;
+  readonly local?: boolean;
+  readonly list?: boolean;
+  readonly revoke?: true | string;
+  readonly all?: boolean;
   readonly listen?: string;
   readonly certificate?: string;
   readonly key?: string;
@@ -30,39 +36,60 @@ const MOST_HOURS = 8_760;
 const START_WITHIN: Millis = 20_000;
 const POLL_MS: Millis = 100;
 
-/** Returns exit code 0 once a link was printed or, with --revoke, all links are invalid. */
+/** Returns exit code 0 once a link was printed or, with --revoke, the links are invalid. */
 export async function webCommand(options: WebOptions): Promise<number> {
   const json = options.json === true;
   const picketd = socketPath(options.socket);
   const { socket } = webPlaces(picketd);
-  if (options.revoke === true) {
-    const found = await revokeLinks(socket);
-    const text = found
-      ? 'all links were revoked'
-      : 'picket-web is not running, so the web page is not accessible';
-    print(json ? JSON.stringify({ ok: true, message: text }) : text);
-    return 0;
+  const { name, revoke, all = false } = options;
+  if (all && revoke !== true) throw new CliError('--all is only valid as picket web --revoke --all', 2);
+  if (options.list === true) return listCommand(picketd, json);
+  if (revoke !== undefined) {
+    const match = revoke === true ? {} : { match: checkedName('--revoke', revoke) };
+    return revokeCommand(picketd, { ...match, ...(all && { all }), by: user() }, json);
   }
   const hours = Number(options.hours);
   if (!(hours > 0 && hours <= MOST_HOURS))
     throw new CliError(`invalid --hours ${options.hours}: specify a number from 1 to ${MOST_HOURS}`, 2);
   const right = (options.readOnly ?? options.look) === true ? 'look' : 'command';
-  const wanted: LinkRequest = { right, length: hours * HOUR, who: user() };
+  const wanted: LinkRequest = {
+    right,
+    length: hours * HOUR,
+    who: user(),
+    ...(name !== undefined && { who: checkedName('--name', name), by: user() }),
+    ...(options.local === true && { local: true }),
+  };
   const running = await askForLink(socket, wanted);
   if (running !== undefined && options.listen !== undefined)
     throw new CliError(
       'picket-web is already running. Add --listen and its related options to OPTIONS in /etc/default/picket-web, then run: systemctl restart picket-web',
     );
   const link = running ?? (await start(picketd, socket, options, wanted));
-  if (json) print(JSON.stringify({ ok: true, ...link, right }));
-  else printLink(link, right, await readHostname(createFiles()));
+  if (json) print(JSON.stringify({ ok: true, ...link, right, who: wanted.who }));
+  else printLink(link, wanted, await readHostname(createFiles()));
   return 0;
 }
 
-function printLink({ url, expires, port }: Link, right: LinkRequest['right'], host: string): void {
+function checkedName(option: string, name: string): string {
+  if (name.trim() !== '' && name.length <= 256 && oneLine(name) === name && !/#[\w-]{43}/.test(name))
+    return name;
+  // The value is not repeated, because it may be a link.
+  throw new CliError(`invalid ${option}: specify a name of 1 to 256 printable characters, not a link`, 2);
+}
+
+function printLink(
+  { url, expires, port, id, local, cause }: Link,
+  { right, who }: LinkRequest,
+  host: string,
+): void {
   print(url);
   const what = right === 'look' ? 'The link is read-only.' : 'The link allows commands, so do not share it.';
   printError(`Valid until ${clockTime(expires, createClock().wall())}. ${what}`);
+  if (id !== undefined) {
+    const scope =
+      local === true ? `only on ${host}${cause === undefined ? '' : `: ${cause}`}` : 'on every node';
+    printError(`Issued to ${who} with the ID ${id}. The link works ${scope}.`);
+  }
   if (port !== null)
     printError(
       `To open it on another computer, first run this there: ssh -L ${port}:127.0.0.1:${port} ${host}`,

@@ -1,15 +1,24 @@
 /** Declares `picket web`. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import type { WebOptions } from './command.ts';
 
 export function declareWeb(program: Command, done: (code: number) => void): void {
   program
     .command('web')
-    .description("print a link to this node's web page")
+    .description('issue, list or revoke links to the web page')
+    .option('--name <person>', 'issue the link to this person instead of yourself')
     .option('--read-only', 'create a read-only link')
     .option('--look', 'the same as --read-only')
     .option('--hours <number>', 'hours until the link expires', '12')
-    .option('--revoke', 'revoke all links that this node has issued')
+    .option('--local', 'create a link that works only on this node, even without quorum')
+    .addOption(new Option('--list', 'list the valid links').conflicts(['revoke', 'name']))
+    .addOption(
+      new Option(
+        '--revoke [id-or-person]',
+        'revoke one link, the links of a person, or all links that this node has issued',
+      ).conflicts(['name', 'local']),
+    )
+    .option('--all', 'with --revoke, also revoke the links that other nodes have issued')
     .option(
       '--listen <address:port>',
       'if picket-web is not running yet, start it on this address instead of loopback',
@@ -17,7 +26,10 @@ export function declareWeb(program: Command, done: (code: number) => void): void
     .option('--certificate <file>', 'TLS certificate for --listen, in PEM format')
     .option('--key <file>', 'private key of that certificate, in PEM format')
     .option('--json', 'print JSON')
-    .addHelpText('after', '\nExamples:\n  picket web\n  picket web --read-only --hours 720')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  picket web\n  picket web --name alice --read-only --hours 720\n  picket web --revoke alice',
+    )
     .action(async (_options: unknown, command: Command) => {
       const { webCommand } = await import('./command.ts');
       done(await webCommand(command.optsWithGlobals<WebOptions>()));

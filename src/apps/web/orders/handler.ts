@@ -29,6 +29,8 @@ export interface CommandRequest {
   /** The digest of the question that was answered. */
   readonly digest: string | undefined;
   readonly who: string;
+  /** Called with the command line when the command begins. */
+  readonly started: (line: string) => void;
 }
 
 export interface CommandHandler {
@@ -114,7 +116,7 @@ export function createCommandHandler(
   }
 
   return {
-    async give({ args, services, answer, digest, who }) {
+    async give({ args, services, answer, digest, who, started }) {
       const lines = services?.map((service) => [...args, service]) ?? [args];
       const status = await client.status();
       const steps = inDependencyOrder(
@@ -144,6 +146,7 @@ export function createCommandHandler(
           : `${commandLine({ command: args })} (${steps.length} services)`;
       const job: Job = { id: ++last, line, who, steps, since: clock.wall(), outcomes: [], queue: [] };
       jobs = [job, ...jobs];
+      started(commandLine({ command: [...args, ...(services ?? [])] }));
       void run(job, status);
       changed();
       return undefined;

@@ -48,7 +48,7 @@ const SECTIONS: readonly Section[] = [
   { path: 'what-if', label: 'What if', View: WhatIf },
 ];
 
-export function App({ session, live, connected, denied }: ConnectionState): VNode {
+export function App({ session, live, connected, denied, token }: ConnectionState): VNode {
   const { pathname } = useLocation();
   const [, path = '', encoded = ''] = pathname.split('/');
   const section = SECTIONS.find((one) => one.path === path) ?? OVERVIEW;
@@ -72,7 +72,7 @@ export function App({ session, live, connected, denied }: ConnectionState): VNod
     return (
       <main class="message">
         <h1>Picket</h1>
-        {isStale ? <Outage live={live} connected={connected} /> : <p>Connecting…</p>}
+        {isStale ? <Outage live={live} connected={connected} token={token} /> : <p>Connecting…</p>}
       </main>
     );
   const mayRun = session.right === 'command' && !isStale;
@@ -94,7 +94,7 @@ export function App({ session, live, connected, denied }: ConnectionState): VNod
         </p>
       </header>
       <main class={isStale ? 'stale' : ''}>
-        <Outage live={live} connected={connected} />
+        <Outage live={live} connected={connected} token={token} />
         {name === '' ? (
           <section.View />
         ) : path === 'nodes' ? (
@@ -132,7 +132,7 @@ function Navigation({ view, current }: { readonly view: PageView; readonly curre
 
 function Source({ view, session }: { readonly view: PageView; readonly session: SessionView }): VNode {
   return (
-    <p class="source" title={`The link is valid until ${session.until}`}>
+    <p class="source" title={`The link of ${session.who} is valid until ${session.until}`}>
       {session.right === 'look' && 'Read-only · '}
       {view.node} at {view.clock}
     </p>

@@ -11,6 +11,8 @@ export interface ConnectionState {
   readonly connected: boolean;
   /** Why the browser has no valid link. */
   readonly denied: string | undefined;
+  /** The token for continuing on another node. It is empty after a reload, and undefined for a local link. */
+  readonly token: string | undefined;
 }
 
 export type Reply<T> =
@@ -25,7 +27,13 @@ export function createConnection(
   after: Timer,
   changed: (state: ConnectionState) => void,
 ): { begin(token: string): Promise<void> } {
-  let state: ConnectionState = { session: undefined, live: undefined, connected: true, denied: undefined };
+  let state: ConnectionState = {
+    session: undefined,
+    live: undefined,
+    connected: true,
+    denied: undefined,
+    token: undefined,
+  };
   let source: EventSource | undefined;
   let cancel = (): void => {};
 
@@ -42,18 +50,36 @@ export function createConnection(
     if (!reply.ok && reply.status === 401) {
       // The server does not reveal its name without a valid link, but this page may already know it.
       const denied = reply.error.replace('this host', state.live?.view?.node ?? 'this host');
-      return update({ session: undefined, live: undefined, denied });
+      return update({ session: undefined, live: undefined, denied, token: undefined });
     }
-    if (!reply.ok) return retry(token);
-    update({ session: reply.body, denied: undefined });
+    if (!reply.ok) return retry(token, reply.status === 503 ? reply.text : undefined);
+    const { local } = reply.body;
+    update({
+      session: reply.body,
+      denied: undefined,
+      token: local ? undefined : token || (state.token ?? ''),
+    });
     listen();
   }
 
-  function retry(token: string): void {
+  /** `problem` is the reason why the server cannot verify the link. */
+  function retry(token: string, problem?: RichText): void {
     source?.close();
     cancel();
-    update({ connected: false });
+    if (problem === undefined) update({ connected: false });
+    else receive({ problem, view: null, orders: [], lastEvent: 0 });
     cancel = after(RETRY_MS, () => void begin(token));
+  }
+
+  /** The last known state stays visible while the server reports only a problem. */
+  function receive(live: Live): void {
+    const { problem, view } = live;
+    const isKept = problem !== null && view === null && state.live !== undefined;
+    update({
+      connected: true,
+      denied: undefined,
+      live: isKept ? { ...(state.live as Live), problem } : live,
+    });
   }
 
   function listen(): void {
@@ -64,7 +90,7 @@ export function createConnection(
     source.onmessage = ({ data }) => {
       cancel();
       cancel = after(SILENCE_MS, lost);
-      update({ connected: true, live: JSON.parse(data) });
+      receive(JSON.parse(data));
     };
     cancel = after(SILENCE_MS, lost);
   }
