@@ -1,6 +1,7 @@
 /** The links to the web page in the ledger: a revocation holds through every absence, split and merge. */
 import { expect, test } from 'vitest';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
+import { createCleaner } from '#src/apps/report/cleaner.ts';
 import { MAX_LINKS, removals } from '#src/cluster/ledger/web-records.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { LedgerRecord } from '#src/membership/types.ts';
@@ -12,7 +13,8 @@ const HASH = 'ab'.repeat(32);
 const IDS = { alice: 'aaaaaaaa', bob: 'bbbbbbbb', carol: 'cccccccc' };
 
 const linksOn = (world: World, node: number) => world.host(node).daemon?.webLinks;
-const list = (world: World, node: number): Promise<ClusterLinks> => asked(world, linksOn(world, node)?.list());
+const list = (world: World, node: number): Promise<ClusterLinks> =>
+  asked(world, linksOn(world, node)?.list());
 const revoke = (world: World, node: number, match: string) =>
   asked(world, linksOn(world, node)?.revoke({ match, by: 'root' }));
 const messages = (world: World, node: number) =>
@@ -38,7 +40,11 @@ async function withLinks(nodes: number): Promise<World> {
 }
 
 async function runsAlone(world: World, node: number): Promise<void> {
-  await world.until('the node is alone', () => world.host(node).daemon?.activeView?.members.length === 1, HOUR);
+  await world.until(
+    'the node is alone',
+    () => world.host(node).daemon?.activeView?.members.length === 1,
+    HOUR,
+  );
 }
 
 /** The node's fence fails, so that it stays off. */
@@ -56,18 +62,22 @@ async function boot(world: World, node: number): Promise<void> {
 test('every node lists a link and reports its events, but no hash', async () => {
   const world = await withLinks(2);
   const { links } = await list(world, 1);
-  expect(await asked(world, linksOn(world, 2)?.revoke({ by: 'erika' }))).toMatchObject({ revoked: [IDS.bob] });
+  expect(await asked(world, linksOn(world, 2)?.revoke({ by: 'erika' }))).toMatchObject({
+    revoked: [IDS.bob],
+  });
   const activity = { id: IDS.alice, who: 'alice', right: 'command', by: 'root', expires: 1 } as const;
   await linksOn(world, 2)?.record({ ...activity, kind: 'command', detail: 'picket lock' });
   await world.run(1_000);
-  expect(links.map(({ node }) => node)).toEqual(['n1', 'n2']);
+  expect(links.map(({ node }) => node)).toEqual(['node1', 'node2']);
+  // `picket report` contains the ledger.
+  expect(JSON.stringify(createCleaner([], () => false).document(links))).not.toContain(HASH);
   for (const node of [1, 2]) {
     expect(await admitted(world, node)).toEqual(['alice']);
     expect(messages(world, node)).toEqual([
       'root issued the web link aaaaaaaa to alice',
       'root issued the web link bbbbbbbb to bob',
       'the web link bbbbbbbb of bob was revoked by erika',
-      'alice ran picket lock from the web page of n2 (link aaaaaaaa, issued by root)',
+      'alice ran picket lock from the web page of node2 (link aaaaaaaa, issued by root)',
     ]);
     expect(JSON.stringify([eventsOf(world, node), statusOf(world, node)])).not.toContain(HASH);
   }
@@ -77,7 +87,9 @@ test.each([1, 2])('node %i never admits a link that was revoked while it was dow
   const world = await withLinks(2);
   await fail(world, node);
   expect(await admitted(world, 3 - node)).toEqual(['alice', 'bob']);
-  expect(await revoke(world, 3 - node, 'alice')).toMatchObject({ warning: expect.stringContaining(`n${node}`) });
+  expect(await revoke(world, 3 - node, 'alice')).toMatchObject({
+    warning: expect.stringContaining(`node${node}`),
+  });
   await boot(world, node);
   while (!isWhole(world)) {
     expect(await admitted(world, node)).not.toContain('alice');
@@ -96,7 +108,7 @@ test('a node that continues without the peer that outlived it revokes the earlie
   await boot(world, 1);
   await world.run(120_000);
   expect(await admitted(world, 1)).toEqual([]);
-  await confirmDown(world, 1, 'n2');
+  await confirmDown(world, 1, 'node2');
   await runsAlone(world, 1);
   await issue(world, 1, 'carol');
   expect(await admitted(world, 1)).toEqual(['carol']);

@@ -40,7 +40,13 @@ test.each([
 
   // An older node could neither accept nor revoke a link, so picket-web must issue a local one.
   const { webLinks } = (old === 'n1' ? n2 : n1).client;
-  const link = { id: '0123abcd', who: 'alice', right: 'look', by: 'root', tokenHash: 'a'.repeat(64) } as const;
+  const link = {
+    id: '0123abcd',
+    who: 'alice',
+    right: 'look',
+    by: 'root',
+    tokenHash: 'a'.repeat(64),
+  } as const;
   expect(await webLinks.issue({ ...link, expires: Date.now() + 60_000 })).toMatchObject({
     code: 'FAIL',
     message: `Picket is not upgraded yet on ${old}`,

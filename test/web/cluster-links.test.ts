@@ -9,14 +9,22 @@ const LOCK = { words: ['picket', 'lock'], answer: 'yes' };
 
 async function signedIn() {
   const site = await openPage();
-  const link = { id: '0123abcd', who: 'alice', right: 'command', by: 'root', node: 'node2', issued: 0 } as const;
+  const link = {
+    id: '0123abcd',
+    who: 'alice',
+    right: 'command',
+    by: 'root',
+    node: 'node2',
+    issued: 0,
+  } as const;
   const links = [{ ...link, expires: Date.now() + 3_600_000, tokenHash: hashOf('token') }];
   const known: ClusterLinks = { cluster: 'a', node: 'node1', quorum: 'present', links, suspended: [] };
   const report = (change: Partial<ClusterLinks>): void => {
     site.cluster.webLinks.list = async () => ({ ...known, ...change });
   };
   report({});
-  const [cookie = ''] = (await site.post('/session', { token: 'token' })).headers['set-cookie']?.[0]?.split(';') ?? [];
+  const [cookie = ''] =
+    (await site.post('/session', { token: 'token' })).headers['set-cookie']?.[0]?.split(';') ?? [];
   return { site, cookie, report };
 }
 

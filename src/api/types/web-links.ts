@@ -67,8 +67,11 @@ export const revokeFields = {
 };
 
 export type RevokeResult = Infer<typeof RevokeResult>;
-export const RevokeResult = object({ ...result, revoked: optional(list(text(), 'The IDs of the links')),
- warning: optional(text('Names the nodes that may be running without the revocation')) });
+export const RevokeResult = object({
+  ...result,
+  revoked: optional(list(text(), 'The IDs of the links')),
+  warning: optional(text('Names the nodes that may be running without the revocation')),
+});
 
 export type LinkActivity = Fields<typeof activityFields>;
 export const activityFields = {

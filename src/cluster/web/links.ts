@@ -167,12 +167,7 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
       // Once the cluster continues without the missing node, a later daemon could no longer detect the doubt.
       const doubtful = lostAmong(missing(), ledger).length === 0 ? suspended(ledger) : [];
       const revoker = `${nodeName(self)}, which started without a node that may have revoked it`;
-      void agreement().replicate(
-        new Map([
-          ...obsolete(),
-          ...revocations(doubtful, revoker),
-        ]),
-      );
+      void agreement().replicate(new Map([...obsolete(), ...revocations(doubtful, revoker)]));
     },
     viewEnded() {
       if (hasQuorum) quorateAt = clock.now();

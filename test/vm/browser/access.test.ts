@@ -41,7 +41,9 @@ async function openTunnel(target: string) {
   return tunnel;
 }
 
-async function openBrowser(names: Readonly<Record<string, string>> = {}): Promise<(url: string) => Promise<Page>> {
+async function openBrowser(
+  names: Readonly<Record<string, string>> = {},
+): Promise<(url: string) => Promise<Page>> {
   const browser = await launchBrowser(names);
   onTestFinished(() => browser.close());
   return async (url) => {
@@ -77,7 +79,9 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   const bob = await open(`${tunnel.origin}/${forBob.hash}`);
   for (const page of [alice, bob]) await isServedBy(page, 'n1');
   const { stdout: listed } = await web(cluster, 'n2', '--list');
-  expect(listed).toMatch(new RegExp(`${forAlice.id} +alice +commands .* all nodes\n${forBob.id} +bob +read-only`));
+  expect(listed).toMatch(
+    new RegExp(`${forAlice.id} +alice +commands .* all nodes\n${forBob.id} +bob +read-only`),
+  );
 
   first.kill();
   await cluster.cutPower('n1');
@@ -91,7 +95,10 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   await alice.getByRole('button', { name: 'Continue' }).click();
   expect((await n2.event('web.command')).message).toContain('alice ran picket restart service:a');
 
-  expect(await web(cluster, 'n2', '--revoke', 'bob')).toMatchObject({ code: 0, stdout: `revoked ${forBob.id}\n` });
+  expect(await web(cluster, 'n2', '--revoke', 'bob')).toMatchObject({
+    code: 0,
+    stdout: `revoked ${forBob.id}\n`,
+  });
   await bob.getByText('this link has expired or was revoked').waitFor();
   expect.soft(await faultsOf(bob)).toEqual([]);
   await bob.screenshot({ path: '/tmp/access-2.png' }); // SHOT
@@ -133,7 +140,10 @@ test('with TLS, the notice leads to the peer without a new link', async () => {
   const [first] = await Promise.all(
     ['n1', 'n2'].map((node) => startServer(cluster, node, '--certificate', cert, '--key', key)),
   );
-  const open = await openBrowser({ 'n1.picket.test': cluster.address('n1'), 'n2.picket.test': cluster.address('n2') });
+  const open = await openBrowser({
+    'n1.picket.test': cluster.address('n1'),
+    'n2.picket.test': cluster.address('n2'),
+  });
   const page = await open((await issue(cluster, 'n1')).url);
   await isServedBy(page, 'n1');
   first?.kill();
