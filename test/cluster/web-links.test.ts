@@ -123,7 +123,7 @@ test('a minority stops admitting links, and the revocations of both sides surviv
   await runsAlone(world, 3);
   expect(await list(world, 3)).toMatchObject({ quorum: 'recent' });
   expect(await issue(world, 3, 'carol')).toMatchObject({ code: 'QUORUM' });
-  await world.run(180_000);
+  await world.run(75_000);
   expect(await admitted(world, 3)).toEqual([]);
   expect(await revoke(world, 1, 'alice')).toMatchObject({ code: 'SUCCESS' });
   expect(await revoke(world, 3, IDS.bob)).toMatchObject({ code: 'SUCCESS' });

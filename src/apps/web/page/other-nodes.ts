@@ -9,6 +9,6 @@ export function peerAddress(here: string, node: string, peer: string): string | 
   const [label, ...domain] = url.hostname.split('.');
   const [nodeLabel, peerLabel] = [node, peer].map((name) => name.toLowerCase().split('.')[0]);
   if (url.protocol !== 'https:' || label !== nodeLabel || !/^[a-z][\w.-]*$/i.test(peer)) return undefined;
-  const hostname = url.hostname === node.toLowerCase() ? peer : [peerLabel, ...domain].join('.');
-  return `https://${hostname}${url.port && `:${url.port}`}${url.pathname}${url.search}`;
+  url.hostname = url.hostname === node.toLowerCase() ? peer : [peerLabel, ...domain].join('.');
+  return url.href;
 }
