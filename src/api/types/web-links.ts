@@ -61,7 +61,9 @@ export const ClusterLinks = object({
 
 export type RevokeLinks = Fields<typeof revokeFields>;
 export const revokeFields = {
-  match: optional(shortText('The ID of a link or the name of a person; by default, the links of this node')),
+  match: optional(
+    shortText('The ID of a link or the name of its holder; by default, the links of this node'),
+  ),
   all: optional(flag('Revoke the links of all nodes')),
   by: shortText('The operator who revokes the links'),
 };

@@ -14,8 +14,8 @@ export function declareWeb(program: Command, done: (code: number) => void): void
     .addOption(new Option('--list', 'list the valid links').conflicts(['revoke', 'name']))
     .addOption(
       new Option(
-        '--revoke [id-or-person]',
-        'revoke one link, the links of a person, or all links that this node has issued',
+        '--revoke [id-or-name]',
+        'revoke the links with this ID or name, or all links that this node has issued',
       ).conflicts(['name', 'local']),
     )
     .option('--all', 'with --revoke, also revoke the links that other nodes have issued')
