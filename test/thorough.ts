@@ -48,6 +48,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'replace-host',
   'witness-add',
   'guest-changes',
+  'guest-selection',
   'guest-console',
   'guest-encryption',
   'guest-cloud-image',

@@ -431,7 +431,8 @@ export const WARNINGS = {
   'resource.not-ready': {
     area: 'services',
     meaning: 'A prerequisite of a resource could not be set up on this node.',
-    title: ({ service, resource, node = 'this node' }) => `${resource} of ${service} is not ready on ${node}`,
+    title: ({ service, resource, node = 'this node' }) =>
+      `${resource === service ? resource : `${resource} of ${service}`} is not ready on ${node}`,
     render: (_: Named<'service' | 'resource' | 'cause'>) => ({}),
   },
   'service.host-unfit': {

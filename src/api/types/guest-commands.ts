@@ -134,6 +134,9 @@ export const guestAddFields = {
   without: optional(
     names('Nodes that will receive the disks later, and need not be able to run the guest yet'),
   ),
+  alongside: optional(
+    list(guestName, 'Other guests that are being added, whose disks the guest must not use'),
+  ),
   expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
   who: shortText('Name of the operator who adds the guest, for the record'),
 };

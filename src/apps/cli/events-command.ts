@@ -1,27 +1,44 @@
-/** `picket events`: prints this node's stored events, or those of one failover, one per line. */
+/** `picket events`: prints this node's stored events, or a selection of them, one per line. */
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { stamp } from '#src/conditions/times.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { createClock } from '#src/host/clock.ts';
+import { serviceHistory } from '#src/views/history.ts';
+import { givenTime } from './given-time.ts';
 import { CliError } from './run.ts';
+import { findService, isInstanceOrSame } from './selection/names.ts';
 import { print } from './terminal.ts';
 
 export interface EventsOptions {
   readonly json?: boolean;
   readonly follow?: boolean;
   readonly after?: string;
+  readonly since?: string;
+  readonly until?: string;
+  readonly service?: readonly string[];
   /** A failover ID, or true for the most recent failover. */
   readonly failover?: string | true;
 }
 
-/** With `follow`, this runs until the process exits or the daemon disconnects. */
+/** The longest delay of a timer. */
+const MAX_TIMEOUT = 2 ** 31 - 1;
+/** The number of earlier events that a followed event can be folded with. */
+const CONTEXT = 2_000;
+
+/** With `follow`, this runs until the time in `until`, or until the daemon disconnects. */
 export async function eventsCommand(client: ControlClient, options: EventsOptions): Promise<number> {
   const after = number(options.after ?? '0');
+  const now = createClock().wall();
+  const since = options.since === undefined ? -Infinity : givenTime('--since', options.since, now);
+  const until = options.until === undefined ? Infinity : givenTime('--until', options.until, now);
+  if (since > until) throw new CliError('--since must be before --until', 2);
   const failover = options.failover === true ? await lastFailover(client) : options.failover;
   let base: number | undefined;
   const show = (event: ClusterEvent): void => {
     if (failover !== undefined && event.failover !== failover) return;
+    if (event.at < since || event.at > until) return;
     if (base === undefined && options.failover === true && options.json !== true)
       print(`failover ${failover}, ${localTime(event.at)}`);
     base ??= event.at;
@@ -29,17 +46,44 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
       options.json === true ? JSON.stringify(event) : line(event, failover === undefined ? undefined : base),
     );
   };
-  if (options.follow === true) {
-    await client.follow({ after }, show);
-    return 0;
-  }
-  for (const event of await client.events(after)) show(event);
-  if (options.failover !== undefined && base === undefined) {
+  const stored = await client.events(after);
+  const select = await serviceFilter(client, options);
+  for (const event of select(stored)) show(event);
+  if (options.follow === true && until > now) {
+    let recent = stored;
+    const signal = until - now < MAX_TIMEOUT ? { signal: AbortSignal.timeout(Math.ceil(until - now)) } : {};
+    await client.follow({ after: stored.at(-1)?.sequence ?? after, ...signal }, (event) => {
+      recent = [...recent.slice(-CONTEXT), event];
+      for (const shown of select(recent)) if (shown.sequence === event.sequence) show(shown);
+    });
+  } else if (failover !== undefined && !stored.some((event) => event.failover === failover)) {
     throw new CliError(
       `no stored events belong to failover ${failover}. Use picket events --json to see the IDs, or picket events --failover for the most recent one`,
     );
   }
   return 0;
+}
+
+/** JSON keeps every event of the services, and text shows their histories. */
+async function serviceFilter(
+  client: ControlClient,
+  { service: names, json }: EventsOptions,
+): Promise<(events: readonly ClusterEvent[]) => readonly ClusterEvent[]> {
+  if (names === undefined) return (events) => events;
+  const configured = (await client.status()).services.map(({ id }) => id);
+  // A service that was removed still has events.
+  const known = [...configured, ...(await client.events(0)).flatMap(({ service }) => service ?? [])];
+  const ids = new Set(
+    names.flatMap((name) => {
+      const found = findService(name, configured) ?? findService(name, known);
+      if (found === undefined)
+        throw new CliError(`unknown service ${name}. To list the services, run: picket service list`);
+      return known.filter((id) => isInstanceOrSame(id, found));
+    }),
+  );
+  if (json === true) return (events) => events.filter(({ service = '' }) => ids.has(service));
+  return (events) =>
+    [...ids].flatMap((id) => serviceHistory(events, id)).sort((a, b) => a.sequence - b.sequence);
 }
 
 async function lastFailover(client: ControlClient): Promise<string> {

@@ -1,27 +1,15 @@
 /** `picket guest list|add` and `picket doctor GUEST`: the guests on all nodes, and where they can run. */
 import type { Command } from 'commander';
 import type { ControlClient } from '#src/api/client.ts';
-import type { GuestAddResult, GuestsResult } from '#src/api/types/guest-commands.ts';
+import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
-import { isConfirmed } from './node-commands.ts';
-import { previewLines } from './rolling/preview-text.ts';
-import { CliError, canceled } from './run.ts';
+import { type GuestAddOptions, guestAddCommand } from './guest-add.ts';
+import { findingLines, linesOf } from './guest-findings.ts';
+import { CliError } from './run.ts';
 import { type End, subcommand } from './subcommand.ts';
 import { palette, print, printError, width } from './terminal.ts';
-import { user } from './user.ts';
-
-export interface GuestAddOptions {
-  readonly json?: boolean;
-  readonly domain?: string;
-  readonly diskDrbd?: readonly string[];
-  readonly alive?: string;
-  readonly set?: readonly string[];
-  readonly dryRun?: boolean;
-  readonly force?: boolean;
-  readonly yes?: boolean;
-}
 
 export function declareGuest(program: Command, end: End): void {
   const guest = program
@@ -39,10 +27,11 @@ export function declareGuest(program: Command, end: End): void {
   );
   subcommand(
     guest,
-    'add <name>',
-    'add an existing libvirt guest to the cluster, after checking all nodes',
+    'add [name...]',
+    'add existing libvirt guests to the cluster, after checking all nodes',
     'guest add web0 --domain prefer_n01',
   )
+    .option('--all', 'add every libvirt guest that is not managed yet')
     .option('--domain <name>', 'failover domain of the guest')
     .option('--disk-drbd <resource...>', "DRBD resources that hold the guest's disks")
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
@@ -50,9 +39,17 @@ export function declareGuest(program: Command, end: End): void {
     .option('--dry-run', 'show the change without applying it')
     .option('--force', 'ignore failed checks')
     .option('-y, --yes', 'do not ask for confirmation')
-    .action((name: string, options: GuestAddOptions, command: Command) =>
-      end(command, (client) => guestAddCommand(client, name, options)),
-    );
+    .action(async (names: readonly string[], options: GuestAddOptions, command: Command) => {
+      const [name, second] = names;
+      if (options.all === true && name !== undefined)
+        command.error('error: --all cannot be combined with names');
+      if (options.all !== true && name === undefined)
+        command.error("error: missing required argument 'name'");
+      if (name !== undefined && second === undefined)
+        return end(command, (client) => guestAddCommand(client, name, options));
+      const { addSeveralGuests } = await import('./guest-add-several.ts');
+      await end(command, (client) => addSeveralGuests(client, names, options));
+    });
   subcommand(
     guest,
     'show <name>',
@@ -156,58 +153,6 @@ async function doctor(
   return isHealthy ? 0 : 1;
 }
 
-/** `picket guest add`. Returns exit code 0 if the guest is now managed. */
-export async function guestAddCommand(
-  client: ControlClient,
-  name: string,
-  options: GuestAddOptions,
-): Promise<number> {
-  const { json, domain, diskDrbd = [], dryRun = false, force = false, yes = false } = options;
-  const { node } = await client.status();
-  const who = `${user()} on ${node}`;
-  const attributes = guestAttributes(options);
-  const wanted = { name, drbd: diskDrbd, attributes, force, who, ...(domain !== undefined && { domain }) };
-  const plan = await client.guests.add({ ...wanted, dryRun: true });
-  // Failed checks are printed only once, below.
-  if (json !== true && plan.ok) show(plan);
-  const shouldApply = plan.ok && !dryRun && (yes || (await isConfirmed('Apply this change?')));
-  const result = shouldApply
-    ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
-    : plan;
-  if (json === true) {
-    print(JSON.stringify(result));
-    return result.ok ? 0 : 1;
-  }
-  if (!result.ok) {
-    for (const problem of result.problems) printError(oneLine(problem));
-    throw new CliError(result.message);
-  }
-  if (!shouldApply && !dryRun) throw canceled();
-  print(result.message);
-  return 0;
-}
-
-export function guestAttributes({ set = [], alive }: GuestAddOptions): Record<string, string> {
-  return { ...Object.fromEntries(set.map(pair)), ...(alive !== undefined && { alive }) };
-}
-
-function pair(text: string): readonly [string, string] {
-  const at = text.indexOf('=');
-  if (at < 1) throw new CliError(`--set requires NAME=VALUE, not ${text}`, 2);
-  return [text.slice(0, at), text.slice(at + 1)];
-}
-
-function show({ report, diff, hosts = [] }: GuestAddResult): void {
-  if (report !== null) {
-    const running = report.on.find(({ state }) => state !== 'off');
-    print(`${report.name} ${running === undefined ? 'is not running' : `is running on ${running.node}`}`);
-    for (const line of findingLines(report, palette())) print(line);
-  }
-  // The report already names the nodes that did not respond.
-  for (const line of previewLines({ hosts: hosts.filter(({ problems }) => problems) })) print(line);
-  if (diff.length > 0) print(['cluster.xml:', ...diff].map(oneLine).join('\n'));
-}
-
 function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (readonly Cell[])[] {
   const head = ['Guest', 'Service', 'Running on', 'Defined on', 'Can run on'].map((text) => ({
     text,
@@ -233,29 +178,6 @@ function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (r
   return [head, ...rows];
 }
 
-function findingLines(guest: GuestReport, colors: Palette): readonly string[] {
-  return [
-    ...guest.findings.flatMap((one) => lines(one, colors)),
-    ...guest.nodes.flatMap(({ node, starts, migrates, findings, trial }) => [
-      `  ${node}: ${verdict(starts, migrates, colors)}`,
-      ...(trial === undefined || !starts ? [] : [`    trial start: ${oneLine(trial)}`]),
-      ...findings.flatMap((one) => lines(one, colors).map((line) => `  ${line}`)),
-    ]),
-  ];
-}
-
-function verdict(starts: boolean, migrates: boolean, colors: Palette): string {
-  if (!starts) return colors.bad('cannot run on this node');
-  return migrates
-    ? colors.good('can run on and migrate to this node')
-    : colors.careful('can run on this node, but cannot migrate to it');
-}
-
-function lines({ severity, text, fix }: GuestFinding, colors: Palette): readonly string[] {
-  const label = severity === 'error' ? colors.bad('error') : colors.careful('warning');
-  return [`  ${label}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${colors.dim(oneLine(fix))}`])];
-}
-
 function doctorLines(
   nodes: GuestsResult['nodes'],
   guests: readonly GuestReport[],
@@ -265,7 +187,7 @@ function doctorLines(
   return [
     ...nodes.flatMap(({ node, problem, findings }) => [
       ...(problem === '' ? [] : [`${node}: ${colors.bad(oneLine(problem))}`]),
-      ...(findings.length === 0 ? [] : [`${node}:`, ...findings.flatMap((one) => lines(one, colors))]),
+      ...(findings.length === 0 ? [] : [`${node}:`, ...findings.flatMap((one) => linesOf(one, colors))]),
     ]),
     ...none,
     ...guests.flatMap((guest) => [

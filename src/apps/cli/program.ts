@@ -172,12 +172,18 @@ function build(): Command {
 
   subcommand(program, 'events', 'show the event log (with --json, one object per line)')
     .option('-f, --follow', 'keep printing new events')
+    .option('--service <service...>', 'show the history of these services, with one line per operation')
+    .option('-S, --since <time>', 'omit events before a time, such as "2026-11-21 02:00", yesterday or -2h')
+    .option('-U, --until <time>', 'omit events after a time')
     .option('--after <number>', 'show only events with a higher sequence number')
     .option(
       '--failover [id]',
       'show one failover (default: the most recent), with times relative to its first event',
     )
-    .addHelpText('after', '\nExample:\n  picket events --follow')
+    .addHelpText(
+      'after',
+      '\nExamples:\n  picket events --follow\n  picket events --service web0 --since yesterday',
+    )
     .action(async (options: EventsOptions, command: Command) => {
       const { eventsCommand } = await import('./events-command.ts');
       await end(command, (client) => eventsCommand(client, options));

@@ -100,7 +100,6 @@ async function shutDown(
     ({ name }) =>
       /^(cluster|node)\.|^fence\.(started|waiting|failed|isolated)$|^service\.(stopped|failed)$/.test(name),
     begin,
-    // The usual message ends with "to be started", which is misleading here.
     ({ name, service, message }) => (name === 'service.stopped' ? `${service} has stopped` : message),
   );
 }

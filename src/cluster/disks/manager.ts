@@ -50,10 +50,12 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   objections(next: ClusterConfig): Promise<readonly string[]>;
   /**
    * Collects the current users, and returns a function that checks a guest's definition against them. Disabled
-   * services are included for a guest that is not managed yet, and otherwise only with `withDisabled`.
+   * services are included for a guest that is not managed yet, and otherwise only with `withDisabled`. `added` has the
+   * definitions of guests that are about to be managed, by name.
    */
   checker(
     withDisabled?: boolean,
+    added?: ReadonlyMap<string, string>,
   ): Promise<(guest: string, definition: string) => Promise<readonly GuestFinding[]>>;
 }
 
@@ -146,12 +148,12 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
         .map((one) => (isNew(one.other) ? reversed(one) : one))
         .map((conflict) => `${conflict.user.id}: ${refusalText(conflict)}`);
     },
-    async checker(withDisabled = false) {
-      const current = await currentUsers(parts);
+    async checker(withDisabled = false, added = new Map()) {
+      const planned = [...added].map(([guest, definition]) => guestUser(guest, definition));
+      const current = [...(await currentUsers(parts)), ...planned];
       const disabled = eligible(config()).filter(({ isEnabled }) => !isEnabled);
       return async (guest, definition) => {
-        const id = `vm:${guest}`;
-        const user: DiskUser = { id, service: id, stage: 'configured', disks: guestDiskUses(definition) };
+        const user = guestUser(guest, definition);
         const others = guestsOf(config()).has(guest) && !withDisabled ? current : [...current, ...disabled];
         return (await survey.compare([user], others)).map((conflict) => ({
           ...error(describeConflict(conflict), conflictRemedy(conflict)),
@@ -160,6 +162,11 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
       };
     },
   };
+}
+
+function guestUser(guest: string, definition: string): DiskUser {
+  const id = `vm:${guest}`;
+  return { id, service: id, stage: 'configured', disks: guestDiskUses(definition) };
 }
 
 function reversed({ user, disk, other, otherDisk }: DiskConflict): DiskConflict {

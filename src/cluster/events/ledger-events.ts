@@ -27,18 +27,17 @@ import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-reco
 import { isWebKey } from '#src/cluster/ledger/web-records.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
-import { inState } from '#src/conditions/format.ts';
-import { durationText } from '#src/config/elapsed-time.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
-import { migrationPause, reasonOf } from '#src/resources/rules/service-record.ts';
+import { migrationPause } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
 import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { webRecordEvents } from './web-events.ts';
+import { serviceMessage } from './service-message.ts';
 
 export interface EventDiff {
   /**
@@ -203,10 +202,8 @@ function serviceEvents(
   if (parts !== undefined) events.push(parts);
   if (old?.state === entry.state && old.owner === entry.owner) return events;
   const failover = entry.state === 'starting' || entry.state === 'started' ? takenOver(entry) : undefined;
-  const state = stateText(entry, nodeName);
   const rgmanager = numberedLine(service, entry);
   const pauseMs = migrationPause(entry);
-  const pause = pauseMs === undefined ? '' : `; the guest was paused for ${durationText(pauseMs)}`;
   events.push({
     name: `service.${stateShown(entry)}`,
     service,
@@ -214,17 +211,9 @@ function serviceEvents(
     ...(failover === undefined ? {} : { failover }),
     ...(rgmanager === undefined ? {} : { data: { rgmanager } }),
     ...(pauseMs === undefined ? {} : { data: { pauseMs } }),
-    message: `${service} ${state}${state === `is ${entry.why}` ? '' : `: ${reasonOf(entry)}`}${pause}`,
+    message: serviceMessage(service, entry, nodeName),
   });
   return events;
-}
-
-function stateText(entry: ServiceEntry, nodeName: (id: NodeId) => string): string {
-  const { owner, migration } = entry;
-  const state = stateShown(entry);
-  if (state === 'migrating' && migration !== undefined)
-    return `is migrating from ${nodeName(owner)} to ${nodeName(migration.to)}`;
-  return owner === 0 ? inState(state) : `${inState(state)} on ${nodeName(owner)}`;
 }
 
 function partsEvent(

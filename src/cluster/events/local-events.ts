@@ -1,6 +1,7 @@
 /** Events for the resources on this node. */
 
 import type { EventFields } from '#src/cluster/base/event-log.ts';
+import { durationText } from '#src/config/elapsed-time.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 
 const DONE = { start: 'started', stop: 'stopped' } as const;
@@ -20,22 +21,23 @@ const PART: Readonly<Record<PartState, readonly [name: EventFields['name'], text
 export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, node: string): EventFields {
   const { service, resource, reason } = event;
   const about = { node, service };
+  const subject = resource === service ? service : `${resource} of ${service}`;
   switch (event.type) {
     case 'failed':
       return {
         ...about,
         name: 'resource.failed',
-        message: `${resource} of ${service} failed on ${node}: ${reason}`,
+        message: `${subject} failed on ${node}: ${reason}`,
         data: { resource },
       };
     case 'locked': {
-      const message = `${resource} of ${service} is waiting for a disk lock on ${node}: ${reason}`;
+      const message = `${subject} is waiting for a disk lock on ${node}: ${reason}`;
       return { ...about, name: 'resource.locked', message, data: { resource } };
     }
     case 'part': {
       const [name, phrase] = PART[event.state];
       const why = reason === '' ? '' : `: ${reason}`;
-      const message = `${resource} of ${service} ${phrase} on ${node}${why}`;
+      const message = `${subject} ${phrase} on ${node}${why}`;
       return { ...about, name, message, data: { resource } };
     }
     case 'degraded': {
@@ -43,7 +45,7 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
       return {
         ...about,
         name: reason === '' ? 'resource.well' : 'resource.degraded',
-        message: `${resource} of ${service} on ${node} ${phrase}`,
+        message: `${subject} on ${node} ${phrase}`,
         data: { resource },
       };
     }
@@ -51,14 +53,14 @@ export function localEvent(event: Exclude<LocalEvent, { type: 'migrating' }>, no
       const { op, phase, ms } = event;
       const data = { resource, ms };
       if (phase === 'begin') {
-        const message = `${op === 'start' ? 'starting' : 'stopping'} ${resource} of ${service} on ${node}`;
+        const message = `${op === 'start' ? 'starting' : 'stopping'} ${subject} on ${node}`;
         return { ...about, name: op === 'start' ? 'resource.starting' : 'resource.stopping', message, data };
       }
       if (phase === 'done') {
-        const message = `${resource} of ${service} ${DONE[op]} on ${node} in ${Math.round(ms)} ms`;
+        const message = `${subject} ${DONE[op]} on ${node} in ${durationText(ms)}`;
         return { ...about, name: `resource.${DONE[op]}`, message, data };
       }
-      const message = `${resource} of ${service} failed to ${op} on ${node}: ${reason}`;
+      const message = `${subject} failed to ${op} on ${node}: ${reason}`;
       return { ...about, name: `resource.${op}-failed`, message, data };
     }
   }

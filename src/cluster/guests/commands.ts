@@ -143,7 +143,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
     const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
-    const checkDisks = await deps.disks.checker();
+    const others = added?.alongside?.map((name) => [name, definedBy(name, hosts)?.definition ?? ''] as const);
+    const checkDisks = await deps.disks.checker(false, new Map(others));
     const conflicts = new Map<string, readonly GuestFinding[]>();
     for (const name of wanted)
       conflicts.set(name, await checkDisks(name, definedBy(name, hosts)?.definition ?? ''));

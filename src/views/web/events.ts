@@ -5,6 +5,7 @@ import { EVENTS } from '#src/conditions/events/catalog.ts';
 import { clockTime } from '#src/conditions/times.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { serviceHistory } from '../history.ts';
 import type { EventFilter, EventList, EventView, FailoverDetails } from './model.ts';
 
 const DEFAULT_LIMIT = 200;
@@ -13,7 +14,9 @@ const DEFAULT_LIMIT = 200;
 export function filterEvents(events: readonly ClusterEvent[], filter: EventFilter, now: Millis): EventList {
   const { text = '', category = '', node = '', service = '', level = '' } = filter;
   const words = text.toLowerCase().split(/\s+/);
-  const matches = events.filter(
+  // A category selects the individual steps, such as those of the resources.
+  const shown = service !== '' && category === '' ? serviceHistory(events, service) : events;
+  const matches = shown.filter(
     (event) =>
       (category === '' || categoryOf(event) === category) &&
       (node === '' || event.node === node) &&

@@ -1,0 +1,90 @@
+/** `picket guest add` for one guest. */
+import type { ControlClient } from '#src/api/client.ts';
+import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { findingLines } from './guest-findings.ts';
+import { isConfirmed } from './node-commands.ts';
+import { previewLines } from './rolling/preview-text.ts';
+import { CliError, canceled } from './run.ts';
+import { palette, print, printError } from './terminal.ts';
+import { user } from './user.ts';
+
+export interface GuestAddOptions {
+  readonly json?: boolean;
+  readonly all?: boolean;
+  readonly domain?: string;
+  readonly diskDrbd?: readonly string[];
+  readonly alive?: string;
+  readonly set?: readonly string[];
+  readonly dryRun?: boolean;
+  readonly force?: boolean;
+  readonly yes?: boolean;
+}
+
+/** Returns exit code 0 if the guest is now managed. */
+export async function guestAddCommand(
+  client: ControlClient,
+  name: string,
+  options: GuestAddOptions,
+): Promise<number> {
+  const { json, dryRun = false, yes = false } = options;
+  const wanted = { name, ...(await guestAddRequest(client, options)) };
+  const plan = await client.guests.add({ ...wanted, dryRun: true });
+  // Failed checks are printed only once, below.
+  if (json !== true && plan.ok) {
+    showFindings(plan);
+    if (plan.diff.length > 0) print(['cluster.xml:', ...plan.diff].map(oneLine).join('\n'));
+  }
+  const shouldApply = plan.ok && !dryRun && (yes || (await isConfirmed('Apply this change?')));
+  const result = shouldApply
+    ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
+    : plan;
+  if (json === true) {
+    print(JSON.stringify(result));
+    return result.ok ? 0 : 1;
+  }
+  if (!result.ok) {
+    for (const problem of result.problems) printError(oneLine(problem));
+    throw new CliError(result.message);
+  }
+  if (!shouldApply && !dryRun) throw canceled();
+  print(result.message);
+  return 0;
+}
+
+export async function guestAddRequest(
+  client: ControlClient,
+  options: GuestAddOptions,
+): Promise<Omit<GuestAddCommand, 'name' | 'dryRun'>> {
+  const { domain, diskDrbd = [], force = false } = options;
+  const { node } = await client.status();
+  const who = `${user()} on ${node}`;
+  return {
+    drbd: diskDrbd,
+    attributes: guestAttributes(options),
+    force,
+    who,
+    ...(domain !== undefined && { domain }),
+  };
+}
+
+export function guestAttributes({ set = [], alive }: GuestAddOptions): Record<string, string> {
+  return { ...Object.fromEntries(set.map(pair)), ...(alive !== undefined && { alive }) };
+}
+
+function pair(text: string): readonly [string, string] {
+  const at = text.indexOf('=');
+  if (at < 1) throw new CliError(`--set requires NAME=VALUE, not ${text}`, 2);
+  return [text.slice(0, at), text.slice(at + 1)];
+}
+
+export function showFindings({ report, hosts = [] }: GuestAddResult): void {
+  if (report !== null) {
+    const running = report.on.find(({ state }) => state !== 'off');
+    print(`${report.name} ${running === undefined ? 'is not running' : `is running on ${running.node}`}`);
+    for (const line of findingLines(report, palette())) print(line);
+  }
+  // The report already names the nodes that did not respond.
+  for (const line of previewLines({ hosts: hosts.filter(({ problems }) => problems) })) print(line);
+}
+
