@@ -452,6 +452,14 @@ const TABLE = {
       request: guests.guestAddFields,
       reply: json(guests.GuestAddResult),
     }),
+    addSeveral: operation({
+      route: 'POST /v1/guests/add',
+      access: 'operators',
+      summary: 'Check several guests, and add those that the nodes can run in one change of cluster.xml',
+      description: 'A rejection also returns status 200; see `ok` and `results`.',
+      request: guests.severalGuestsFields,
+      reply: json(guests.SeveralGuestsResult),
+    }),
     definition: operation({
       route: 'GET /v1/guests/{name}/definition',
       access: 'operators',

@@ -21,6 +21,11 @@ export function addGuest(text: string, guest: NewGuest): EditedText | { readonly
   return addToRm(text, element(guest));
 }
 
+/** Like {@link addGuest}, with one increment of config_version. */
+export function addGuests(text: string, guests: readonly NewGuest[]): ReturnType<typeof addGuest> {
+  return addToRm(text, guests.flatMap(element));
+}
+
 /** Inserts a service after the last service or guest in `<rm>`, and increments config_version. */
 export function addToRm(text: string, lines: readonly string[]): EditedText | { readonly problem: string } {
   return editCluster(text, (body, places) => {

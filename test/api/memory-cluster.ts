@@ -95,6 +95,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     doctor: { look: () => Promise.resolve(cluster.doctorResult) },
     report: { ask: () => Promise.resolve({ problem: 'no report here' }) },
     guests: {
+      addSeveral: async () => ({ ok: true, message: '', problems: [], digest: '', results: [] }),
       devices: () => Promise.resolve({ nodes: [] }),
       storedState: async () => ({ ok: true, message: '', definition: '', firmware: '' }),
       definition: async (name) => ({ ok: true, code: 'SUCCESS', message: '', definition: name, digest: '' }),

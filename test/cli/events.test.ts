@@ -106,3 +106,39 @@ test('--follow prints new events, and reports when the daemon closes the stream'
   expect(code).toBe(1);
   expect(stderr).toBe(`picket: picketd closed the event stream at ${socketPath}\n`);
 });
+
+test('--service, --since and --until select events, also with --json and --follow', async () => {
+  const { socketPath, cluster } = await withHistory();
+  const about = { service: 'vm:gone', node: 'node1' };
+  const emit = (seconds: number, name: 'service.starting' | 'service.started'): void => {
+    cluster.emit({ ...about, at: NOW + seconds * 1_000, name, message: `vm:gone: step ${seconds}` });
+  };
+  emit(10, 'service.starting');
+  emit(12, 'service.started');
+  const json = await runCli(
+    'picket',
+    ['events', '--json', '--service', 'gone', '-U', '2026-11-21 02:13:31'],
+    {
+      socket: socketPath,
+    },
+  );
+  expect(JSON.parse(json.stdout)).toMatchObject({ name: 'service.starting' });
+
+  emit(20, 'service.starting');
+  const { stdout } = await runCli(
+    'picket',
+    ['events', '-f', '--service', 'gone', '-S', '2026-11-21 02:13:35'],
+    {
+      socket: socketPath,
+      enough(text) {
+        if (text.split('\n').length === 2) emit(23, 'service.started');
+        return text.includes('started on');
+      },
+    },
+  );
+  expect(stdout.split('\n').map((line) => line.slice(32))).toEqual([
+    'service.starting   vm:gone: step 20',
+    'service.started    vm:gone started on node1 in 3.0 s: step 20',
+    '',
+  ]);
+});

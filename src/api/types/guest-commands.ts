@@ -134,9 +134,6 @@ export const guestAddFields = {
   without: optional(
     names('Nodes that will receive the disks later, and need not be able to run the guest yet'),
   ),
-  alongside: optional(
-    list(guestName, 'Other guests that are being added, whose disks the guest must not use'),
-  ),
   expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not applied')),
   who: shortText('Name of the operator who adds the guest, for the record'),
 };
@@ -150,6 +147,27 @@ export const GuestAddResult = object({
   report: nullable(described(GuestReport, 'Null if the nodes were not queried')),
   diff: list(text(), 'The change to cluster.xml, without passwords'),
   digest: text('Digest of the new cluster.xml; empty if there is none'),
+  hosts: optional(list(ConfigNodeCheck, 'With `dryRun`, the host checks of the new resources')),
+});
+
+export type SeveralGuestsCommand = Fields<typeof severalGuestsFields>;
+export const severalGuestsFields = {
+  names: list(guestName, 'If empty, every guest that is not managed yet'),
+  domain: guestAddFields.domain,
+  attributes: guestAddFields.attributes,
+  dryRun: guestAddFields.dryRun,
+  force: guestAddFields.force,
+  expect: optional(shortText('`digest` of a dry run; any other cluster.xml is not changed')),
+  who: guestAddFields.who,
+};
+
+export type SeveralGuestsResult = Infer<typeof SeveralGuestsResult>;
+export const SeveralGuestsResult = object({
+  ok: flag('Every guest was added, or would be without `dryRun`'),
+  message: text(),
+  problems: list(text(), 'Problems with the push, one line each'),
+  digest: text('Digest of the cluster.xml to which the guests are added'),
+  results: list(object({ name: text(), result: GuestAddResult }), 'Empty if the whole request was refused'),
   hosts: optional(list(ConfigNodeCheck, 'With `dryRun`, the host checks of the new resources')),
 });
 

@@ -1,66 +1,43 @@
-/** `picket guest add` for several guests. Each guest is a separate change of cluster.xml, so one failure stops no other. */
+/** `picket guest add` for several guests. */
 
 import type { ControlClient } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
-import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-commands.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings } from './guest-add.ts';
 import { isConfirmed } from './node-commands.ts';
-import { whenInterrupted } from './progress.ts';
 import { CliError, canceled } from './run.ts';
 import { print, printError } from './terminal.ts';
-
-type Results = Map<string, GuestAddResult>;
 
 /** Without names, adds every guest that is not managed yet. Returns exit code 0 if all of them were added. */
 export async function addSeveralGuests(
   client: ControlClient,
-  given: readonly string[],
+  names: readonly string[],
   options: GuestAddOptions,
 ): Promise<number> {
   const { json = false, dryRun = false, yes = false } = options;
   refuseIndividualOptions(options);
-  const names = given.length > 0 ? [...new Set(given)] : await unmanagedGuests(client);
-  const request = await guestAddRequest(client, options);
-  const results: Results = new Map();
-  const accepted = (): readonly string[] => names.filter((name) => results.get(name)?.ok === true);
-  // The disks of a guest that was added a moment ago may not be recorded yet.
-  const add = (name: string, isPlan: boolean): Promise<GuestAddResult> =>
-    attempt(client, {
-      ...request,
-      name,
-      dryRun: isPlan,
-      alongside: accepted().filter((other) => other !== name),
-    });
-
-  for (const name of names) {
-    const plan = await add(name, true);
-    results.set(name, plan);
-    if (!json) showPlan(name, plan);
+  const { drbd: _, ...request } = await guestAddRequest(client, options);
+  if (!json) printError('Checking the guests on all nodes...');
+  let outcome = await client.guests.addSeveral({ ...request, names, dryRun: dryRun || !yes });
+  if (!json) show(outcome, parseFlag(request.attributes?.['autostart'] ?? '') !== false);
+  const accepted = outcome.results.filter(({ result }) => result.ok).map(({ name }) => name);
+  if (!dryRun && !yes && accepted.length > 0) {
+    if (!(await isConfirmed(`Add ${accepted.join(', ')}?`))) throw canceled();
+    const applied = await client.guests.addSeveral({ ...request, names: accepted, dryRun: false, expect: outcome.digest });
+    if (!json) for (const { name, result } of applied.results) if (!result.ok) showRefusal(name, result);
+    const refused = outcome.results.filter(({ result }) => !result.ok);
+    outcome = { ...applied, ok: applied.ok && outcome.ok, results: [...applied.results, ...refused] };
   }
-  const unknown = names.filter(
-    (name) => results.get(name)?.ok === false && results.get(name)?.report?.on.length === 0,
-  );
-  if (unknown.length > 0) throw new CliError(`unknown guest ${unknown.join(', ')}; nothing was changed`);
-
-  const planned = accepted();
-  const off = planned.filter((name) => results.get(name)?.report?.on.every(({ state }) => state === 'off'));
-  if (!json && off.length > 0 && parseFlag(request.attributes?.['autostart'] ?? '') !== false)
-    print(oneLine(`These guests are shut off and will be started: ${off.join(', ')}`));
-  if (planned.length > 0 && !dryRun) {
-    if (!yes && !(await isConfirmed(`Add ${planned.join(', ')}?`))) throw canceled();
-    await whenInterrupted('The remaining guests are skipped; see picket guest list', async () => {
-      for (const name of planned) {
-        const result = await add(name, false);
-        results.set(name, result);
-        if (json) continue;
-        if (result.ok) print(oneLine(`${name}: ${result.message}`));
-        else showRefusal(name, result);
-      }
-    });
+  if (json) {
+    print(JSON.stringify(outcome));
+    return outcome.ok ? 0 : 1;
   }
-  return report(results, options);
+  for (const problem of outcome.problems) printError(oneLine(problem));
+  const failed = outcome.results.filter(({ result }) => !result.ok).map(({ name }) => name);
+  if (!outcome.ok) throw new CliError(failed.length === 0 ? outcome.message : `${outcome.message}. Not added: ${failed.join(', ')}`);
+  print(outcome.message);
+  return 0;
 }
 
 function refuseIndividualOptions(options: GuestAddOptions): void {
@@ -75,54 +52,24 @@ function refuseIndividualOptions(options: GuestAddOptions): void {
     throw new CliError(`${option} applies to one guest. Add each guest separately`, 2);
 }
 
-async function unmanagedGuests(client: ControlClient): Promise<readonly string[]> {
-  const { nodes, guests } = await client.guests.look([]);
-  const silent = nodes.find(({ problem }) => problem !== '');
-  if (silent !== undefined)
-    throw new CliError(
-      `cannot list the guests of ${silent.node}: ${silent.problem}. Specify the guests by name`,
-    );
-  return guests.filter(({ service }) => service === null).map(({ name }) => name);
-}
-
-async function attempt(client: ControlClient, command: GuestAddCommand): Promise<GuestAddResult> {
-  try {
-    return await client.guests.add(command);
-  } catch (error) {
-    if (!(error instanceof ControlError)) throw error;
-    return {
-      ok: false,
-      code: 'FAIL',
-      message: error.message,
-      problems: [],
-      report: null,
-      diff: [],
-      digest: '',
-    };
+function show({ results, hosts = [] }: SeveralGuestsResult, autostart: boolean): void {
+  // A warning about a host is the same for every guest, so it is printed once.
+  const shown = new Set<string>();
+  const off: string[] = [];
+  for (const { name, result } of results) {
+    const { ok, report, diff } = result;
+    if (!ok || report === null) continue;
+    showFindings({ report: { ...report, findings: report.findings.filter(({ text }) => !shown.has(text)) } });
+    for (const { text } of report.findings) if (report.nodes.some(({ node }) => text.startsWith(`${node}: `))) shown.add(text);
+    for (const line of diff) if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);
+    if (report.on.every(({ state }) => state === 'off')) off.push(name);
   }
-}
-
-function showPlan(name: string, plan: GuestAddResult): void {
-  if (!plan.ok) {
-    showRefusal(name, plan);
-    return;
-  }
-  showFindings(plan);
-  for (const line of plan.diff)
-    if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);
+  showFindings({ report: null, hosts });
+  for (const { name, result } of results) if (!result.ok) showRefusal(name, result);
+  if (autostart && off.length > 0) print(oneLine(`These guests are shut off, and start when they are added: ${off.join(', ')}`));
 }
 
 function showRefusal(name: string, { message, problems }: GuestAddResult): void {
   printError(oneLine(message.startsWith(`${name} `) ? message : `${name}: ${message}`));
   for (const problem of problems) printError(`  ${oneLine(problem)}`);
-}
-
-function report(results: Results, { json, dryRun }: GuestAddOptions): number {
-  const all = [...results].map(([name, result]) => ({ name, ...result }));
-  const failed = all.filter(({ ok }) => !ok).map(({ name }) => name);
-  const summary = `${all.length - failed.length} of ${all.length} guests ${dryRun === true ? 'can be' : 'were'} added`;
-  if (json === true) print(JSON.stringify({ ok: failed.length === 0, results: all }));
-  else if (failed.length > 0) throw new CliError(`${summary}, but not ${failed.join(', ')}`);
-  else print(all.length === 0 ? 'There are no unmanaged guests.' : summary);
-  return failed.length === 0 ? 0 : 1;
 }

@@ -78,7 +78,7 @@ function pair(text: string): readonly [string, string] {
   return [text.slice(0, at), text.slice(at + 1)];
 }
 
-export function showFindings({ report, hosts = [] }: GuestAddResult): void {
+export function showFindings({ report, hosts = [] }: Pick<GuestAddResult, 'report' | 'hosts'>): void {
   if (report !== null) {
     const running = report.on.find(({ state }) => state !== 'off');
     print(`${report.name} ${running === undefined ? 'is not running' : `is running on ${running.node}`}`);
@@ -87,4 +87,3 @@ export function showFindings({ report, hosts = [] }: GuestAddResult): void {
   // The report already names the nodes that did not respond.
   for (const line of previewLines({ hosts: hosts.filter(({ problems }) => problems) })) print(line);
 }
-

@@ -25,4 +25,3 @@ export function linesOf({ severity, text, fix }: GuestFinding, colors: Palette):
   const label = severity === 'error' ? colors.bad('error') : colors.careful('warning');
   return [`  ${label}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${colors.dim(oneLine(fix))}`])];
 }
-

@@ -55,8 +55,7 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
    */
   checker(
     withDisabled?: boolean,
-    added?: ReadonlyMap<string, string>,
-  ): Promise<(guest: string, definition: string) => Promise<readonly GuestFinding[]>>;
+  ): Promise<(guest: string, definition: string, added?: ReadonlyMap<string, string>) => Promise<readonly GuestFinding[]>>;
 }
 
 const HOOK_TIMEOUT: Millis = 10_000;
@@ -148,11 +147,11 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
         .map((one) => (isNew(one.other) ? reversed(one) : one))
         .map((conflict) => `${conflict.user.id}: ${refusalText(conflict)}`);
     },
-    async checker(withDisabled = false, added = new Map()) {
-      const planned = [...added].map(([guest, definition]) => guestUser(guest, definition));
-      const current = [...(await currentUsers(parts)), ...planned];
+    async checker(withDisabled = false) {
+      const users = await currentUsers(parts);
       const disabled = eligible(config()).filter(({ isEnabled }) => !isEnabled);
-      return async (guest, definition) => {
+      return async (guest, definition, added = new Map()) => {
+        const current = [...users, ...[...added].map((other) => guestUser(...other))];
         const user = guestUser(guest, definition);
         const others = guestsOf(config()).has(guest) && !withDisabled ? current : [...current, ...disabled];
         return (await survey.compare([user], others)).map((conflict) => ({

@@ -39,25 +39,24 @@ function ownSentence(
   const before = entry.lastOwner === 0 ? '' : nodeName(entry.lastOwner);
   const replace = (start: string, replacement: string): string | undefined =>
     reason.startsWith(start) ? `${replacement}${reason.slice(start.length)}` : undefined;
+  // The next event reports the start, which does not follow during a shutdown.
+  const proof = reason.replace(/; to be started$/, '');
   switch (stateShown(entry)) {
     case 'started':
       return replace(`migrated from ${before} `, `migrated from ${before} to ${here} `);
     case 'recovering':
-      return reason.startsWith(`failed on ${here}: `) ? reason : undefined;
+      return reason.startsWith(`failed on ${here}: `) ? reason : `${stateText(entry, nodeName)}: ${proof}`;
     case 'stopping':
       return replace(`start failed on ${here}: `, `failed to start on ${here}: `);
     case 'failed':
       return replace(`stop failed on ${here}: `, `failed to stop on ${here}: `);
     case 'disabled':
       return replace('stopped on ', 'was disabled and stopped on ');
-    case 'stopped': {
-      // The next event reports the start, which does not follow during a shutdown.
-      const proof = reason.replace(/; to be started$/, '');
+    case 'stopped':
       if (proof.startsWith('stopped on ')) return proof;
       if (proof.startsWith('found stopped on ')) return `was ${proof}`;
       if (proof !== reason) return `is no longer running on ${before}: ${proof}`;
       return reason.startsWith('enable ') ? `is waiting to start: ${reason}` : undefined;
-    }
     default:
       return undefined;
   }

@@ -22,26 +22,51 @@ const NOTHING = { problems: [], report: null, diff: [], digest: '' } as const;
 
 /** Never rejects. */
 export async function addGuestToCluster(deps: AddingDeps, command: GuestAddCommand): Promise<GuestAddResult> {
+  const { text, result } = await planGuest(deps, command);
+  if (text === undefined) return result;
+  if (command.dryRun) {
+    // The storage of a planned guest does not exist yet.
+    return { ...result, hosts: command.definition === undefined ? await hostChecks(deps, text) : [] };
+  }
+  if (command.expect !== undefined && command.expect !== result.digest)
+    return refuse(CHANGED, { ...result, problems: [] }, 'AGAIN');
+  const why = `guest ${command.name} added`;
+  const { ok, code, message, problems } = await deps.configManager().apply({ text, who: command.who, why });
+  return { ...result, ok, code, message, problems: [...result.problems, ...problems] };
+}
+
+export const CHANGED = 'cluster.xml has changed since the diff was shown; try again';
+
+export function hostChecks(deps: Pick<AddingDeps, 'configManager'>, text: string): Promise<NonNullable<GuestAddResult['hosts']>> {
+  return Promise.all(deps.configManager().checkAll({ text, name: 'cluster.xml', only: 'new' }));
+}
+
+/** `text` is cluster.xml with the guest; absent if the guest is refused. */
+export async function planGuest(
+  deps: AddingDeps,
+  command: GuestAddCommand,
+): Promise<{ readonly text?: string; readonly result: GuestAddResult }> {
   const { name } = command;
+  const refused = (...args: Parameters<typeof refuse>) => ({ result: refuse(...args) });
   const invalid = Object.keys(command.attributes ?? {}).find((key) => !/^[a-z_][a-z0-9_]*$/.test(key));
-  if (invalid !== undefined) return refuse(`"${invalid}" is not a valid attribute name`);
-  if (command.definition !== undefined && !command.dryRun) return refuse('a definition requires dryRun');
+  if (invalid !== undefined) return refused(`"${invalid}" is not a valid attribute name`);
+  if (command.definition !== undefined && !command.dryRun) return refused('a definition requires dryRun');
   const volume = command.volumes?.find((one) => !/^[\w.+-]+\/[\w.+-]+$/.test(one));
-  if (volume !== undefined) return refuse(`"${volume}" is not a logical volume; specify GROUP/VOLUME`);
+  if (volume !== undefined) return refused(`"${volume}" is not a logical volume; specify GROUP/VOLUME`);
   const holder = guestsOf(deps.config()).get(name);
-  if (holder !== undefined) return refuse(`${name} is already in cluster.xml (${holder.service})`);
+  if (holder !== undefined) return refused(`${name} is already in cluster.xml (${holder.service})`);
   const { localConfig } = deps.configManager();
   const { configuration: file } = await localConfig.reread();
   const { current } = localConfig;
   if (file !== undefined && file.digest !== current.digest)
-    return refuse(
+    return refused(
       'cluster.xml on this node differs from the active version. Apply it first (picket config push), or replace it with the active version (picket config show)',
     );
   const report = await deps.inspect();
   const { xmlfile, path } = command.attributes ?? {};
   // A guest with its own definition file does not have to be defined in any libvirt yet.
   if (report?.on.length === 0 && (xmlfile ?? path) === undefined)
-    return refuse(errorsIn(report, [])[0] ?? '', { report });
+    return refused(errorsIn(report, [])[0] ?? '', { report });
   const allowed = eligible(deps, command);
   // A node that has a guest of this name is checked in any case. A planned guest is listed on every node.
   const holders = command.definition === undefined ? (report?.on.map(({ node }) => node) ?? []) : [];
@@ -55,7 +80,7 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
       : [...errorsIn(report, checked), ...outsideDomain(report, allowed)]),
   ];
   const edited = addGuest(current.text, edit(command));
-  if ('problem' in edited) return refuse(`cannot add the guest to cluster.xml: ${edited.problem}`);
+  if ('problem' in edited) return refused(`cannot add the guest to cluster.xml: ${edited.problem}`);
   const shown = addGuest(maskSecrets(current.text, secretAttributes(deps.agents)), edit(command));
   const digest = checksum(edited.text);
   const found = { report: report ?? null, diff: 'diff' in shown ? shown.diff : [], digest };
@@ -65,29 +90,13 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
   const isFinal = wrong.length > 0 || report?.findings.some(({ unsafe }) => unsafe) === true;
   if (isFinal || (problems.length > 0 && command.force !== true)) {
     const remedy = isFinal ? '' : '; use --force to add it anyway';
-    return refuse(`${name} was not added${remedy}`, { ...found, problems: all });
+    return refused(`${name} was not added${remedy}`, { ...found, problems: all });
   }
-  if (command.dryRun) {
-    // The storage of a planned guest does not exist yet.
-    const what = { text: edited.text, name: 'cluster.xml', only: 'new' } as const;
-    const hosts =
-      command.definition === undefined ? await Promise.all(deps.configManager().checkAll(what)) : [];
-    return { ...found, hosts, problems: all, ok: true, code: 'SUCCESS', message: `${name} can be added` };
-  }
-  if (command.expect !== undefined && command.expect !== digest)
-    return refuse('cluster.xml has changed since the diff was shown; try again', found, 'AGAIN');
-  const why = `guest ${name} added`;
-  const pushed = await deps.configManager().apply({ text: edited.text, who: command.who, why });
-  return {
-    ...found,
-    ok: pushed.ok,
-    code: pushed.code,
-    message: pushed.message,
-    problems: [...all, ...pushed.problems],
-  };
+  const message = `${name} can be added`;
+  return { text: edited.text, result: { ...found, problems: all, ok: true, code: 'SUCCESS', message } };
 }
 
-function edit({
+export function edit({
   name,
   domain,
   drbd,

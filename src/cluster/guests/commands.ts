@@ -35,6 +35,7 @@ import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
+import { addSeveralToCluster } from './add-several.ts';
 import type { StandbyCheck } from './standby-check.ts';
 
 export interface GuestCommandsDeps
@@ -109,7 +110,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     };
   }
 
-  /** `added` describes a guest that is not in cluster.xml yet. */
+  /** `added` describes guests that are not in cluster.xml yet. Without names, it applies to all of them. */
   async function inspect(
     names: readonly string[],
     added?: GuestAddCommand,
@@ -125,7 +126,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
     const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
-    const wanted = [...new Set(all)].toSorted();
+    const onlyUnmanaged = added !== undefined && asked.length === 0;
+    const wanted = [...new Set(all)].filter((name) => !onlyUnmanaged || !services.has(name)).toSorted();
     // The only libvirt that has a guest may be that of a failed node.
     const stored = new Map<string, HostGuest>();
     for (const name of wanted.filter((one) => services.has(one) && definedBy(one, hosts) === undefined)) {
@@ -143,11 +145,17 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
     });
     const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
-    const others = added?.alongside?.map((name) => [name, definedBy(name, hosts)?.definition ?? ''] as const);
-    const checkDisks = await deps.disks.checker(false, new Map(others));
+    const checkDisks = await deps.disks.checker();
     const conflicts = new Map<string, readonly GuestFinding[]>();
-    for (const name of wanted)
-      conflicts.set(name, await checkDisks(name, definedBy(name, hosts)?.definition ?? ''));
+    // Of two new guests with the same disk, the earlier one is accepted, so a running guest comes first.
+    const isOff = (name: string): number =>
+      Number(hosts.every((host) => host.guests.every((one) => one.name !== name || one.state === 'off')));
+    const earlier = new Map<string, string>();
+    for (const name of wanted.toSorted((a, b) => isOff(a) - isOff(b))) {
+      const definition = definedBy(name, hosts)?.definition ?? '';
+      conflicts.set(name, await checkDisks(name, definition, earlier));
+      if (added !== undefined) earlier.set(name, definition);
+    }
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,
@@ -227,6 +235,11 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
           },
           command,
         ),
+      ),
+    addSeveral: (command) =>
+      tracked(
+        undefined,
+        addSeveralToCluster(deps, command, (shared) => inspect(command.names, shared)),
       ),
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),

@@ -275,6 +275,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
+    addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
     errorsOfAdded: async (next) => mapTexts(await commands.errorsOfAdded(next), deps.configManager().redact),
     waits: commands.waits,
