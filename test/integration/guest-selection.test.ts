@@ -42,7 +42,7 @@ test.skipIf(missing)(
     const added = await picket('guest', 'add', '--all', '--force', ...options);
     expect.soft(added.code).toBe(1);
     expect.soft(added.stderr).toContain('disk /run/luns/g29 belongs to vm:g29');
-expect.soft(added.stderr).toMatch(/30 guests added.* Not added: twin/);
+    expect.soft(added.stderr).toMatch(/30 guests added.* Not added: twin/);
     expect.soft((await hosts.status('n2')).services).toHaveLength(31);
 
     expect.soft((await picket('enable', ...RUNNING, 'n1')).code).toBe(0);

@@ -24,7 +24,12 @@ export async function addSeveralGuests(
   const accepted = outcome.results.filter(({ result }) => result.ok).map(({ name }) => name);
   if (!dryRun && !yes && accepted.length > 0) {
     if (!(await isConfirmed(`Add ${accepted.join(', ')}?`))) throw canceled();
-    const applied = await client.guests.addSeveral({ ...request, names: accepted, dryRun: false, expect: outcome.digest });
+    const applied = await client.guests.addSeveral({
+      ...request,
+      names: accepted,
+      dryRun: false,
+      expect: outcome.digest,
+    });
     if (!json) for (const { name, result } of applied.results) if (!result.ok) showRefusal(name, result);
     const refused = outcome.results.filter(({ result }) => !result.ok);
     outcome = { ...applied, ok: applied.ok && outcome.ok, results: [...applied.results, ...refused] };
@@ -35,7 +40,10 @@ export async function addSeveralGuests(
   }
   for (const problem of outcome.problems) printError(oneLine(problem));
   const failed = outcome.results.filter(({ result }) => !result.ok).map(({ name }) => name);
-  if (!outcome.ok) throw new CliError(failed.length === 0 ? outcome.message : `${outcome.message}. Not added: ${failed.join(', ')}`);
+  if (!outcome.ok)
+    throw new CliError(
+      failed.length === 0 ? outcome.message : `${outcome.message}. Not added: ${failed.join(', ')}`,
+    );
   print(outcome.message);
   return 0;
 }
@@ -60,13 +68,16 @@ function show({ results, hosts = [] }: SeveralGuestsResult, autostart: boolean):
     const { ok, report, diff } = result;
     if (!ok || report === null) continue;
     showFindings({ report: { ...report, findings: report.findings.filter(({ text }) => !shown.has(text)) } });
-    for (const { text } of report.findings) if (report.nodes.some(({ node }) => text.startsWith(`${node}: `))) shown.add(text);
-    for (const line of diff) if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);
+    for (const { text } of report.findings)
+      if (report.nodes.some(({ node }) => text.startsWith(`${node}: `))) shown.add(text);
+    for (const line of diff)
+      if (line.startsWith('+') && !line.includes('config_version=')) print(`  ${oneLine(line)}`);
     if (report.on.every(({ state }) => state === 'off')) off.push(name);
   }
   showFindings({ report: null, hosts });
   for (const { name, result } of results) if (!result.ok) showRefusal(name, result);
-  if (autostart && off.length > 0) print(oneLine(`These guests are shut off, and start when they are added: ${off.join(', ')}`));
+  if (autostart && off.length > 0)
+    print(oneLine(`These guests are shut off, and start when they are added: ${off.join(', ')}`));
 }
 
 function showRefusal(name: string, { message, problems }: GuestAddResult): void {

@@ -55,7 +55,13 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
    */
   checker(
     withDisabled?: boolean,
-  ): Promise<(guest: string, definition: string, added?: ReadonlyMap<string, string>) => Promise<readonly GuestFinding[]>>;
+  ): Promise<
+    (
+      guest: string,
+      definition: string,
+      added?: ReadonlyMap<string, string>,
+    ) => Promise<readonly GuestFinding[]>
+  >;
 }
 
 const HOOK_TIMEOUT: Millis = 10_000;

@@ -18,7 +18,13 @@ export async function addSeveralToCluster(
 ): Promise<SeveralGuestsResult> {
   const { localConfig } = deps.configManager();
   const { text: before, digest } = localConfig.current;
-  const refuse = (message: string, problems: readonly string[] = []): SeveralGuestsResult => ({ ok: false, message, problems, digest, results: [] });
+  const refuse = (message: string, problems: readonly string[] = []): SeveralGuestsResult => ({
+    ok: false,
+    message,
+    problems,
+    digest,
+    results: [],
+  });
   if (expect !== undefined && expect !== digest) return refuse(CHANGED);
   const shared = { ...options, name: '', drbd: [] };
   const { nodes, guests } = await inspect(shared);
@@ -26,7 +32,10 @@ export async function addSeveralToCluster(
   if (given.length === 0 && silent !== undefined)
     return refuse(`cannot list the guests of ${silent.node}: ${silent.problem}. Specify the guests by name`);
   // A guest with its own definition file does not have to be defined in any libvirt yet.
-  const unknown = options.attributes?.['path'] === undefined ? guests.filter(({ on, service }) => on.length === 0 && service === null) : [];
+  const unknown =
+    options.attributes?.['path'] === undefined
+      ? guests.filter(({ on, service }) => on.length === 0 && service === null)
+      : [];
   if (unknown.length > 0)
     return refuse(
       `unknown guest ${unknown.map(({ name }) => name).join(', ')}; nothing was changed`,
@@ -46,10 +55,14 @@ export async function addSeveralToCluster(
   const found = { ok: added.length === results.length, problems: [], digest, results };
   if (results.length === 0) return { ...found, message: 'There are no unmanaged guests' };
   if (added.length === 0) return { ...found, message: 'no guest can be added' };
-  const edited = addGuests(before, added.map((name) => edit({ ...shared, name })));
+  const edited = addGuests(
+    before,
+    added.map((name) => edit({ ...shared, name })),
+  );
   if ('problem' in edited) return refuse(`cannot add the guests to cluster.xml: ${edited.problem}`);
   const { text } = edited;
-  if (options.dryRun) return { ...found, message: `${subject} can be added`, hosts: await hostChecks(deps, text) };
+  if (options.dryRun)
+    return { ...found, message: `${subject} can be added`, hosts: await hostChecks(deps, text) };
   // The text would undo a change that was applied during the inspection.
   if (localConfig.current.digest !== digest) return refuse(CHANGED);
   const why = `${added.length === 1 ? 'guest' : 'guests'} ${firstOf(added, 3)} added`;
@@ -59,6 +72,9 @@ export async function addSeveralToCluster(
     ...found,
     message: `${subject} added; ${pushed.message}`,
     problems: pushed.problems,
-    results: results.map(({ name, result }) => ({ name, result: result.ok ? { ...result, message: `${name} was added` } : result })),
+    results: results.map(({ name, result }) => ({
+      name,
+      result: result.ok ? { ...result, message: `${name} was added` } : result,
+    })),
   };
 }

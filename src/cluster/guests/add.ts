@@ -37,7 +37,10 @@ export async function addGuestToCluster(deps: AddingDeps, command: GuestAddComma
 
 export const CHANGED = 'cluster.xml has changed since the diff was shown; try again';
 
-export function hostChecks(deps: Pick<AddingDeps, 'configManager'>, text: string): Promise<NonNullable<GuestAddResult['hosts']>> {
+export function hostChecks(
+  deps: Pick<AddingDeps, 'configManager'>,
+  text: string,
+): Promise<NonNullable<GuestAddResult['hosts']>> {
   return Promise.all(deps.configManager().checkAll({ text, name: 'cluster.xml', only: 'new' }));
 }
 
