@@ -36,8 +36,8 @@ import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
 import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
-import { webRecordEvents } from './web-events.ts';
 import { serviceMessage } from './service-message.ts';
+import { webRecordEvents } from './web-events.ts';
 
 export interface EventDiff {
   /**
