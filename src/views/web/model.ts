@@ -88,6 +88,8 @@ export interface ServiceView {
   readonly state: string;
   /** This node has no view or no quorum, so `state` is only the last known state. */
   readonly unknown?: true;
+  /** The service is stopped because of `yields_to`. */
+  readonly yielded?: true;
   /** The service's owner or last known owner; empty if it has none. */
   readonly node: string;
   /** `node1 > node2` while it migrates. */

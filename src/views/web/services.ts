@@ -45,6 +45,7 @@ export function servicesOf(
           kind: service.hasGuest || service.id.startsWith('vm:') ? 'Guest' : 'Service',
           tone: isOutage || lastKnown !== undefined ? 'bad' : state.tone,
           ...(lastKnown !== undefined && { unknown: true }),
+          ...(lastKnown === undefined && service.yieldedTo !== undefined && { yielded: true }),
           owner: owner?.text ?? '',
           state: lastKnown === undefined ? text : `last known: ${lastKnown.state}`,
           node: nodeOf(service),

@@ -7,11 +7,13 @@ export const SERVICE_GROUPS = [
   { key: 'down', tone: 'bad', label: 'Down' },
   { key: 'unknown', tone: 'bad', label: 'In an unknown state' },
   { key: 'attention', tone: 'careful', label: 'Busy or degraded' },
+  { key: 'yielded', tone: 'careful', label: 'Yielded' },
   { key: 'running', tone: 'good', label: 'Running' },
   { key: 'inactive', tone: 'dim', label: 'Inactive' },
 ] as const;
 
-export function groupOf({ unknown, tone }: ServiceView): string | undefined {
+export function groupOf({ unknown, yielded, tone }: ServiceView): string | undefined {
+  if (yielded) return 'yielded';
   return unknown ? 'unknown' : SERVICE_GROUPS.find((group) => group.tone === tone)?.key;
 }
 
