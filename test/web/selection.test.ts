@@ -1,14 +1,16 @@
 /** Commands for services that depend on each other, against a simulated cluster. */
 import { expect, test } from 'vitest';
-import type { ControlClient } from '#src/api/client.ts';
+import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import { createCommandHandler } from '#src/apps/web/orders/handler.ts';
 import type { Clock } from '#src/host/ports.ts';
-import { runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 const ALL = ['service:ui', 'service:app', 'service:db'];
 
-async function dependentServices() {
+/** `plans` replaces the coordinator's plans. */
+async function dependentServices(plans?: Partial<ControlClient['plans']>) {
   const world = await runningCluster({
     nodes: 3,
     services: [
@@ -20,6 +22,10 @@ async function dependentServices() {
   const client = {
     status: async () => statusOf(world, 1),
     service: (command: ServiceCommand) => world.host(1).daemon?.service(command),
+    plans: plans ?? {
+      move: (command) => asked(world, Promise.resolve(world.host(1).daemon?.plans.move(command))),
+      standby: (command) => asked(world, Promise.resolve(world.host(1).daemon?.plans.standby(command))),
+    },
   } as ControlClient;
   const timers = new Set<() => void>();
   const clock: Clock = {
@@ -40,6 +46,10 @@ async function dependentServices() {
     handler.give({ args: ['picket', verb], services, answer, digest: undefined, who: 'erika', started() {} });
   return {
     world,
+    standby: async (node: string) => {
+      const request = { services: undefined, answer: undefined, digest: undefined, who: 'erika' };
+      return (await handler.give({ args: ['picket', 'standby', node], ...request }))?.text;
+    },
     plan: async (verb: string, ...services: readonly string[]) => (await give(verb, services))?.text,
     async run(verb: string, ...services: readonly string[]) {
       await give(verb, services, 'yes');
@@ -52,16 +62,13 @@ async function dependentServices() {
   };
 }
 
-test.each(['disable', 'move', 'restart'])(
-  'the confirmation of %s lists the dependent services',
-  async (verb) => {
-    const { plan } = await dependentServices();
-    expect(await plan(verb, 'service:db')).toContain(
-      'service:app and service:ui depend on it and will also be stopped',
-    );
-    expect(await plan(verb, 'service:ui')).not.toContain('also');
-  },
-);
+test.each(['disable', 'restart'])('the confirmation of %s lists the dependent services', async (verb) => {
+  const { plan } = await dependentServices();
+  expect(await plan(verb, 'service:db')).toContain(
+    'service:app and service:ui depend on it and will also be stopped',
+  );
+  expect(await plan(verb, 'service:ui')).not.toContain('also');
+});
 
 test('a selection is enabled in the order of its dependencies', async () => {
   const { plan, run } = await dependentServices();
@@ -80,7 +87,28 @@ test('the confirmation does not promise to move a frozen or disabled service', a
   const { plan, run } = await dependentServices();
   await run('disable', 'service:ui');
   await run('freeze', 'service:app');
-  expect(await plan('move', 'service:app', 'service:ui')).toBe(
-    'service:app cannot be moved, because it is frozen.\nservice:ui cannot be moved, because it is disabled.',
+  expect(await plan('move', 'service:app', 'service:ui')).toMatch(
+    /^Stay:\n {2}service:app .*frozen.*\n {2}service:ui.*disabled/,
   );
+});
+
+test('the confirmations of a move and a standby name the targets that the coordinator would choose', async () => {
+  const { world, plan, standby } = await dependentServices();
+  const owner = statusOf(world, 1).services[0]?.owner ?? '';
+  for (const text of [await plan('move', 'service:db'), await standby(owner)])
+    for (const id of ALL) expect(text).toMatch(new RegExp(`${id}.* from ${owner} to node\\d`));
+});
+
+test.each([
+  ['daemon', () => Promise.reject(new ControlError('refused', TOO_OLD))],
+  [
+    'coordinator',
+    async () =>
+      ({ code: 'FAIL', message: 'too old', owner: null, moves: [], stays: [], warnings: [] }) as const,
+  ],
+])('a %s without plans still allows a move and a standby', async (_, refuse) => {
+  const { plan, run, standby } = await dependentServices({ move: refuse, standby: refuse });
+  expect(await plan('move', 'service:db')).toContain('service:app and service:ui depend on it');
+  expect(await standby('node1')).toContain('provided no plan');
+  expect(await run('move', ...ALL)).toBe('3 of 3 succeeded');
 });

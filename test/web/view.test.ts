@@ -262,7 +262,7 @@ test('a drain, a return and a migration each have the command that cancels them'
     condition('migration.running', { ...facts, from: 'node1', to: 'node2', progress: '', isCanceled: false }),
   ];
   const { troubles } = pageView(healthy({ conditions }), []);
-  expect(troubles.flatMap(({ cancel }) => (cancel?.given ? cancel.line : []))).toEqual([
+  expect(troubles.flatMap(({ action }) => (action?.given ? action.line : []))).toEqual([
     'picket online node1',
     'picket online node1 --stay',
     'picket migrate --cancel vm:web',

@@ -5,7 +5,6 @@
 import { viewerCommand } from '#src/agents/vm/viewer-command.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
-import { picket } from '#src/conditions/picket.ts';
 import { clockTime, since } from '#src/conditions/times.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -13,7 +12,7 @@ import { mapTexts, oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import type { AboutView, ChoiceView } from '#src/views/web/model.ts';
-import { commandOf, richTextOf } from '#src/views/web/rich-text.ts';
+import { choice, commandOf, richTextOf } from '#src/views/web/rich-text.ts';
 import { resourceTree } from '#src/views/web/services.ts';
 
 /** `known` is the latest status. Rejects with ControlError if the name is unknown or picketd does not respond. */
@@ -74,10 +73,6 @@ function describeWhy(
     next: next.map(({ text, steps }) => richTextOf(text, steps)),
     known: known.map(({ at, text }) => ({ time: clockTime(at, now), text })),
   };
-}
-
-function choice(label: string, ...args: readonly string[]): ChoiceView {
-  return { label, ...commandOf(picket(...args)) };
 }
 
 /** Offers only the actions that apply in the service's current state. */

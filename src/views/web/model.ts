@@ -42,8 +42,8 @@ export interface Trouble {
   readonly what: RichText;
   /** The labeled lines of `picket status`, such as `Cause:`, `Impact:` and `Fix:`. */
   readonly details: readonly { readonly title: string; readonly text: RichText }[];
-  /** The command that cancels the operation in progress. */
-  readonly cancel?: ChoiceView;
+  /** The button that cancels the operation in progress, or follows the suggestion. */
+  readonly action?: ChoiceView;
   /** The node or service whose page has the details. */
   readonly subject?: { readonly kind: 'nodes' | 'services'; readonly name: string };
 }
@@ -219,6 +219,8 @@ export interface OrderView {
   readonly state: 'running' | 'started' | 'done' | 'failed' | 'canceled';
   /** The number of selected services for which the command has not begun. */
   readonly queued: number;
+  /** The command that cancels the rest of this one. */
+  readonly action?: ChoiceView;
   /** The result, or the latest progress. */
   readonly text: RichText;
 }

@@ -26,7 +26,8 @@ export type Order =
   | { readonly kind: 'use-data'; readonly resource: string; readonly node: string }
   | { readonly kind: 'drill'; readonly node: string; readonly allowRestart: boolean }
   | { readonly kind: 'shutdown'; readonly poweroff: boolean }
-  | { readonly kind: 'rolling-reboot' | 'cancel-reboot' | 'cancel-shutdown' };
+  | { readonly kind: 'rebalance' }
+  | { readonly kind: 'cancel-rebalance' | 'rolling-reboot' | 'cancel-reboot' | 'cancel-shutdown' };
 
 /** Whether the command powers off a host, stops the whole cluster, or destroys data if it is used wrongly. */
 export function isDangerous(order: Order | undefined): boolean {
@@ -81,6 +82,8 @@ function forCluster(name: string, arg: string | undefined, options: Set<string>)
     case 'reboot':
       if (options.delete('--cancel')) return { kind: 'cancel-reboot' };
       return options.delete('--all') ? { kind: 'rolling-reboot' } : undefined;
+    case 'rebalance':
+      return options.delete('--cancel') ? { kind: 'cancel-rebalance' } : { kind: 'rebalance' };
     case 'shutdown':
       if (options.delete('--cancel')) return { kind: 'cancel-shutdown' };
       return { kind: 'shutdown', poweroff: options.delete('--poweroff') };

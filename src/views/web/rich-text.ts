@@ -1,7 +1,8 @@
 /** Splits a text at its commands, so that the page can make each command clickable. */
+import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import type { Command, RichText } from './model.ts';
+import type { ChoiceView, Command, RichText } from './model.ts';
 import { isDangerous, readOrder } from './orders.ts';
 
 /** Commands that do not occur in the text are appended. */
@@ -29,6 +30,11 @@ export function commandOf(step: Step): Command {
     given: order !== undefined,
     ...(isDangerous(order) && { dangerous: true }),
   };
+}
+
+/** A button that runs `picket` with these arguments. */
+export function choice(label: string, ...args: readonly string[]): ChoiceView {
+  return { label, ...commandOf(picket(...args)) };
 }
 
 /** Splits at each complete occurrence of the command: `picket enable web` must not match `picket enable web2`. */

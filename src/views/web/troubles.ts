@@ -4,11 +4,13 @@
  */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
 import { firstOf } from '#src/conditions/format.ts';
+import { picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -22,7 +24,7 @@ import {
 } from '#src/views/status/problems.ts';
 import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
 import type { Tone, Trouble } from './model.ts';
-import { commandOf, richTextOf } from './rich-text.ts';
+import { choice, commandOf, richTextOf } from './rich-text.ts';
 
 /** The maximum number of additional services to name when several have the same problem. */
 const NAMED = 4;
@@ -51,6 +53,7 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
     ...yielded(status),
     ...notReady(status),
     ...warnings,
+    ...imbalance(status),
     ...recentFailover(status),
   ];
   return Object.values(TONES).flatMap((tone: Tone) => all.filter((one) => one.tone === tone));
@@ -83,13 +86,28 @@ const CANCELLATIONS: Readonly<Partial<Record<Code, readonly [label: string, argu
   'migration.running': ['Cancel migration', '--cancel'],
   'standby.draining': ['Cancel standby', 'online'],
   'reboot.pending': ['Cancel reboot', 'online'],
+  'command.running': ['Cancel queue', 'rebalance'],
   'return.pending': ['Cancel all returns', '--stay'],
 };
 
-function cancelOf({ code, steps }: Condition): Pick<Trouble, 'cancel'> {
+function cancelOf({ code, steps }: Condition): Pick<Trouble, 'action'> {
   const [label, argument = ''] = CANCELLATIONS[code as Code] ?? [];
   const step = steps.find(({ command }) => command.includes(argument));
-  return label === undefined || step === undefined ? {} : { cancel: { label, ...commandOf(step) } };
+  return label === undefined || step === undefined ? {} : { action: { label, ...commandOf(step) } };
+}
+
+function imbalance({ rebalance }: StatusDocument): readonly Trouble[] {
+  if (rebalance === undefined) return [];
+  const { node, moves } = rebalance;
+  const fix = advise`to migrate ${String(moves)} ${moves === 1 ? 'guest' : 'guests'} live, run: ${picket('rebalance')}`;
+  const details = [['Fix:', fix.text]] as const;
+  const problem = {
+    severity: 'INFO',
+    title: `${node} runs all services`,
+    details,
+    steps: fix.steps,
+  } as const;
+  return [{ ...troubleOf('rebalance', problem), action: choice('Rebalance', 'rebalance') }];
 }
 
 /** A completed failover is still listed, because an operator may have been paged for it. */

@@ -64,7 +64,8 @@ async function inspect(name: string, path: string, prepare: (visit: Visit) => Pr
   for (const [device, visit] of Object.entries({ phone, desktop })) {
     await visit.open(path);
     await prepare(visit);
-    if (SCREENSHOTS) await visit.page.screenshot({ path: `${SCREENSHOTS}/${name}-${device}.png`, fullPage: true });
+    if (SCREENSHOTS)
+      await visit.page.screenshot({ path: `${SCREENSHOTS}/${name}-${device}.png`, fullPage: true });
     expect.soft(await faultsOf(visit.page), `${name} on the ${device}`).toEqual([]);
   }
 }
@@ -89,7 +90,9 @@ test('a migration is canceled with the keyboard, and a viewer has no button for 
   await viewer.page.getByText('vm:web0 is migrating from n1 to n2').first().waitFor();
   expect(await viewer.page.locator('button:not(.command, .quiet)', { hasText: 'Cancel' }).count()).toBe(0);
   await inspect('migration', '/', (visit) => button('Cancel migration', visit).waitFor());
-  await inspect('migration-table', '/services', (visit) => button('Cancel the migration of web0', visit).waitFor());
+  await inspect('migration-table', '/services', (visit) =>
+    button('Cancel the migration of web0', visit).waitFor(),
+  );
   await button('Cancel the migration of web0').press('Enter');
   await order('done', 'keeps running on n1').waitFor();
   await order('canceled', 'picket migrate vm:web0').waitFor();
@@ -101,7 +104,7 @@ test('a standby shows the plan of the command line, and can be canceled', async 
   const { stdout } = await hosts.picket('n1', 'standby', 'n1', '--dry-run');
   expect(stdout).toContain('vm:web0');
   await inspect('standby', '/nodes/n1', async (visit) => {
-    expect.soft(stdout).toContain(await planOf('Standby', visit));
+    expect.soft(stdout).toContain((await planOf('Standby', visit)).replace(/\nNo service is placed.*/, ''));
   });
   await button('Continue').click();
   await desktop.page.getByRole('navigation').getByRole('link', { name: 'Overview' }).click();
@@ -118,14 +121,18 @@ test('a node that cannot be fenced is shown with its cause, impact and remedy', 
   await inspect('lost', '/', async (visit) => {
     const problem = card('Problems', visit).getByRole('listitem').filter({ hasText: 'confirm-down' }).first();
     await problem.waitFor();
-    expect.soft(await problem.locator('dt').allTextContents()).toEqual(expect.arrayContaining(['Cause:', 'Impact:', 'Fix:']));
+    expect
+      .soft(await problem.locator('dt').allTextContents())
+      .toEqual(expect.arrayContaining(['Cause:', 'Impact:', 'Fix:']));
   });
   await hosts.lab.setReach('n2', 'well');
   await hosts.started('mail', 'n1', 120_000);
 });
 
 test('a yielded service shows its cause, and is not offered for enabling', async () => {
-  await inspect('yielded', '/', (visit) => card('Problems', visit).getByText('it yields to vm:db0').waitFor());
+  await inspect('yielded', '/', (visit) =>
+    card('Problems', visit).getByText('it yields to vm:db0').waitFor(),
+  );
   await inspect('yielded-service', '/services/service:batch', (visit) => button('Disable', visit).waitFor());
   expect(await button('Enable').count()).toBe(0);
   await planOf('Disable');
@@ -138,7 +145,7 @@ test('the suggested rebalance shows its plan, and migrates the guest back', asyn
   await hosts.together();
   const boots = await hosts.boots('mail');
   await inspect('hint', '/', (visit) => button('Rebalance', visit).waitFor());
-  await viewer.page.getByText('picket rebalance').waitFor();
+  await viewer.page.locator('.troubles').getByText('picket rebalance').waitFor();
   expect(await button('Rebalance', viewer).count()).toBe(0);
   await inspect('rebalance', '/nodes', async (visit) => {
     expect.soft(await planOf('Rebalance', visit)).toMatch(/vm:mail.*n2/);

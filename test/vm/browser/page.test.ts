@@ -111,7 +111,7 @@ test('300 services can be searched and sorted, and a command affects only the vi
   );
   await page.getByLabel('Select all').check();
   await page.getByRole('button', { name: 'Move' }).click();
-  await page.getByText('service:s290 will be stopped on n1 and started on another node.').waitFor();
+  await page.getByText(/Stop and start again:\s+service:s29\d.* from n1 to n2/).waitFor();
   await page.getByRole('button', { name: 'Continue' }).click();
   await page.locator('.orders .failed', { hasText: /10 of 11 succeeded\s+service:s29\b/ }).waitFor();
   await page.locator(rowOn('service:s290', 'n2')).waitFor();

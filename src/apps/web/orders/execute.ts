@@ -3,6 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
+import { confirmedMoves } from '#src/api/types/move-plans.ts';
 import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
 import type { RichText } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
@@ -33,6 +34,10 @@ function send(client: ControlClient, order: ResolvedOrder, who: string): Promise
       return client.service({ ...order.command, who });
     case 'cancel-migration':
       return client.cancelMigration({ service: order.service, who });
+    case 'rebalance':
+      return client.rebalance({ moves: confirmedMoves(order.plan), who });
+    case 'cancel-rebalance':
+      return client.cancelRebalance({ who });
     case 'restrict':
       return client.restrict({ ...order.command, who });
     case 'fence':
@@ -72,6 +77,7 @@ export function continues(order: ResolvedOrder): boolean {
 }
 
 export function cancels(later: ResolvedOrder, order: ResolvedOrder): boolean {
+  if (order.kind === 'rebalance') return later.kind === 'cancel-rebalance';
   const isMigration = order.kind === 'service' && order.command.verb === 'migrate';
   return isMigration && later.kind === 'cancel-migration' && later.service === order.command.service;
 }

@@ -16,9 +16,10 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { OrderView, Question, RichText } from '#src/views/web/model.ts';
 import { isDangerous, readOrder } from '#src/views/web/orders.ts';
+import { choice } from '#src/views/web/rich-text.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { cancels, continues, execute, type Outcome, outcomeOf, subjectOf } from './execute.ts';
-import { questionFor, type ResolvedOrder, servicePlan } from './questions.ts';
+import { aboutSelection, questionFor, type ResolvedOrder } from './questions.ts';
 
 export interface CommandRequest {
   readonly args: readonly string[];
@@ -101,18 +102,14 @@ export function createCommandHandler(
   }
 
   async function ask(steps: readonly Step[], status: StatusDocument): Promise<Question | undefined> {
-    const all = await Promise.all(
-      steps.map(({ order, line }) => questionFor(order, line, status, client, configured())),
-    );
-    const danger = steps.some(({ order }) => isDangerous(order)) ? { dangerous: true as const } : {};
-    if (steps.length === 1) return all[0] && { ...all[0], ...danger };
-    // A selection may include rows that are out of view, so every command is listed.
-    const plans = steps.map(
-      ({ order, line }, index) =>
-        all[index]?.text ??
-        (order.kind === 'service' ? servicePlan(order.command, status, configured()) : line),
-    );
-    return { text: plans.join('\n'), name: '', ...danger };
+    const [only, second] = steps;
+    const commands = steps.flatMap((step) => commandOf(step) ?? []);
+    const question =
+      only !== undefined && second === undefined
+        ? await questionFor(only.order, only.line, status, client, configured())
+        : { text: await aboutSelection(commands, status, client, configured()), name: '' };
+    const isRisky = steps.some(({ order }) => isDangerous(order));
+    return question && { ...question, ...(isRisky && { dangerous: true }) };
   }
 
   return {
@@ -120,7 +117,7 @@ export function createCommandHandler(
       const lines = services?.map((service) => [...args, service]) ?? [args];
       const status = await client.status();
       const steps = inDependencyOrder(
-        lines.map((command) => readStep(command, status)),
+        await Promise.all(lines.map((command) => readStep(command, status, client))),
         commandOf,
         configured(),
       );
@@ -162,16 +159,25 @@ export function createCommandHandler(
       jobs = jobs.filter(({ ended }) => ended === undefined || now - ended < SHOWN);
       return jobs.map((job) => {
         const { id, line, who, queue } = job;
-        return { id, line, who, state: stateOf(job), queued: queue.length, text: progressOf(job, events) };
+        const state = stateOf(job);
+        // Only the coordinator's status reports a rebalance, so the button must not depend on that.
+        const isRebalancing = state === 'running' && job.steps[0]?.order.kind === 'rebalance';
+        const action = isRebalancing && { action: choice('Cancel queue', 'rebalance', '--cancel') };
+        return { id, line, who, state, queued: queue.length, text: progressOf(job, events), ...action };
       });
     },
   };
 }
 
-function readStep(command: readonly string[], status: StatusDocument): Step {
+async function readStep(
+  command: readonly string[],
+  status: StatusDocument,
+  client: ControlClient,
+): Promise<Step> {
   const order = readOrder(command);
   const line = commandLine({ command });
   if (order === undefined) throw new ProblemError(problem(400, `${line}: run this command in a terminal`));
+  if (order.kind === 'rebalance') return { line, order: { ...order, plan: await client.plans.rebalance() } };
   if (order.kind !== 'move') return { line, order };
   try {
     const { verb, service, node } = moveOf(status, order.service, order.node);

@@ -6,20 +6,24 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
 import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import type { MovePlan } from '#src/api/types/move-plans.ts';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
 import { stoppedWith } from '#src/apps/cli/selection/dependencies.ts';
-import { inState, listed } from '#src/conditions/format.ts';
+import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { rebootPlanText, shutdownPlanText } from '#src/views/plans.ts';
+import { movePlanText, rebootPlanText, shutdownPlanText } from '#src/views/plans.ts';
 import type { Question } from '#src/views/web/model.ts';
 import type { Order } from '#src/views/web/orders.ts';
+import { planOfDrain, planOfMoves } from './plans.ts';
 
-/** A `move` has been resolved to a migration or a relocation. */
-export type ResolvedOrder = Exclude<Order, { kind: 'move' }>;
+/** A `move` has been resolved to a migration or a relocation, and a rebalance has the plan that it will execute. */
+export type ResolvedOrder =
+  | Exclude<Order, { kind: 'move' | 'rebalance' }>
+  | { readonly kind: 'rebalance'; readonly plan: MovePlan };
 
 const PAGE_ENDS = 'This page loses its connection while';
 
@@ -68,7 +72,14 @@ export async function questionFor(
         name: '',
       };
     }
+    case 'rebalance': {
+      const plan = accepted(order.plan);
+      const text = movePlanText(plan);
+      if (plan.moves.length > 0) return { text: `${text}\nNo guest is restarted.`, name: '' };
+      throw new ProblemError(problem(409, `${plan.message}. ${text}`.trim()));
+    }
     case 'fence-test':
+    case 'cancel-rebalance':
     case 'cancel-migration':
     case 'cancel-reboot':
     case 'cancel-shutdown':
@@ -77,8 +88,8 @@ export async function questionFor(
     case 'service': {
       const text =
         order.kind === 'service'
-          ? aboutService(order.command, status, services)
-          : aboutCluster(order, status);
+          ? await aboutService(order.command, status, client, services)
+          : await aboutCluster(order, status, client);
       const first = proposedSteps(status).find((step) => commandLine(step) === line)?.condition;
       const condition = first === undefined ? '' : `Continue only ${conditionText(first)}.`;
       const all = [text, condition].filter((part) => part !== '').join('\n');
@@ -95,15 +106,25 @@ function accepted<T extends CommandResult>(result: T): T {
 
 const INTERRUPTING: ReadonlySet<ServiceVerb> = new Set(['disable', 'stop', 'restart', 'relocate']);
 
-/** Describes what a command will do to a service and to the services that depend on it. */
-export function servicePlan(
+/** A selection may include rows that are out of view, so every service is listed. */
+export async function aboutSelection(
+  commands: readonly ServiceCommand[],
+  status: StatusDocument,
+  client: ControlClient,
+  services: readonly ServiceConfig[],
+): Promise<string> {
+  const plan = await planOfMoves(client, commands, status);
+  if (plan !== undefined) return movePlanText(plan);
+  return commands.map((command) => describeCommand(command, status, services)).join('\n');
+}
+
+/** Describes a command for which the coordinator has no plan, and its effect on dependent services. */
+function describeCommand(
   { verb, service: id, node }: ServiceCommand,
   status: StatusDocument,
   services: readonly ServiceConfig[],
 ): string {
   const service = status.services.find((one) => one.id === id);
-  const obstacle = service && (verb === 'relocate' || verb === 'migrate') ? immovable(service) : undefined;
-  if (obstacle !== undefined) return `${id} cannot be moved, because it ${obstacle}.`;
   const from = service?.owner ? ` on ${service.owner}` : '';
   const to = node ?? 'another node';
   const plan = {
@@ -124,32 +145,42 @@ export function servicePlan(
   return `${id} ${plan}. ${listed(others)} ${depend} on it and will also be ${effect}.`;
 }
 
-function immovable({ only, frozen, state }: ServiceStatus): string | undefined {
-  if (only !== undefined) return `is bound to ${only}`;
-  if (frozen) return 'is frozen';
-  return ['failed', 'error', 'disabled'].includes(state) ? inState(state) : undefined;
-}
-
-/** Empty if the command does not stop anything that is running. */
-function aboutService(
+/** Empty if the command does not stop anything that is running, and moves nothing else. */
+async function aboutService(
   command: ServiceCommand,
   status: StatusDocument,
+  client: ControlClient,
   services: readonly ServiceConfig[],
-): string {
+): Promise<string> {
   const { verb, service } = command;
+  const plan = await planOfMoves(client, [command], status);
+  if (plan !== undefined) {
+    const { moves, stays, warnings } = plan;
+    const isHarmless = moves.every((move) => move.service === service && move.action === 'migrate');
+    return isHarmless && stays.length + warnings.length === 0 ? '' : movePlanText(plan);
+  }
   const interrupts =
     INTERRUPTING.has(verb) || (verb === 'migrate' && stoppedWith(service, services, status).length > 0);
-  return interrupts ? servicePlan(command, status, services) : '';
+  return interrupts ? describeCommand(command, status, services) : '';
 }
 
-function aboutCluster({ command }: Extract<Order, { kind: 'restrict' }>, status: StatusDocument): string {
+async function aboutCluster(
+  { command }: Extract<Order, { kind: 'restrict' }>,
+  status: StatusDocument,
+  client: ControlClient,
+): Promise<string> {
   const { verb, node = '', stop } = command;
-  const rest = stop === true ? ' Services that no other node can run will be stopped.' : '';
   switch (verb) {
     case 'standby':
-      return `All services will move away from ${node}, and none will be placed there until it is online again.${rest} ${atStake(status, node)}`;
-    case 'reboot':
-      return `All services will move away from ${node}. The host will then reboot and accept services again.${rest} ${atStake(status, node)}`;
+    case 'reboot': {
+      const rest = stop === true ? ' Services that no other node can run will be stopped.' : '';
+      const plan =
+        (await planOfDrain(client, command)) ??
+        `The coordinator provided no plan for moving the services off ${node}. ${atStake(status, node)}${rest}`;
+      return verb === 'standby'
+        ? `${plan}\nNo service is placed on ${node} until it is online again.`
+        : `${plan}\nThe host will then reboot and accept services again.`;
+    }
     case 'lock':
       return 'No new services will start until the cluster is unlocked. Stops, monitoring and restarts in place continue.';
     case 'maintenance-on':

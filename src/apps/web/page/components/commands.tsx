@@ -143,7 +143,7 @@ export function Orders({ orders }: { readonly orders: readonly OrderView[] }): V
   const [dismissed, setDismissed] = useState(() =>
     orders.filter(({ state }) => state !== 'running').map(keyOf),
   );
-  const mayCancel = useContext(PageContext)?.run !== undefined;
+  const run = useContext(PageContext)?.run;
   const lastDone = orders.find(({ state }) => state === 'done');
   const shown = orders.filter(
     (order) => (order.state !== 'done' || order === lastDone) && !dismissed.includes(keyOf(order)),
@@ -159,7 +159,12 @@ export function Orders({ orders }: { readonly orders: readonly OrderView[] }): V
               <Text text={order.text} />
             </span>
           </p>
-          {mayCancel && order.queued > 0 && (
+          {run && order.action && (
+            <button type="button" onClick={() => run(order.action?.words ?? [])}>
+              {order.action.label}
+            </button>
+          )}
+          {run && order.queued > 0 && (
             <button type="button" onClick={() => void request('/orders/cancel', { id: String(order.id) })}>
               Cancel {order.queued} queued
             </button>

@@ -9,7 +9,7 @@ export function Problems({ troubles }: { readonly troubles: readonly Trouble[] }
   const { run } = usePage();
   return (
     <ul class="troubles">
-      {troubles.map(({ key, tone, what, details, cancel, subject }) => (
+      {troubles.map(({ key, tone, what, details, action, subject }) => (
         <li key={key} class={tone}>
           <p>
             <Summary text={what} />
@@ -27,9 +27,9 @@ export function Problems({ troubles }: { readonly troubles: readonly Trouble[] }
             </dl>
           )}
           <div class="buttons">
-            {run && cancel && (
-              <button type="button" title={cancel.line} onClick={() => run(cancel.words)}>
-                {cancel.label}
+            {run && action && (
+              <button type="button" title={action.line} onClick={() => run(action.words)}>
+                {action.label}
               </button>
             )}
             {subject && (

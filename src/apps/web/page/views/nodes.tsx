@@ -52,6 +52,7 @@ function Operations(): VNode {
   const { view, run } = usePage();
   const { rollingReboot, maintenance, locked, shuttingDown, nodes } = view;
   const routine: readonly Operation[] = [
+    ['Rebalance', 'rebalance', 'Migrates guests live to their best nodes.'],
     rollingReboot === undefined
       ? ['Rolling reboot', 'reboot --all', 'Drains and reboots one node at a time.']
       : [
