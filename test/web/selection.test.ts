@@ -86,9 +86,9 @@ test.each(['move', 'restart'])('a %s of a selection starts each service once', a
 test('the confirmation does not promise to move a frozen or disabled service', async () => {
   const { plan, run } = await dependentServices();
   await run('disable', 'service:ui');
-  await run('freeze', 'service:app');
-  expect(await plan('move', 'service:app', 'service:ui')).toMatch(
-    /^Stay:\n {2}service:app .*frozen.*\n {2}service:ui.*disabled/,
+  await run('freeze', 'service:db');
+  expect(await plan('move', 'service:db', 'service:ui')).toMatch(
+    /^Stay:\n {2}service:db .*frozen.*\n {2}service:ui.*disabled/,
   );
 });
 

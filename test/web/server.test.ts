@@ -1,6 +1,7 @@
 /** Access control and commands in the web server. */
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
+import type { Question } from '#src/views/web/model.ts';
 import { healthy, service } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { until } from '../lab/until.ts';
@@ -135,8 +136,8 @@ test("a command runs in the background under the link owner's name, and its resu
   const site = await openPage();
   const cookie = await site.cookie('command');
   const done = Promise.withResolvers<void>();
-  site.cluster.outcome = async () => {
-    await done.promise;
+  site.cluster.outcome = async ({ kind }) => {
+    if (kind === 'service') await done.promise;
     return {
       code: 'DOMAIN',
       message: 'node2 is in standby: picket online node2',
@@ -155,6 +156,7 @@ test("a command runs in the background under the link owner's name, and its resu
     { line: 'picket online node2', words: ['picket', 'online', 'node2'], given: true },
   ]);
   expect(site.cluster.received).toEqual([
+    { kind: 'move-plan', services: ['vm:guest1'], node: 'node2' },
     { kind: 'service', verb: 'migrate', service: 'vm:guest1', node: 'node2', who: 'erika' },
   ]);
 });
@@ -194,7 +196,7 @@ test('a selection requires a confirmation, migrates guests, and reports each fai
   site.cluster.document = before;
   const fences = { words: ['picket', 'fence'], services: ['node1', 'node2'], answer: 'yes' };
   expect(await site.post('/orders', fences, cookie)).toMatchObject({ status: 400 });
-  expect(site.cluster.received).toEqual([]);
+  expect(site.cluster.received.filter(({ kind }) => kind !== 'move-plan')).toEqual([]);
   await site.post('/orders', confirmed, cookie);
   const { orders } = await site.live(cookie, (live) => live.orders[0]?.state === 'failed');
   expect(orders[0]?.text.join('')).toBe('1 of 2 succeeded\nservice:db: not enough memory');
@@ -217,6 +219,37 @@ test('the queued part of a selection can be canceled, but not with a read-only l
   const { orders } = await site.live(cookie, (live) => live.orders[0]?.state === 'canceled');
   expect(orders[0]?.text).toEqual(['4 of 6 succeeded']);
   expect(site.cluster.received).toHaveLength(4);
+});
+
+test('a rebalance executes only the plan that was confirmed, and its queue can be canceled', async () => {
+  const site = await openPage();
+  const cookie = await site.cookie('command');
+  const words = ['picket', 'rebalance'];
+  const done = Promise.withResolvers<void>();
+  let guest = 'vm:a';
+  site.cluster.outcome = async ({ kind }) => {
+    if (kind === 'rebalance') await done.promise;
+    const moves = [{ service: guest, action: 'migrate', from: 'node1', to: 'node2', why: '' }];
+    return { code: 'SUCCESS', message: '', owner: null, ...(kind === 'rebalance-plan' && { moves }) };
+  };
+  const confirm = async (digest?: string) =>
+    (await site.post('/orders', { words, digest, answer: digest && 'yes' }, cookie)).body[
+      'question'
+    ] as Question;
+  expect(await site.post('/orders', { words }, await site.cookie('look'))).toMatchObject({ status: 403 });
+  const first = await confirm();
+  guest = 'vm:b';
+  const second = await confirm(first.digest);
+  expect(second.text).toContain('vm:b from node1 to node2');
+  expect(await confirm(second.digest)).toBeNull();
+  const { orders } = await site.live(cookie, (live) => live.orders.length > 0);
+  await site.post('/orders', { words: orders[0]?.action?.words }, cookie);
+  await site.live(cookie, (live) => live.orders[0]?.state === 'done');
+  done.resolve();
+  expect(site.cluster.received.filter(({ kind }) => kind !== 'rebalance-plan')).toEqual([
+    { kind: 'rebalance', moves: [{ service: 'vm:b', to: 'node2' }], who: 'erika' },
+    { kind: 'rebalance-cancel', who: 'erika' },
+  ]);
 });
 
 test('oversized and malformed requests are rejected', async () => {
