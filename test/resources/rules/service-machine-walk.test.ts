@@ -259,6 +259,7 @@ function key({
     since: _,
     why: __,
     cause: _cause,
+    told: _told,
     restarts,
     failedOn,
     unsteady: ___,
