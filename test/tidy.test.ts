@@ -198,7 +198,7 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   web: ['ledger', 'events'],
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
-  commands: ['ledger', 'services', 'fencing', 'operations', 'coordinator'],
+  commands: ['ledger', 'services', 'fencing', 'readiness', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
   diagnostics: ['alerts', 'events', 'config', 'fence-devices', 'health'],
   calls: ['ledger', 'services', 'fencing', 'lockspaces', 'coordinator'],

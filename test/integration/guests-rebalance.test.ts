@@ -19,7 +19,6 @@ test('guests return after a failover without a reboot', { timeout: 300_000 }, as
   async function picket(code: number, ...args: readonly string[]): Promise<string> {
     const run = await hosts.picket('n2', ...args);
     const output = run.stdout + run.stderr;
-    console.log(args.join(' '), '\n' + output);
     expect.soft(run.code, `picket ${args.join(' ')}: ${output}`).toBe(code);
     return output;
   }
@@ -31,11 +30,7 @@ test('guests return after a failover without a reboot', { timeout: 300_000 }, as
   await hosts.together();
   const boots = await Promise.all(names.map(hosts.boots));
   await hosts.statusShows('n2', /Balance: +n1 runs all services.*picket\s+rebalance/s, 60_000);
-  expect.soft((await hosts.picket('n2', 'status', '--check')).stdout).not.toContain('rebalance');
-  console.log(
-    (await hosts.picket('n2', 'status')).stdout,
-    (await hosts.picket('n2', 'status', '--check')).stdout,
-  );
+  expect.soft((await hosts.picket('n2', 'status', '--check')).stdout).toContain('PICKET OK');
 
   expect
     .soft(await picket(0, 'standby', 'n1', '--dry-run'))
@@ -55,5 +50,27 @@ test('guests return after a failover without a reboot', { timeout: 300_000 }, as
     .toMatchObject({ code: 'SUCCESS', moves: [] });
   for (const name of names) await hosts.guest(name).ticks();
   expect(await Promise.all(names.map(hosts.boots))).toEqual(boots);
+  await hosts.neverTwice();
+});
+
+test('the plans detect a migration that would fail', { timeout: 300_000 }, async ({
+  skip,
+  onTestFinished,
+}) => {
+  const missing = await libvirtMissing();
+  skip(missing !== undefined, missing);
+  // The lab's hosts run no SSH server.
+  const attributes = { migrate_transport: 'ssh' };
+  const hosts = await createGuestHosts(
+    { a: { home: 'n1', attributes }, b: { home: 'n1', attributes: { ...attributes, migrate: 'fallback' } } },
+    { deadtime: DEADTIME },
+  );
+  onTestFinished(() => hosts.destroy());
+  const standby = await hosts.picket('n2', 'standby', 'n1', '--dry-run');
+  expect.soft(standby.stdout).toMatch(/Stop and start again:\n +vm:b from n1 to n2: it cannot migrate live/);
+  expect.soft(standby.stdout).toMatch(/Stay:\n +vm:a on n1: it cannot migrate live/);
+  const move = await hosts.picket('n2', 'move', 'a', '--dry-run');
+  expect.soft(move).toMatchObject({ code: 1, stderr: expect.stringContaining('vm:a cannot migrate live') });
+  expect((await hosts.status('n1')).services).toMatchObject(Array(2).fill({ state: 'started', owner: 'n1' }));
   await hosts.neverTwice();
 });

@@ -38,7 +38,9 @@ export async function rebalanceCommand(
 
 /** Prints the plan, also if the command would fail in part. */
 export function reportMovePlan(plan: MovePlan, json: boolean): number {
-  const text = json ? '' : movePlanText(plan);
+  // A refusal is printed as the error, and would otherwise appear twice.
+  const stays = plan.stays.filter(({ why }) => why !== plan.message);
+  const text = json ? '' : movePlanText({ ...plan, stays });
   if (text !== '') print(text);
   return report(plan, '', 'plan', json);
 }

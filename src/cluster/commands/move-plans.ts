@@ -59,14 +59,15 @@ export async function planMove(
       () => undefined,
     );
     const waits = `${service} is waiting for another operation; try again when that has finished`;
-    outcomes.set(service, outcome.message === VIEW_CHANGED ? { ...outcome, message: waits } : outcome);
+    // The real result would describe the predicted failure as one that has happened.
+    const fault = outcome.code === 'SUCCESS' ? undefined : dryRun.failure(service);
+    const message = fault === undefined ? outcome.message : `${service} cannot migrate live: ${fault}`;
+    outcomes.set(service, { ...outcome, message: message === VIEW_CHANGED ? waits : message });
     // This gives the heartbeats their turn.
     await pause(context.clock, 0);
   }
   const stays = [...outcomes].flatMap(([service, { code, message, owner }]) =>
-    code === 'SUCCESS' || code === 'NOSERVICE'
-      ? []
-      : { service, node: owner, why: dryRun.failure(service) ?? message },
+    code === 'SUCCESS' || code === 'NOSERVICE' ? [] : { service, node: owner, why: message },
   );
   const refusal = [...outcomes.values()].find(({ code }) => code !== 'SUCCESS' && code !== 'RUN');
   const plan = planOf(context, dryRun, stays, ({ service, why }) => {
@@ -116,7 +117,7 @@ export async function planStandby(
   const stays = services.index.on(id).map(({ id: service, only }) => {
     const others = services.moveRanks(service).filter(({ node }) => node !== id);
     const waits = (): string => `it must wait: ${coordinator.movesBlocked() ?? explainTogether(others)}`;
-    const known = dryRun.failure(service) ?? left.find((one) => one.service === service)?.why;
+    const known = failureOf(dryRun, service) ?? left.find((one) => one.service === service)?.why;
     return { service, node: name, why: known ?? (only === id ? 'it runs on every node' : waits()) };
   });
   return planOf(context, dryRun, stays, ({ service, action, from, why }) => {
@@ -125,6 +126,11 @@ export async function planStandby(
     if (action === 'restart' && live?.can === false) return `it cannot migrate live: ${live.why}`;
     return from === name && (action === 'migrate' || live === undefined) ? '' : why;
   });
+}
+
+function failureOf(dryRun: DryRun, service: string): string | undefined {
+  const fault = dryRun.failure(service);
+  return fault && `it cannot migrate live: ${fault}`;
 }
 
 function membersOf({ view }: Coordinator): ReadonlySet<NodeId> {
@@ -150,7 +156,7 @@ function planOf(
   const { services } = dryRun;
   const ownerOf = (id: string): NodeId => services.entry(id)?.owner ?? 0;
   const moves = dryRun.moves().map((move) => {
-    if (move.action !== 'stop') return { ...move, why: dryRun.failure(move.service) ?? reason(move) };
+    if (move.action !== 'stop') return { ...move, why: failureOf(dryRun, move.service) ?? reason(move) };
     const ranks = services.ranks(move.service).filter(({ keptByStandby }) => !keptByStandby);
     return { ...move, why: `no node can run it${ranks.length === 0 ? '' : ` (${explainTogether(ranks)})`}` };
   });

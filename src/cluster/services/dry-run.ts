@@ -98,8 +98,7 @@ export function createDryRun(deps: DryRunDeps): DryRun {
     for (const { id, entry, event } of ending) {
       if (!begun.has(id)) begun.set(id, entry);
       if (event.type === 'stopped') stopped.add(id);
-      if (event.type === 'migrated' && event.outcome === 'stayed')
-        failures.set(id, `it cannot migrate live: ${event.reason}`);
+      if (event.type === 'migrated' && event.outcome === 'stayed') failures.set(id, event.reason);
       services.apply(id, event);
       // A real node would now release the guest's storage.
       services.dropDoubts(id);
