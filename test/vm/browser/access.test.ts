@@ -87,7 +87,6 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   await cluster.cutPower('n1');
   await alice.getByText(/ssh -L \d+:127.0.0.1:7420 n2/).waitFor();
   expect.soft(await faultsOf(alice)).toEqual([]);
-  await alice.screenshot({ path: '/tmp/access-1.png' }); // SHOT
   tunnel.target = cluster.address('n2');
   for (const page of [alice, bob]) await isServedBy(page, 'n2');
   await n2.event('service.started', { service: 'service:a', node: 'n2' });
@@ -101,14 +100,12 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   });
   await bob.getByText('this link has expired or was revoked').waitFor();
   expect.soft(await faultsOf(bob)).toEqual([]);
-  await bob.screenshot({ path: '/tmp/access-2.png' }); // SHOT
 
   // The ledger on n1 still has the revoked link.
   await startServer(cluster, 'n1');
   tunnel.target = cluster.address('n1');
   const returning = await open(`http://${cluster.address('n1')}:${PORT}/${forBob.hash}`);
   await returning.locator('.banner', { hasText: 'picketd is not running' }).waitFor();
-  await returning.screenshot({ path: '/tmp/access-3.png' }); // SHOT
   const local = await issue(cluster, 'n1');
   expect(local.local).toBe(true);
   expect(await web(cluster, 'n1', '--revoke', 'alice')).toMatchObject({ code: 1 });
