@@ -215,6 +215,16 @@ export function legacyFixSteps(fix: string): readonly Step[] {
 /** Released daemons compare the reason in a fence record with this string, so it is still stored there. */
 export const SILENT_LOSS = 'vanished without leaving';
 
+type ReasonKind = 'migrated' | 'failed' | 'start-failed' | 'stop-failed' | 'stopped' | 'found-stopped';
+const REASON_KINDS = new Map<string, ReasonKind>([
+  ['migrated from', 'migrated'],
+  ['failed on', 'failed'],
+  ['start failed on', 'start-failed'],
+  ['stop failed on', 'stop-failed'],
+  ['stopped on', 'stopped'],
+  ['found stopped on', 'found-stopped'],
+]);
+
 /** Older releases lack the fields that replace these tests. Each test applies only if its field is absent. */
 export const legacy = {
   isSilentLoss: (why: string | undefined) => why === undefined || why === SILENT_LOSS,
@@ -239,6 +249,12 @@ export const legacy = {
     if (summary === 'not started yet') return { initial: true };
     const command = /^operator: (.*)/.exec(summary)?.[1];
     return command === undefined ? { summary } : { command };
+  },
+  /** Splits a service's stored reason into what happened, the node, and the rest, which starts with its separator. */
+  reasonParts(reason: string) {
+    const text = reason.replace(/; to be started$/, '');
+    const [, start = '', node, rest = ''] = /^((?:\w+ ){1,2}?(?:on|from)) ([^\s:;]+)(.*)$/s.exec(text) ?? [];
+    return { kind: REASON_KINDS.get(start), node, rest, text, willStart: text !== reason };
   },
   withoutCommands,
   withoutStart: (reason: string) => reason.replace(/^start: /, ''),

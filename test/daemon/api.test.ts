@@ -114,6 +114,7 @@ test('every response matches its schema', async () => {
   await check(200, '/v1/guests/g1/start');
   await check(200, '/v1/guests/g1/claim', { disks: [{ source: 'rbd:pool/g1', access: 'exclusive' }] });
   await check(200, '/v1/guests/g1/add', { who, dryRun: true });
+  await check(200, '/v1/guests/add', { who, names: ['g1'], dryRun: true });
   await check(200, '/v1/guests/g1/definition');
   await check(200, '/v1/guests/g1/stored-state');
   await check(200, '/v1/guests/g1/edit', { who, text: '<domain/>' });

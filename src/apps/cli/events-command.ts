@@ -22,15 +22,14 @@ export interface EventsOptions {
   readonly failover?: string | true;
 }
 
-/** The longest delay of a timer. */
-const MAX_TIMEOUT = 2 ** 31 - 1;
 /** The number of earlier events that a followed event can be folded with. */
 const CONTEXT = 2_000;
 
 /** With `follow`, this runs until the time in `until`, or until the daemon disconnects. */
 export async function eventsCommand(client: ControlClient, options: EventsOptions): Promise<number> {
   const after = number(options.after ?? '0');
-  const now = createClock().wall();
+  const clock = createClock();
+  const now = clock.wall();
   const since = options.since === undefined ? -Infinity : givenTime('--since', options.since, now);
   const until = options.until === undefined ? Infinity : givenTime('--until', options.until, now);
   if (since > until) throw new CliError('--since must be before --until', 2);
@@ -51,11 +50,14 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
   for (const event of select(stored)) show(event);
   if (options.follow === true && until > now) {
     let recent = stored;
-    const signal = until - now < MAX_TIMEOUT ? { signal: AbortSignal.timeout(Math.ceil(until - now)) } : {};
-    await client.follow({ after: stored.at(-1)?.sequence ?? after, ...signal }, (event) => {
-      recent = [...recent.slice(-CONTEXT), event];
-      for (const shown of select(recent)) if (shown.sequence === event.sequence) show(shown);
-    });
+    const ended = new AbortController();
+    const cancel = until === Infinity ? undefined : clock.after(until - now, () => ended.abort());
+    await client
+      .follow({ after: stored.at(-1)?.sequence ?? after, signal: ended.signal }, (event) => {
+        recent = [...recent.slice(-CONTEXT), event];
+        for (const shown of select(recent)) if (shown.sequence === event.sequence) show(shown);
+      })
+      .finally(cancel);
   } else if (failover !== undefined && !stored.some((event) => event.failover === failover)) {
     throw new CliError(
       `no stored events belong to failover ${failover}. Use picket events --json to see the IDs, or picket events --failover for the most recent one`,

@@ -1,9 +1,10 @@
 /** The message of the event for a service's new state. */
 
 import { inState } from '#src/conditions/format.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { durationText } from '#src/config/elapsed-time.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { migrationPause, reasonOf } from '#src/resources/rules/service-record.ts';
+import { migrationPause, reasonOf, withoutOwnId } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
@@ -13,8 +14,7 @@ export function serviceMessage(
   nodeName: (id: NodeId) => string,
 ): string {
   const state = stateText(entry, nodeName);
-  // The only resource of a standalone guest has the ID of its service.
-  const reason = reasonOf(entry).replace(`: ${service}: `, ': ');
+  const reason = withoutOwnId(reasonOf(entry), service);
   const text =
     ownSentence(entry, reason, nodeName) ?? (state === `is ${reason}` ? state : `${state}: ${reason}`);
   const pauseMs = migrationPause(entry);
@@ -35,28 +35,26 @@ function ownSentence(
   reason: string,
   nodeName: (id: NodeId) => string,
 ): string | undefined {
-  const here = entry.owner === 0 ? '' : nodeName(entry.owner);
-  const before = entry.lastOwner === 0 ? '' : nodeName(entry.lastOwner);
-  const replace = (start: string, replacement: string): string | undefined =>
-    reason.startsWith(start) ? `${replacement}${reason.slice(start.length)}` : undefined;
-  // The next event reports the start, which does not follow during a shutdown.
-  const proof = reason.replace(/; to be started$/, '');
+  const { kind, node, rest, text, willStart } = legacy.reasonParts(reason);
+  const isHere = entry.owner !== 0 && node === nodeName(entry.owner);
   switch (stateShown(entry)) {
     case 'started':
-      return replace(`migrated from ${before} `, `migrated from ${before} to ${here} `);
+      return kind === 'migrated' ? `migrated from ${node} to ${nodeName(entry.owner)}${rest}` : undefined;
     case 'recovering':
-      return reason.startsWith(`failed on ${here}: `) ? reason : `${stateText(entry, nodeName)}: ${proof}`;
+      return kind === 'failed' && isHere ? text : `${stateText(entry, nodeName)}: ${text}`;
     case 'stopping':
-      return replace(`start failed on ${here}: `, `failed to start on ${here}: `);
+      return kind === 'start-failed' && isHere ? `failed to start on ${node}${rest}` : undefined;
     case 'failed':
-      return replace(`stop failed on ${here}: `, `failed to stop on ${here}: `);
+      return kind === 'stop-failed' && isHere ? `failed to stop on ${node}${rest}` : undefined;
     case 'disabled':
-      return replace('stopped on ', 'was disabled and stopped on ');
+      return kind === 'stopped' ? `was disabled and ${text}` : undefined;
     case 'stopped':
-      if (proof.startsWith('stopped on ')) return proof;
-      if (proof.startsWith('found stopped on ')) return `was ${proof}`;
-      if (proof !== reason) return `is no longer running on ${before}: ${proof}`;
-      return reason.startsWith('enable ') ? `is waiting to start: ${reason}` : undefined;
+      if (kind === 'stopped') return text;
+      if (kind === 'found-stopped') return `was ${text}`;
+      if (willStart) return `is no longer running on ${nodeName(entry.lastOwner)}: ${text}`;
+      return entry.cause?.of === entry.why && entry.cause.command === 'enable'
+        ? `is waiting to start: ${text}`
+        : undefined;
     default:
       return undefined;
   }

@@ -23,7 +23,14 @@ import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { downtimeText } from '#src/resources/rules/move-effects.ts';
-import { causeOf, isPoweredOff, mayRunOn, newEntry, reasonOf } from '#src/resources/rules/service-record.ts';
+import {
+  causeOf,
+  isPoweredOff,
+  mayRunOn,
+  newEntry,
+  reasonOf,
+  withoutOwnId,
+} from '#src/resources/rules/service-record.ts';
 import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingText } from './flapping.ts';
@@ -51,13 +58,17 @@ export function whyService(service: ServiceConfig, input: WhyInput, explained: E
     text: trialText(one),
   }));
   const backups = whyBackups(service.id, status);
+  const facts = serviceFacts(entry, input).map(({ at, text }) => ({
+    at,
+    text: withoutOwnId(text, service.id),
+  }));
   return {
     about: 'service',
     name: service.id,
     ...found,
     ...stall,
     next: [...(stall || found).next, ...backups.next],
-    known: [...serviceFacts(entry, input), ...trials, ...backups.known].toSorted((a, b) => a.at - b.at),
+    known: [...facts, ...trials, ...backups.known].toSorted((a, b) => a.at - b.at),
   };
 }
 
@@ -216,7 +227,7 @@ function waiting(given: Case): Answer {
       ? restricted.map(({ why }) => why)
       : rejected.length > 0
         ? rejected
-        : [explained?.waits ?? entry.why];
+        : [explained?.waits ?? legacy.reasonParts(entry.why).text];
   // Failed starts are already reported for each node.
   const cause =
     entry.failedOn.length > 0 ? [] : causeText({ ...causeOf(entry), from: entry.lastOwner }, given);
@@ -271,7 +282,7 @@ function running({ service, entry, input, explained }: Case, where: string): Ans
   const { unsteady: failure } = entry;
   const restarted =
     failure !== undefined && failure.node === entry.owner && failure.last > (choice?.at ?? 0)
-      ? [`it was restarted on the same node after a failure: ${failure.why}`]
+      ? [withoutOwnId(`it was restarted on the same node after a failure: ${failure.why}`, id)]
       : [];
   const home =
     whyNotReturned(service, entry, input, explained) ??
@@ -288,7 +299,7 @@ function running({ service, entry, input, explained }: Case, where: string): Ans
       ...parts,
       ...restricted.map(({ why }) => why),
       ...restarted,
-      ...chosen,
+      ...chosen.filter((text) => restarted.length === 0 || text !== `started${where}`),
       ...home.because,
     ],
     next: [...restricted.map(({ end }) => end), ...reconnect, ...repair, ...home.next],

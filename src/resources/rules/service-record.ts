@@ -35,6 +35,11 @@ export function reasonOf({ why, cause }: Pick<ServiceEntry, 'why' | 'cause'>): s
   return cause?.of === why && cause.command !== undefined ? `${cause.command} requested by an operator` : why;
 }
 
+/** Removes the resource from a reason if it is a standalone guest, which has the ID of its service. */
+export function withoutOwnId(text: string, service: string): string {
+  return text.replace(`: ${service}: `, ': ');
+}
+
 /** Why a service without a node needs one, as text and as data. */
 export function causeOf(entry: Omit<ServiceEntry, 'state'>): {
   readonly cause: string;

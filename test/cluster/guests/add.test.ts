@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { addGuestToCluster } from '#src/cluster/guests/add.ts';
+import { addSeveralToCluster } from '#src/cluster/guests/add-several.ts';
 import { createGuestCommands } from '#src/cluster/guests/commands.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
@@ -176,4 +177,36 @@ test('a memory shortage requires --force for a planned guest, and is a warning f
   const { ok, report } = await inspectAndAdd({}, [{ name: 'web', uuid: 'u', state: 'off', definition }]);
   expect(ok).toBe(true);
   expect(report?.findings).toContainEqual(expect.objectContaining({ severity: 'warning', text }));
+});
+
+test('of several guests, those that pass are added in one change, and an unknown name prevents it', async () => {
+  const applied: string[] = [];
+  const deps = depsWith([]);
+  const manager = {
+    ...deps.configManager(),
+    async apply({ text }: { readonly text: string }) {
+      applied.push(text);
+      return { ok: true, code: 'SUCCESS', message: '', problems: [] };
+    },
+  };
+  const on = [{ node: 'node1', state: 'off', autostart: false }];
+  const shared = { severity: 'error', stops: 'start', text: 'its disk is in use', fix: '', unsafe: true };
+  const guest = (name: string) => ({
+    name,
+    service: null,
+    on: name === 'typo' ? [] : on,
+    nodes: [],
+    findings: name === 'clone' ? [shared] : [],
+  });
+  const add = (...names: readonly string[]) =>
+    addSeveralToCluster(
+      { ...deps, configManager: () => manager } as never,
+      { names, dryRun: false, force: true, who: 'me' },
+      async () => ({ nodes: [], guests: names.map(guest) }) as never,
+    );
+  expect(await add('one', 'typo')).toMatchObject({ ok: false, results: [] });
+  expect(applied).toEqual([]);
+  const { ok, results } = await add('one', 'clone', 'two');
+  expect([ok, ...results.map(({ result }) => result.ok)]).toEqual([false, true, false, true]);
+  expect(applied.map((text) => text.match(/(?<=<vm name=")(one|two|clone)/g))).toEqual([['one', 'two']]);
 });

@@ -40,9 +40,9 @@ export async function runSelection(
     await Promise.all(predecessorsOf(command, services).flatMap((id) => begun.get(id) ?? []));
     const before = status.services.find(({ id }) => id === command.service);
     try {
-      const patience = displaced.has(command.service) ? FOLLOW_MS : 0;
-      const mayBeDone = before !== undefined && (patience > 0 || isMove(command));
-      const done = mayBeDone ? await doneWithOthers(client, clock, command, before, patience) : undefined;
+      const timeout = displaced.has(command.service) ? FOLLOW_MS : 0;
+      const mayBeDone = before !== undefined && (timeout > 0 || isMove(command));
+      const done = mayBeDone ? await doneWithOthers(client, clock, command, before, timeout) : undefined;
       return done ?? (await client.service(command));
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
@@ -66,16 +66,16 @@ function isMove({ verb }: ServiceCommand): boolean {
 
 /**
  * Detects a service that the cluster has moved or restarted together with its dependency or its group, and waits up to
- * `patience` for that. Returns undefined if the service needs its own command.
+ * `timeout` for that. Returns undefined if the service needs its own command.
  */
 async function doneWithOthers(
   client: ControlClient,
   clock: Clock,
   { verb, service, node }: ServiceCommand,
   before: ServiceStatus,
-  patience: Millis,
+  timeout: Millis,
 ): Promise<CommandResult | undefined> {
-  for (const end = clock.now() + patience; ; ) {
+  for (const end = clock.now() + timeout; ; ) {
     const { services } = await client.status();
     const { state = '', owner = null, since } = services.find(({ id }) => id === service) ?? {};
     const hasMoved = owner !== null && owner !== before.owner && (node ?? owner) === owner;
