@@ -52,6 +52,7 @@ export interface NodeView {
   readonly name: string;
   /** Whether this node serves the page. */
   readonly local: boolean;
+  readonly isMember: boolean;
   readonly tone: Tone;
   readonly state: string;
   readonly since: string;

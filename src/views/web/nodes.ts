@@ -27,6 +27,7 @@ export function nodesOf(
     return {
       name: node.name,
       local: node.local,
+      isMember: node.standing === 'member',
       tone: state?.tone ?? 'plain',
       state: state?.text ?? '',
       // Without a membership view, the node's stored state may be outdated, so its time is not shown.

@@ -98,7 +98,7 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
     code: 0,
     stdout: `revoked ${forBob.id}\n`,
   });
-  await bob.getByText('this link has expired or was revoked').waitFor();
+  await bob.locator('main.message', { hasText: 'was revoked' }).waitFor();
   expect.soft(await faultsOf(bob)).toEqual([]);
 
   // The ledger on n1 still has the revoked link.
@@ -117,7 +117,7 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   await returning.getByRole('textbox').fill(forAlice.url);
   await isServedBy(returning, 'n1');
   expect(await web(cluster, 'n1', '--revoke', local.id)).toMatchObject({ code: 0 });
-  await root.getByText('a link is required').waitFor();
+  await root.locator('main.message', { hasText: 'a link is required' }).waitFor();
 
   const [link] = (await n2.client.webLinks.list()).links;
   const written = [n1.stdout(), n2.stdout(), first.log(), second.log(), listed].join();

@@ -46,7 +46,10 @@ export function createConnection(
   async function begin(token: string): Promise<void> {
     source?.close();
     cancel();
+    // A request to a dead host can hang, and the last state must not look current in the meantime.
+    const answered = after(RETRY_MS, () => state.live && update({ connected: false }));
     const reply = await request<SessionView>('/session', token === '' ? undefined : { token });
+    answered();
     if (!reply.ok && reply.status === 401) {
       // The server does not reveal its name without a valid link, but this page may already know it.
       const denied = reply.error.replace('this host', state.live?.view?.node ?? 'this host');
@@ -90,6 +93,8 @@ export function createConnection(
     source.onmessage = ({ data }) => {
       cancel();
       cancel = after(SILENCE_MS, lost);
+      // The server ends the stream of a revoked link, which must not look like an outage.
+      if (source !== undefined) source.onerror = () => void begin('');
       receive(JSON.parse(data));
     };
     cancel = after(SILENCE_MS, lost);

@@ -69,7 +69,8 @@ function OtherNodes({
   readonly view: PageView;
   readonly token: string | undefined;
 }): VNode | null {
-  const peers = view.nodes.flatMap(({ name, local }) => (local ? [] : name));
+  // A node that was already down is no alternative.
+  const peers = view.nodes.flatMap(({ name, local, isMember }) => (local || !isMember ? [] : name));
   const [first] = peers;
   if (first === undefined) return null;
   if (token === undefined)
