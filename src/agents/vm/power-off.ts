@@ -10,30 +10,42 @@ import type { Guest } from './guest.ts';
 import { guestSettings } from './settings.ts';
 
 /** `hasEvent` returns whether libvirt has reported a shutdown by the guest since its last start. */
-export async function withPowerOff(
-  guest: Guest,
-  result: MonitorResult,
-  hasEvent: () => boolean,
-): Promise<MonitorResult> {
-  const { periodic, resource } = guest.operation;
-  if (periodic !== true || result.status !== 'not-running' || !guestSettings(resource.attributes).staysOff)
-    return result;
-  if ('on_shutdown' in guest.driver.lacks) return result;
-  const seen = await guest.observe();
-  if (seen.kind !== 'known' || kindOf(seen.domain) !== 'off' || seen.domain.reason !== 'shutdown')
-    return result;
-  const doubt = await findDoubt(guest, hasEvent);
-  return doubt === undefined
-    ? { ...result, poweredOff: true }
-    : { ...result, reason: `on_shutdown="stay" does not apply, because ${doubt}` };
+type PowerOffJudge = (guest: Guest, result: MonitorResult, hasEvent: () => boolean) => Promise<MonitorResult>;
+
+export function createPowerOffJudge(): PowerOffJudge {
+  /** The live `<on_reboot>` of each guest. It differs from the stored one during an installation, for example. */
+  const liveActions = new Map<string, string | undefined>();
+  return async (guest, result, hasEvent) => {
+    const { periodic, resource } = guest.operation;
+    if (!guestSettings(resource.attributes).staysOff || 'on_shutdown' in guest.driver.lacks) return result;
+    if (result.status === 'running') liveActions.set(guest.name, await rebootAction(guest));
+    if (periodic !== true || result.status !== 'not-running') return result;
+    const seen = await guest.observe();
+    if (seen.kind !== 'known' || kindOf(seen.domain) !== 'off' || seen.domain.reason !== 'shutdown')
+      return result;
+    const doubt = await findDoubt(guest, hasEvent, liveActions.get(guest.name));
+    return doubt === undefined
+      ? { ...result, poweredOff: true }
+      : { ...result, reason: `on_shutdown="stay" does not apply, because ${doubt}` };
+  };
 }
 
-async function findDoubt(guest: Guest, hasEvent: () => boolean): Promise<string | undefined> {
-  const defined = await guest.call(['dumpxml', '--inactive', guest.name]);
+async function rebootAction(guest: Guest): Promise<string | undefined> {
+  const dumped = await guest.call(['dumpxml', guest.name]);
+  const root = dumped.kind === 'done' ? readTree(dumped.stdout) : undefined;
+  return root && textAt(root, 'on_reboot');
+}
+
+async function findDoubt(
+  guest: Guest,
+  hasEvent: () => boolean,
+  liveAction: string | undefined,
+): Promise<string | undefined> {
+  const action = await rebootAction(guest);
   if (!hasEvent()) return 'QEMU was terminated, or picketd did not see the guest shut down';
-  const root = defined.kind === 'done' ? readTree(defined.stdout) : undefined;
-  if (root === undefined) return "the guest's definition cannot be read";
-  if (textAt(root, 'on_reboot') === 'destroy') return 'a reboot also powers this guest off (<on_reboot>)';
+  if (action === undefined) return "the guest's definition cannot be read";
+  if (action === 'destroy' || liveAction === 'destroy')
+    return 'a reboot also powers this guest off (<on_reboot>)';
   // During the shutdown of a host, libvirt-guests or a script may press the power buttons of its guests.
   const system = await callSystemctl({ ...guest.operation, timeout: guest.left() / 2 }, [
     'is-system-running',

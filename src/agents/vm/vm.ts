@@ -17,7 +17,7 @@ import { createLiveness } from './liveness.ts';
 import { migrateGuest, migrationTimeout } from './migrate.ts';
 import { monitorGuest } from './monitor.ts';
 import { createResidents } from './moved-externally.ts';
-import { withPowerOff } from './power-off.ts';
+import { createPowerOffJudge } from './power-off.ts';
 import { prepareGuest } from './prepare.ts';
 import { startGuest } from './start.ts';
 import { stopGuest } from './stop.ts';
@@ -30,6 +30,7 @@ export function createVmAgent(): Agent {
   const residents = createResidents();
   const fullDisks = createFullDisks();
   const liveness = createLiveness();
+  const withPowerOff = createPowerOffJudge();
   const listeners = new Map<string, EventListener>();
   const shareBandwidth = createBandwidthShares();
   return {

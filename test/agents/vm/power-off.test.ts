@@ -6,6 +6,8 @@ import { type Script, scriptLibvirt } from './scripted-libvirt.ts';
 const BY_GUEST = 'Shutdown Finished after guest request';
 /** The stream of events ends here, as in a restart of libvirt. */
 const GAP = 'gap';
+const RUNNING = 'running (booted)';
+const DESTROYS = '<domain><on_reboot>destroy</on_reboot></domain>';
 
 async function monitor(events: readonly string[], script: Script = {}, attributes = {}) {
   const world = scriptLibvirt(
@@ -25,6 +27,8 @@ async function monitor(events: readonly string[], script: Script = {}, attribute
   const operation = { ...world.operation, ports: { ...ports, commands: { ...ports.commands, follow } } };
   const unwatch = world.agent.watch?.(operation, () => {});
   await world.during(followed);
+  if (script['domstate']?.[0] === RUNNING)
+    expect((await world.during(world.agent.monitor(operation, 0))).status).toBe('running');
   const result = await world.during(world.agent.monitor(operation, 0));
   unwatch?.();
   return result;
@@ -44,7 +48,12 @@ test.for<[string, readonly string[], Script?, object?]>([
   ['if events may have been missed', [BY_GUEST, GAP]],
   ['if it has run again', [BY_GUEST, 'Started Booted']],
   ['if it was destroyed', [BY_GUEST], { domstate: ['shut off (destroyed)'] }],
-  ['if it may have rebooted', [BY_GUEST], { dumpxml: ['<domain><on_reboot>destroy</on_reboot></domain>'] }],
+  ['if it may have rebooted', [BY_GUEST], { dumpxml: [DESTROYS] }],
+  [
+    'if only its live definition powers it off at a reboot',
+    [BY_GUEST],
+    { domstate: [RUNNING, 'shut off (shutdown)'], dumpxml: [DESTROYS, '<domain/>'] },
+  ],
   ['while the host shuts down', [BY_GUEST], { systemctl: ['stopping\n'] }],
   ['if systemd does not respond', [BY_GUEST], { systemctl: [{ late: true }] }],
 ])('a guest is recovered %s', async ([, events, script, attributes]) => {
