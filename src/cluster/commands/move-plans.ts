@@ -52,6 +52,11 @@ export async function planMove(
   for (const service of ids.toSorted((a, b) => waveOf(b) - waveOf(a))) {
     const found = services.index.find(service);
     const verb = found !== undefined && context.hasGuest(found) ? 'migrate' : 'relocate';
+    // The copy has already completed the migration, so it would plan the opposite move.
+    if (coordinator.services.entry(service)?.state === 'migrating') {
+      outcomes.set(service, result('AGAIN', `${service} is migrating; try again when that has finished`));
+      continue;
+    }
     // The service may have moved along with an earlier one.
     if (dryRun.moves().some((one) => one.service === service)) continue;
     const outcome = await commands.run(

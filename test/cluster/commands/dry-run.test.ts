@@ -84,6 +84,18 @@ test('a move with a group, a dependent and a yielder', async () => {
   `);
 });
 
+test('a guest that is migrating has no plan', async () => {
+  const world = await mixedCluster();
+  const { daemon } = world.host(1);
+  void daemon?.service({ verb: 'migrate', service: 'db', node: 'node2' });
+  while (statusOf(world, 1).services.find(({ id }) => id === 'service:db')?.state !== 'migrating')
+    await world.run(1);
+  expect(await asked(world, daemon?.plans.move({ services: ['db'] }))).toMatchObject({
+    code: 'AGAIN',
+    moves: [],
+  });
+});
+
 test('a refused move has the result of the real command', async () => {
   const world = await mixedCluster();
   const { daemon } = world.host(2);
