@@ -168,6 +168,7 @@ export const SeveralGuestsResult = object({
   problems: list(text(), 'Problems with the push, one line each'),
   digest: text('Digest of the cluster.xml to which the guests are added'),
   results: list(object({ name: text(), result: GuestAddResult }), 'Empty if the whole request was refused'),
+  skipped: optional(list(text(), 'Without `names`, the guests that were left out because they are shut off')),
   hosts: optional(list(ConfigNodeCheck, 'With `dryRun`, the host checks of the new resources')),
 });
 

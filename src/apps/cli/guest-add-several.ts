@@ -32,7 +32,12 @@ export async function addSeveralGuests(
     });
     if (!json) for (const { name, result } of applied.results) if (!result.ok) showRefusal(name, result);
     const refused = outcome.results.filter(({ result }) => !result.ok);
-    outcome = { ...applied, ok: applied.ok && outcome.ok, results: [...applied.results, ...refused] };
+    outcome = {
+      ...applied,
+      skipped: outcome.skipped ?? [],
+      ok: applied.ok && outcome.ok,
+      results: [...applied.results, ...refused],
+    };
   }
   if (json) {
     print(JSON.stringify(outcome));
@@ -60,7 +65,7 @@ function refuseIndividualOptions(options: GuestAddOptions): void {
     throw new CliError(`${option} applies to one guest. Add each guest separately`, 2);
 }
 
-function show({ results, hosts = [] }: SeveralGuestsResult, autostart: boolean): void {
+function show({ results, hosts = [], skipped = [] }: SeveralGuestsResult, autostart: boolean): void {
   // A warning about a host is the same for every guest, so it is printed once.
   const shown = new Set<string>();
   const off: string[] = [];
@@ -76,6 +81,8 @@ function show({ results, hosts = [] }: SeveralGuestsResult, autostart: boolean):
   }
   showFindings({ report: null, hosts });
   for (const { name, result } of results) if (!result.ok) showRefusal(name, result);
+  if (skipped.length > 0)
+    print(oneLine(`These guests are shut off, so they are added only by name: ${skipped.join(', ')}`));
   if (autostart && off.length > 0)
     print(oneLine(`These guests are shut off, and start when they are added: ${off.join(', ')}`));
 }

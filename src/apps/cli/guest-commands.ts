@@ -31,7 +31,7 @@ export function declareGuest(program: Command, end: End): void {
     'add existing libvirt guests to the cluster, after checking all nodes',
     'guest add web0 --domain prefer_n01',
   )
-    .option('--all', 'add every libvirt guest that is not managed yet')
+    .option('--all', 'add every running guest that is not managed yet')
     .option('--domain <name>', 'failover domain of the guest')
     .option('--disk-drbd <resource...>', "DRBD resources that hold the guest's disks")
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')

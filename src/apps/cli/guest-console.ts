@@ -27,8 +27,8 @@ import {
   migrationRoutes,
   testConnection,
 } from '#src/preflight/guests/connection.ts';
+import { activeConfig } from './active-config.ts';
 import { CliError } from './run.ts';
-import { good } from './setup/change.ts';
 import { print } from './terminal.ts';
 
 export interface ConsoleOptions {
@@ -54,7 +54,8 @@ export async function guestConsoleCommand(
   if (graphical && force) throw new CliError('--force applies only to the serial console', 2);
   if (!graphical && process.getuid?.() !== 0)
     throw new CliError('the serial console requires root, whose SSH key connects the nodes. Use sudo');
-  const config = good((await client.config.show()).text);
+  const config = await activeConfig(client);
+  if (config === undefined) throw new CliError('this version of picket cannot read the active cluster.xml');
   const guest = findGuest(config, given);
   const status = await client.status();
   const owner = consoleNode(guest, status);

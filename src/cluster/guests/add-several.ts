@@ -8,6 +8,7 @@ import type {
 } from '#src/api/types/guest-commands.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { addGuests } from '#src/config/add-guest.ts';
+import { parseFlag } from '#src/config/attribute-values.ts';
 import { type AddingDeps, CHANGED, edit, errorsIn, hostChecks, planGuest } from './add.ts';
 
 /** A guest that is refused does not affect the others, but an unknown name prevents any change. Never rejects. */
@@ -42,8 +43,14 @@ export async function addSeveralToCluster(
       unknown.flatMap((report) => errorsIn(report, [])),
     );
 
+  // A guest that is shut off may be a template, and starting it would damage the images that are based on its disk.
+  const skipsOff = given.length === 0 && parseFlag(options.attributes?.['autostart'] ?? '') !== false;
+  const skipped = guests.flatMap(({ name, on }) =>
+    skipsOff && on.every(({ state }) => state === 'off') ? name : [],
+  );
+  const names = given.length > 0 ? given : guests.flatMap(({ name }) => (skipped.includes(name) ? [] : name));
   const results: { readonly name: string; readonly result: GuestAddResult }[] = [];
-  for (const name of given.length > 0 ? new Set(given) : guests.map((guest) => guest.name)) {
+  for (const name of new Set(names)) {
     const report = guests.find((guest) => guest.name === name);
     // Without a report, the name is a service ID, and `force` must not add it unchecked.
     const command = { ...shared, name, force: report !== undefined && options.force === true };
@@ -52,8 +59,8 @@ export async function addSeveralToCluster(
   }
   const added = results.filter(({ result }) => result.ok).map(({ name }) => name);
   const subject = added.length === 1 ? '1 guest' : `${added.length} guests`;
-  const found = { ok: added.length === results.length, problems: [], digest, results };
-  if (results.length === 0) return { ...found, message: 'There are no unmanaged guests' };
+  const found = { ok: added.length === results.length, problems: [], digest, results, skipped };
+  if (results.length === 0) return { ...found, message: 'There are no guests to add' };
   if (added.length === 0) return { ...found, message: 'no guest can be added' };
   const edited = addGuests(
     before,

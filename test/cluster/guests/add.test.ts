@@ -209,4 +209,11 @@ test('of several guests, those that pass are added in one change, and an unknown
   const { ok, results } = await add('one', 'clone', 'two');
   expect([ok, ...results.map(({ result }) => result.ok)]).toEqual([false, true, false, true]);
   expect(applied.map((text) => text.match(/(?<=<vm name=")(one|two|clone)/g))).toEqual([['one', 'two']]);
+  const running = { ...guest('web'), on: [{ ...on[0], state: 'running' }] };
+  const all = await addSeveralToCluster(
+    { ...deps, configManager: () => manager } as never,
+    { names: [], dryRun: false, force: true, who: 'me' },
+    async () => ({ nodes: [], guests: [guest('template'), running] }) as never,
+  );
+  expect(all).toMatchObject({ ok: true, skipped: ['template'], results: [{ name: 'web' }] });
 });
