@@ -47,7 +47,13 @@ async function dependentServices(plans?: Partial<ControlClient['plans']>) {
   return {
     world,
     standby: async (node: string) => {
-      const request = { services: undefined, answer: undefined, digest: undefined, who: 'erika' };
+      const request = {
+        services: undefined,
+        answer: undefined,
+        digest: undefined,
+        who: 'erika',
+        started() {},
+      };
       return (await handler.give({ args: ['picket', 'standby', node], ...request }))?.text;
     },
     plan: async (verb: string, ...services: readonly string[]) => (await give(verb, services))?.text,

@@ -183,7 +183,7 @@ test('of several guests, those that pass are added in one change, and an unknown
   const applied: string[] = [];
   const deps = depsWith([]);
   const manager = {
-    ...deps.configManager(),
+    ...(deps.configManager() as object),
     async apply({ text }: { readonly text: string }) {
       applied.push(text);
       return { ok: true, code: 'SUCCESS', message: '', problems: [] };
