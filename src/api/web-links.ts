@@ -13,10 +13,8 @@ export interface LinkRequest {
   readonly length: Millis;
   /** The user name under which commands are recorded. */
   readonly who: string;
-  /** The operator who issues the link, if that is another person. */
+  /** The operator who issues a named link, which every node accepts. Without this field, the link is local. */
   readonly by?: string;
-  /** Requests a link that only this node accepts. */
-  readonly local?: boolean;
 }
 
 export interface Link {

@@ -99,20 +99,33 @@ test.each([1, 2])('node %i never admits a link that was revoked while it was dow
   expect(messages(world, 3 - node)).toHaveLength(3);
 });
 
-test('a node that continues without the peer that outlived it revokes the earlier links', async () => {
+/** Starts the node while its peer is off and cannot be fenced. */
+async function bootAlone(world: World, node: number): Promise<void> {
+  await boot(world, node);
+  await world.run(120_000);
+  await confirmDown(world, node, `node${3 - node}`);
+  await runsAlone(world, node);
+  await world.run(5_000);
+}
+
+test('the last survivor suspends the earlier links until its peer returns', async () => {
   const world = await withLinks(2);
-  await fail(world, 1);
-  await revoke(world, 2, 'alice');
-  world.apply({ kind: 'device-path', node: 2, by: 1, up: false });
+  await fail(world, 2);
+  await confirmDown(world, 1, 'node2');
+  await world.run(5_000);
+  world.apply({ kind: 'device-path', node: 1, by: 2, up: false });
+  world.apply({ kind: 'power-off', node: 1 });
+  await bootAlone(world, 2);
+  expect(await admitted(world, 2)).toEqual([]);
+  expect(await revoke(world, 2, 'alice')).toMatchObject({ revoked: [IDS.alice] });
   world.apply({ kind: 'power-off', node: 2 });
   await boot(world, 1);
   await world.run(120_000);
-  expect(await admitted(world, 1)).toEqual([]);
-  await confirmDown(world, 1, 'node2');
-  await runsAlone(world, 1);
-  await issue(world, 1, 'carol');
+  expect(await issue(world, 1, 'carol')).toMatchObject({ code: 'SUCCESS' });
   expect(await admitted(world, 1)).toEqual(['carol']);
-  expect((await list(world, 1)).links).toHaveLength(1);
+  await boot(world, 2);
+  await world.until('the cluster is whole', () => isWhole(world), HOUR);
+  for (const node of [1, 2]) expect(await admitted(world, node)).toEqual(['bob', 'carol']);
 });
 
 test('a minority stops admitting links, and the revocations of both sides survive the merge', async () => {

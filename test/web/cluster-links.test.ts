@@ -41,6 +41,14 @@ test.each<[Partial<ClusterLinks>, number, number]>([
   expect((await site.post('/orders', LOCK, cookie)).status).toBe(command);
 });
 
+test('a local link replaces the cookie of a named link', async () => {
+  const { site, cookie } = await signedIn();
+  const { token } = await site.access.grant('look', 'wall', 60_000);
+  const { headers, body } = await site.post('/session', { token }, cookie);
+  expect(headers['set-cookie']?.[1]).toContain(`${cookie.split('=')[0]}=; Path=/; Max-Age=0;`);
+  expect(body).toMatchObject({ right: 'look', port: site.port });
+});
+
 test('an open stream receives no data without quorum, and ends after a revocation', async () => {
   const { site, cookie, report } = await signedIn();
   let hasReason = false;

@@ -51,9 +51,28 @@ test('picket web prints a link that opens the page, even after a restart, until 
   expect(await enter(next)).toBe(200);
   expect(await runCli('picket', ['web', '--revoke'], { socket })).toMatchObject({
     code: 0,
-    stdout: 'all links that this node has issued were revoked\n',
+    stdout: expect.stringContaining("revoked this node's local links"),
   });
   expect(await enter(next)).toBe(401);
+});
+
+test('only a named link depends on picketd, and a revocation reports what it has left valid', async () => {
+  const { socketPath, directory, cluster } = await serve();
+  const revoke = (socket: string, ...args: string[]) =>
+    runCli('picket', ['web', '--revoke', ...args], { socket });
+  expect(await revoke(join(directory, 'stopped.sock'))).toMatchObject({
+    code: 0,
+    stdout: 'revoked no links\n',
+  });
+  expect(await revoke(socketPath, 'alice')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/picket-web is not running.*on each node: picket web --revoke alice/s),
+  });
+  cluster.webLinks.issue = async () => ({ code: 'SUCCESS', message: '', owner: null });
+  startWeb(socketPath, '--listen', '127.0.0.1:0');
+  const socket = join(directory, 'web.sock');
+  expect(await until('picket-web', () => askForLink(socket, READ_ONLY))).toMatchObject({ local: true });
+  expect(await askForLink(socket, { ...READ_ONLY, by: 'root' })).toMatchObject({ local: false });
 });
 
 test('picket web starts picket-web if necessary, and reports why it cannot', async () => {

@@ -1,6 +1,7 @@
 /** The data that the page shows: the text of `picket status`, with its commands marked. */
 import { expect, test } from 'vitest';
 import type { FenceStatus } from '#src/api/types/fencing-status.ts';
+import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { problemSections } from '#src/views/status/problems.ts';
@@ -258,6 +259,13 @@ test('a drain, a return and a migration each have the command that cancels them'
   const facts = { service: 'vm:web', node: 'node1', since: NOW };
   const conditions = [
     condition('standby.draining', { node: 'node1', ids: ['vm:web'], since: NOW }),
+    condition('reboot.pending', {
+      ...facts,
+      node: 'node2',
+      who: '',
+      cause: 'a stop failed',
+      reset: advise`reset it`,
+    }),
     condition('return.pending', { ...facts, cause: undefined }),
     condition('migration.running', { ...facts, from: 'node1', to: 'node2', progress: '', isCanceled: false }),
   ];

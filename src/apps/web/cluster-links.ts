@@ -62,19 +62,25 @@ function judge(
   hashes: readonly string[],
 ): Verdict {
   const pass = links.find(({ tokenHash }) => hashes.includes(tokenHash));
-  const doubt = (cause: string): Problem => ({
+  const doubt = (cause: string, remedy = ''): Problem => ({
     ...problem(
       503,
-      `${cause}, so it cannot verify this link. For a link that works now, run picket web --local on that node`,
+      `${cause}, so it cannot verify this link. ${remedy}For a link that works now, run picket web on that node`,
     ),
-    steps: [{ command: ['picket', 'web', '--local'] }],
+    steps: [{ command: ['picket', 'web'] }],
   });
   // The link may also have been issued in this node's absence. The node's name is not revealed without a known link.
   if (pass === undefined)
     return quorum === 'present' ? INVALID : { kind: 'unverified', problem: doubt('this node has no quorum') };
   if (quorum === 'absent') return { kind: 'unverified', problem: doubt(`${node} has no quorum`) };
   if (suspended.includes(pass.id))
-    return { kind: 'unverified', problem: doubt(`${node} has not reached its peer since it started`) };
+    return {
+      kind: 'unverified',
+      problem: doubt(
+        `${node} has not reached its peer since it started`,
+        'Start the peer to restore the link. ',
+      ),
+    };
   const cookie = CLUSTER_COOKIE + hashOf(cluster).slice(0, 8);
   return {
     kind: 'valid',

@@ -62,25 +62,26 @@ async function answer(options: LinkSocketOptions, request: IncomingMessage): Pro
       recordActivity(client, log, pass, 'revoked', textField(body, 'by') ?? 'an operator');
     return { revoked: revoked.map(({ id }) => id) };
   }
-  onlyFields(body, ['right', 'length', 'who', 'by', 'local']);
-  const { right, length, local } = body;
+  onlyFields(body, ['right', 'length', 'who', 'by']);
+  const { right, length } = body;
   const who = textField(body, 'who') ?? 'unknown';
   if (right !== 'look' && right !== 'command')
     throw new ProblemError(problem(400, 'right must be look or command'));
   if (typeof length !== 'number' || !(length > 0 && length <= MAX_VALIDITY))
     throw new ProblemError(problem(400, 'a link can be valid for at most one year'));
-  return issue(options, { right, length, who, by: textField(body, 'by') ?? who, local: local === true });
+  const by = textField(body, 'by');
+  return issue(options, { right, length, who, ...(by !== undefined && { by }) });
 }
 
-/** Issues a local link if the cluster cannot store one, because an operator needs the page most during an outage. */
+/** A named link is local if the cluster cannot store it, because an operator needs the page most during an outage. */
 async function issue(
   { access, client, clock, random, url, port, log }: LinkSocketOptions,
-  { right, length, who, by, local }: Required<LinkRequest>,
+  { right, length, who, by }: LinkRequest,
 ): Promise<Link> {
   // Browsers do not send the URL fragment to a server, so the token appears in no log.
   const linkOf = (token: string, { id, expires }: Pass) => ({ url: `${url}/#${token}`, expires, port, id });
   let cause: string | undefined;
-  if (!local) {
+  if (by !== undefined) {
     const { token, tokenHash, id } = newToken(random);
     const pass = { id, who, right, by, expires: Math.round(clock.wall() + length) };
     try {

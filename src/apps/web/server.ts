@@ -170,7 +170,7 @@ async function dispatch(
     case 'POST /session':
       return openSession(options, request, response);
     case 'GET /session':
-      return send(response, sessionOf(await sessions.reader(headers), options.clock));
+      return send(response, sessionOf(await sessions.reader(headers), request, options.clock));
     case 'GET /live': {
       await sessions.reader(headers);
       if (audience.size() >= MAX_STREAMS)
@@ -219,13 +219,23 @@ async function openSession(
 ): Promise<void> {
   const body = await readBody(request, BODY_LIMIT);
   onlyFields(body, ['token']);
-  const { pass, cookies } = await sessions.open(textField(body, 'token') ?? '');
+  const { pass, cookies } = await sessions.open(textField(body, 'token') ?? '', request.headers);
   response.setHeader('set-cookie', cookies);
-  send(response, sessionOf(pass, clock));
+  send(response, sessionOf(pass, request, clock));
 }
 
-function sessionOf({ right, who, expires, node }: Pass, clock: Clock): SessionView {
-  return { right, who, until: clockTime(expires, clock.wall()), local: node === undefined };
+function sessionOf(
+  { right, who, expires, node }: Pass,
+  { socket }: IncomingMessage,
+  clock: Clock,
+): SessionView {
+  return {
+    right,
+    who,
+    until: clockTime(expires, clock.wall()),
+    local: node === undefined,
+    port: socket.localPort ?? 0,
+  };
 }
 
 function listField(body: Readonly<Record<string, unknown>>, name: string): readonly string[] {

@@ -13,7 +13,10 @@ export interface Sessions {
   /** Throws ProblemError unless the browser may run commands. */
   operator(headers: IncomingHttpHeaders): Promise<Pass>;
   /** Returns the Set-Cookie headers for a token. Throws ProblemError unless its link is valid. */
-  open(token: string): Promise<{ readonly pass: Pass; readonly cookies: readonly string[] }>;
+  open(
+    token: string,
+    headers: IncomingHttpHeaders,
+  ): Promise<{ readonly pass: Pass; readonly cookies: readonly string[] }>;
 }
 
 const NO_LINK = 'a link is required: run picket web on this host';
@@ -32,8 +35,7 @@ export function createSessions(access: Access, verify: VerifyTokens, place: Plac
   }
 
   async function session(headers: IncomingHttpHeaders): Promise<Extract<Verdict, { kind: 'valid' }>> {
-    const hadLink = [...cookiesOf(headers).keys()].some((name) => name.startsWith(CLUSTER_COOKIE));
-    return valid(await check(headers), hadLink ? EXPIRED : NO_LINK);
+    return valid(await check(headers), clusterCookies(headers).length > 0 ? EXPIRED : NO_LINK);
   }
 
   /** Scripts cannot read the cookie, and other sites cannot send it. */
@@ -54,14 +56,19 @@ export function createSessions(access: Access, verify: VerifyTokens, place: Plac
       if (restriction !== undefined) throw new ProblemError(restriction);
       return pass;
     },
-    async open(token) {
+    async open(token, headers) {
       const { pass, cookie } = valid(await verdictOf(token, [token]), EXPIRED);
       const seconds = Math.max(1, Math.floor((pass.expires - clock.wall()) / 1_000));
-      // A local link takes precedence, so its cookie is removed when the browser opens another link.
-      const removed = cookie === access.cookie ? [] : [cookieText(access.cookie, '', 0)];
+      // The browser must not fall back to an earlier link, which may have more rights.
+      const earlier = cookie === access.cookie ? clusterCookies(headers) : [access.cookie];
+      const removed = earlier.map((name) => cookieText(name, '', 0));
       return { pass, cookies: [cookieText(cookie, token, seconds), ...removed] };
     },
   };
+}
+
+function clusterCookies(headers: IncomingHttpHeaders): readonly string[] {
+  return [...cookiesOf(headers).keys()].filter((name) => name.startsWith(CLUSTER_COOKIE));
 }
 
 function valid(verdict: Verdict, denial: string): Extract<Verdict, { kind: 'valid' }> {

@@ -21,14 +21,12 @@ import {
 } from '#src/cluster/ledger/web-records.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { lostAmong, nodeRecord, toLedger } from '#src/membership/ledger.ts';
+import { toLedger } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface WebLinksDeps extends NodeContext {
   readonly node: Pick<NodeDeps, 'initial' | 'events'>;
   readonly mayAct: () => boolean;
-  /** Whether the daemon restarted so quickly that no peer can have continued without this node. */
-  readonly resumes: () => boolean;
   readonly coordinator: () => { annotate(result: CommandResult): CommandResult } | undefined;
 }
 
@@ -53,19 +51,14 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
   let quorateAt = -Infinity;
 
   /**
-   * One of two nodes has quorum without its peer, which may have revoked a link while this node was down. That is ruled
-   * out if most nodes are members, or if the missing nodes were down before this one.
+   * One of two nodes has quorum without its peer, which may have revoked a link while this node was down. A stored
+   * fence of the peer proves nothing, because the peer may have run since. Only a majority of the nodes ends the doubt.
    */
   function observe(): void {
     hasQuorum = mayAct();
     if (!hasQuorum) return;
     quorateAt = clock.now();
-    const stored = unconfirmed;
-    if (stored === undefined) return;
-    // A daemon that had already recorded a node as lost may have had the same doubt.
-    const standings = deps.resumes() ? ['fenced', 'left', 'member', 'held'] : ['fenced', 'left'];
-    const isHarmless = missing().every(({ id }) => standings.includes(nodeRecord(stored, id).standing));
-    if (isHarmless || members().length > missing().length) unconfirmed = undefined;
+    if (members().length > missing().length) unconfirmed = undefined;
   }
 
   function suspended(ledger: Ledger): readonly ClusterLink[] {
@@ -162,12 +155,7 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
     },
     follow() {
       observe();
-      if (!hasQuorum || !agreement().isCoordinator) return;
-      const ledger = agreement().intendedLedger;
-      // Once the cluster continues without the missing node, a later daemon could no longer detect the doubt.
-      const doubtful = lostAmong(missing(), ledger).length === 0 ? suspended(ledger) : [];
-      const revoker = `${nodeName(self)}, which started without a node that may have revoked it`;
-      void agreement().replicate(new Map([...obsolete(), ...revocations(doubtful, revoker)]));
+      if (hasQuorum && agreement().isCoordinator) void agreement().replicate(obsolete());
     },
     viewEnded() {
       if (hasQuorum) quorateAt = clock.now();

@@ -378,7 +378,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     preview,
     operations,
     backups,
-    webLinks: createWebLinks({ ...shared, mayAct: quorum.mayAct, resumes }),
+    webLinks: createWebLinks({ ...shared, mayAct: quorum.mayAct }),
     rolling,
     operators,
     reboots,

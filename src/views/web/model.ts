@@ -368,4 +368,6 @@ export interface SessionView {
   readonly until: string;
   /** Whether only this node accepts the link. */
   readonly local: boolean;
+  /** The server's port, which differs from the browser's if a tunnel maps it. */
+  readonly port: number;
 }

@@ -90,7 +90,9 @@ const CANCELLATIONS: Readonly<Partial<Record<Code, readonly [label: string, argu
   'return.pending': ['Cancel all returns', '--stay'],
 };
 
-function cancelOf({ code, steps }: Condition): Pick<Trouble, 'action'> {
+function cancelOf({ code, steps, cause }: Condition): Pick<Trouble, 'action'> {
+  // A reboot with a cause is a reset that the host requires.
+  if (code === 'reboot.pending' && cause !== undefined) return {};
   const [label, argument = ''] = CANCELLATIONS[code as Code] ?? [];
   const step = steps.find(({ command }) => command.includes(argument));
   return label === undefined || step === undefined ? {} : { action: { label, ...commandOf(step) } };

@@ -106,7 +106,7 @@ test('a link continues on the peer through a tunnel, and a revoked one is refuse
   tunnel.target = cluster.address('n1');
   const returning = await open(`http://${cluster.address('n1')}:${PORT}/${forBob.hash}`);
   await returning.locator('.banner', { hasText: 'picketd is not running' }).waitFor();
-  const local = await issue(cluster, 'n1');
+  const local = await issue(cluster, 'n1', '--name', 'erika');
   expect(local.local).toBe(true);
   expect(await web(cluster, 'n1', '--revoke', 'alice')).toMatchObject({ code: 1 });
   const root = await open(local.url);
@@ -141,7 +141,7 @@ test('with TLS, the notice leads to the peer without a new link', async () => {
     'n1.picket.test': cluster.address('n1'),
     'n2.picket.test': cluster.address('n2'),
   });
-  const page = await open((await issue(cluster, 'n1')).url);
+  const page = await open((await issue(cluster, 'n1', '--name', 'alice')).url);
   await isServedBy(page, 'n1');
   first?.kill();
   await cluster.cutPower('n1');

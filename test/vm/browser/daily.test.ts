@@ -109,6 +109,7 @@ test('a standby shows the plan of the command line, and can be canceled', async 
   await button('Continue').click();
   await desktop.page.getByRole('navigation').getByRole('link', { name: 'Overview' }).click();
   await button('Cancel standby').click();
+  await button('Continue').click();
   await order('done', 'picket online n1').waitFor();
   await hosts.picket('n1', 'migrate', '--cancel', 'web0');
   for (const name of ['web0', 'db0']) await hosts.started(name, 'n1');

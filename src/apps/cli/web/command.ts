@@ -19,7 +19,6 @@ export interface WebOptions {
   readonly look?: boolean;
   readonly hours: string;
   readonly name?: string;
-  readonly local?: boolean;
   readonly list?: boolean;
   readonly revoke?: true | string;
   readonly all?: boolean;
@@ -57,7 +56,6 @@ export async function webCommand(options: WebOptions): Promise<number> {
     length: hours * HOUR,
     who: user(),
     ...(name !== undefined && { who: checkedName('--name', name), by: user() }),
-    ...(options.local === true && { local: true }),
   };
   const running = await askForLink(socket, wanted);
   if (running !== undefined && options.listen !== undefined)
@@ -79,7 +77,7 @@ function checkedName(option: string, name: string): string {
 
 function printLink(
   { url, expires, port, id, local, cause }: Link,
-  { right, who }: LinkRequest,
+  { right, who, by }: LinkRequest,
   host: string,
 ): void {
   print(url);
@@ -90,6 +88,7 @@ function printLink(
       local === true ? `only on ${host}${cause === undefined ? '' : `: ${cause}`}` : 'on every node';
     printError(`Issued to ${who} with the ID ${id}. The link works ${scope}.`);
   }
+  if (by === undefined) printError('For a link that works on every node, run: picket web --name NAME');
   if (port !== null)
     printError(
       `To open it on another computer, first run this there: ssh -L ${port}:127.0.0.1:${port} ${host}`,

@@ -6,19 +6,18 @@ export function declareWeb(program: Command, done: (code: number) => void): void
   program
     .command('web')
     .description('issue, list or revoke links to the web page')
-    .option('--name <person>', 'issue the link to this person instead of yourself')
+    .option('--name <person>', 'issue a link that works on every node to this person')
     .option('--read-only', 'create a read-only link')
     .option('--look', 'the same as --read-only')
     .option('--hours <number>', 'hours until the link expires', '12')
-    .option('--local', 'create a link that works only on this node, even without quorum')
     .addOption(new Option('--list', 'list the valid links').conflicts(['revoke', 'name']))
     .addOption(
       new Option(
         '--revoke [id-or-name]',
         'revoke the links with this ID or name, or all links that this node has issued',
-      ).conflicts(['name', 'local']),
+      ).conflicts('name'),
     )
-    .option('--all', 'with --revoke, also revoke the links that other nodes have issued')
+    .option('--all', 'with --revoke, also revoke the named links that other nodes have issued')
     .option(
       '--listen <address:port>',
       'if picket-web is not running yet, start it on this address instead of loopback',

@@ -3,6 +3,8 @@ import { createControlClient, TOO_OLD } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { RevokeLinks, RevokeResult } from '#src/api/types/web-links.ts';
 import { localLinks, revokeLinks, webPlaces } from '#src/api/web-links.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import { clockTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
 import { columns } from '#src/views/columns.ts';
@@ -45,6 +47,8 @@ export async function listCommand(picketd: string, json: boolean): Promise<numbe
   else if (!(shared instanceof ControlError)) print('There are no valid links.');
   if (known !== undefined && known.quorum !== 'present')
     printError(`${known.node} has no quorum, so this list may be outdated.`);
+  if (known !== undefined && known.suspended.length > 0)
+    printError(`Suspended until ${known.node} has reached its peer: ${known.suspended.join(', ')}`);
   if (!(shared instanceof ControlError)) return 0;
   printError(`Cannot list the links that are valid on all nodes: ${shared.message}`);
   return 1;
@@ -59,20 +63,33 @@ export async function revokeCommand(picketd: string, request: RevokeLinks, json:
   if (shared.status === 'rejected') throw shared.reason;
   if (local.status === 'rejected') throw local.reason;
   const reply: RevokeResult | ControlError | undefined = shared.value;
-  if (reply instanceof ControlError || (reply !== undefined && reply.code !== 'SUCCESS'))
-    throw new CliError(
-      `cannot revoke links that are valid on all nodes: ${reply.message}. ` +
-        `Local links revoked on this node: ${local.value?.length ?? 0}`,
+  const { match, all = false } = request;
+  const isFailed = reply instanceof ControlError || (reply !== undefined && reply.code !== 'SUCCESS');
+  const done = reply instanceof ControlError ? undefined : reply;
+  const revoked = [...(done?.revoked ?? []), ...(local.value ?? [])];
+  const again = commandLine(picket('web', '--revoke', ...(match === undefined ? [] : [match])));
+  const isFoundById = match !== undefined && revoked.includes(match);
+  if (done?.warning !== undefined) printError(`warning: ${done.warning}`);
+  if (local.value === undefined && !isFoundById)
+    printError(
+      `warning: picket-web is not running. The local links of this node work again when it starts. To revoke them, start picket-web and run: ${again}`,
     );
-  const revoked = [...(reply?.revoked ?? []), ...(local.value ?? [])];
-  const { match, all } = request;
+  if (all || (match !== undefined && !isFoundById))
+    printError(`Local links of the other nodes stay valid. To revoke them, run on each node: ${again}`);
+  if (isFailed) {
+    const failure = `cannot revoke named links: ${reply.message}`;
+    // Scripts rely on a plain --revoke succeeding without picketd.
+    if (all || match !== undefined)
+      throw new CliError(`${failure}. Local links revoked on this node: ${revoked.length}`);
+    printError(`warning: ${failure}`);
+  }
   if (match !== undefined && revoked.length === 0)
-    throw new CliError(`no valid link has the ID or name ${match}; see picket web --list`);
-  const scope = all === true ? 'all links' : 'all links that this node has issued';
-  const message = match === undefined ? `${scope} were revoked` : `revoked ${revoked.join(', ')}`;
+    throw new CliError(`found no link with the ID or name ${match}; see picket web --list`);
+  const scopes = [
+    ...(local.value === undefined ? [] : ["this node's local links"]),
+    ...(isFailed ? [] : [all ? 'all named links' : 'the named links that this node has issued']),
+  ];
+  const message = `revoked ${match === undefined ? scopes.join(' and ') || 'no links' : revoked.join(', ')}`;
   print(json ? JSON.stringify({ ok: true, message, revoked }) : message);
-  if (reply?.warning !== undefined) printError(`warning: ${reply.warning}`);
-  if (local.value === undefined)
-    printError('picket-web is not running, so any local links of this node were not revoked.');
   return 0;
 }

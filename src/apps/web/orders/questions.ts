@@ -11,6 +11,7 @@ import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
 import { stoppedWith } from '#src/apps/cli/selection/dependencies.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
@@ -164,6 +165,17 @@ async function aboutService(
   return interrupts ? describeCommand(command, status, services) : '';
 }
 
+/** Empty unless the command cancels a reboot or a drain, where the operator may not expect the standby to end too. */
+function aboutOnline(node: string, stay: boolean, { conditions = [] }: StatusDocument): string {
+  const has = (code: Code): boolean => conditions.some((one) => one.node === node && hasCode(one, code));
+  if (!has('reboot.pending') && !has('standby.draining')) return '';
+  return [
+    ...(has('reboot.pending') ? [`The pending reboot or reset of ${node} will be canceled.`] : []),
+    `${node} will accept services again. This also ends a standby that began earlier.`,
+    ...(stay ? [] : [`Guests that the standby has moved away will migrate back to ${node}.`]),
+  ].join('\n');
+}
+
 async function aboutCluster(
   { command }: Extract<Order, { kind: 'restrict' }>,
   status: StatusDocument,
@@ -186,6 +198,7 @@ async function aboutCluster(
     case 'maintenance-on':
       return 'All services will be unmanaged until maintenance ends. They will not be monitored, recovered, moved, started or stopped.';
     case 'online':
+      return aboutOnline(node, command.stay === true, status);
     case 'unlock':
     case 'maintenance-off':
       return '';

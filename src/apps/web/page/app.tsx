@@ -72,7 +72,11 @@ export function App({ session, live, connected, denied, token }: ConnectionState
     return (
       <main class="message">
         <h1>Picket</h1>
-        {isStale ? <Outage live={live} connected={connected} token={token} /> : <p>Connecting…</p>}
+        {isStale ? (
+          <Outage live={live} connected={connected} token={token} session={session} />
+        ) : (
+          <p>Connecting…</p>
+        )}
       </main>
     );
   const mayRun = session.right === 'command' && !isStale;
@@ -94,7 +98,7 @@ export function App({ session, live, connected, denied, token }: ConnectionState
         </p>
       </header>
       <main class={isStale ? 'stale' : ''}>
-        <Outage live={live} connected={connected} token={token} />
+        <Outage live={live} connected={connected} token={token} session={session} />
         {name === '' ? (
           <section.View />
         ) : path === 'nodes' ? (

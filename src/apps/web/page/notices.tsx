@@ -37,7 +37,8 @@ export function Outage({
   live,
   connected,
   token,
-}: Pick<ConnectionState, 'live' | 'connected' | 'token'>): VNode | null {
+  session,
+}: Pick<ConnectionState, 'live' | 'connected' | 'token' | 'session'>): VNode | null {
   const { problem, view } = live ?? {};
   if (connected && !problem) return null;
   return (
@@ -52,7 +53,7 @@ export function Outage({
           <strong>No connection to picket-web{view && ` on ${view.node}`}.</strong>
         </p>
       )}
-      {view && <OtherNodes view={view} token={token} />}
+      {view && session && <OtherNodes view={view} token={token} port={session.port} />}
       <p>
         To see the cause, run <code>picket status</code> as root on {view?.node ?? 'that host'}.
       </p>
@@ -65,9 +66,11 @@ export function Outage({
 function OtherNodes({
   view,
   token,
+  port,
 }: {
   readonly view: PageView;
   readonly token: string | undefined;
+  readonly port: number;
 }): VNode | null {
   // A node that was already down is no alternative.
   const peers = view.nodes.flatMap(({ name, local, isMember }) => (local || !isMember ? [] : name));
@@ -83,7 +86,7 @@ function OtherNodes({
     return (
       <p>
         Your link also works on {peers.join(' and ')}. Close your SSH tunnel, and run{' '}
-        <code>{`ssh -L ${location.port}:127.0.0.1:7420 ${first}`}</code> to continue in this tab.
+        <code>{`ssh -L ${location.port}:127.0.0.1:${port} ${first}`}</code> to continue in this tab.
       </p>
     );
   const links = peers.flatMap((peer) => {
