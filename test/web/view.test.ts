@@ -216,7 +216,8 @@ test('a completed failover is listed for an hour with follow-up commands, and is
   expect(after(60_000).tone).toBe('good');
   expect(after(60_000).troubles.map(reports)).toEqual([
     [
-      expect.stringMatching(/^plain: node2 stopped responding/),
+      expect.stringMatching(/^plain: node2 stopped responding at [\d:]+$/),
+      'Details: 5.0 s detection, 0.3 s fence',
       expect.stringMatching(/rejoined at.*\[picket why node2\].*\[journalctl /),
     ],
   ]);

@@ -116,8 +116,11 @@ function imbalance({ rebalance }: StatusDocument): readonly Trouble[] {
 function recentFailover(status: StatusDocument): readonly Trouble[] {
   const after = aftermath(status);
   if (after === undefined) return [];
-  const title = failoverLine(status) ?? '';
-  const details = [['Recovery:', after.text]] as const;
+  const [, title = '', rest] = /^(.*?)(?:[;.] (.*))?$/.exec(failoverLine(status) ?? '') ?? [];
+  const details = [
+    ['Details:', rest?.replaceAll(' -> ', ' → ')],
+    ['Recovery:', after.text],
+  ] as const;
   return [troubleOf('aftermath', { severity: 'INFO', title, details, steps: after.steps })];
 }
 

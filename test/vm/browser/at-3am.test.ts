@@ -56,7 +56,11 @@ const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
   await page.locator('.verdict, .banner').first().waitFor();
   const parts = await onFirstScreen(page, '.troubles li, .host .why');
   const commands = await onFirstScreen(page, '.command');
-  const clauses = cause.split(/[;:.] /).map(letters);
+  // Like `picket status`, the page has its own wording for the remedy of a failed stop. Its commands are checked below.
+  const clauses = cause
+    .replace(/\. Fix the cause, .*/, '')
+    .split(/[;:.] /)
+    .map(letters);
   // The redundancy line replaces the standby warning, and words it differently.
   const summary = cause.replace(/^(\S+) was put in standby by (\S+) .*/, '$1 in standby (requested by $2)');
   const shortClauses = summary.split(/[;:.] /, 1).map(letters);

@@ -112,8 +112,8 @@ test('a standby shows the plan of the command line, and can be canceled', async 
   await button('Continue').click();
   await order('done', 'picket online n1').waitFor();
   await hosts.picket('n1', 'migrate', '--cancel', 'web0');
-  for (const name of ['web0', 'db0']) await hosts.started(name, 'n1');
-  await hosts.started('batch', 'n2');
+  await hosts.started('web0', 'n1');
+  expect((await hosts.status('n1')).nodes[0]?.standby).toBeUndefined();
 });
 
 test('a node that cannot be fenced is shown with its cause, impact and remedy', async () => {
