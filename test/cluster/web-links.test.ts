@@ -151,7 +151,7 @@ test('the number of links is limited, and expired or revoked links make room', a
   const expires = Math.round(statusOf(world, 1).at + 30_000);
   const link = { who: 'script', right: 'look', by: 'root', expires, tokenHash: HASH } as const;
   const ids = Array.from({ length: MAX_LINKS }, (_, index) => String(index).padStart(8, '0'));
-  await asked(world, Promise.all(ids.map((id) => linksOn(world, 1)?.issue({ ...link, id }))));
+  await asked(world, Promise.all(ids.map(async (id) => linksOn(world, 1)?.issue({ ...link, id }))));
   expect(await issue(world, 2, 'alice')).toMatchObject({ code: 'FAIL' });
   await revoke(world, 1, '00000000');
   await world.run(1_000);

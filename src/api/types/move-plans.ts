@@ -24,7 +24,6 @@ export const movePlanFields = {
   node: optional(shortText('Target node; by default the best other node')),
 };
 
-export type StandbyPlanCommand = Fields<typeof standbyPlanFields>;
 export const standbyPlanFields = {
   node: shortText('Name of the node'),
   stop: optional(flag('Stop services that no other node can run')),

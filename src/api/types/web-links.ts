@@ -37,7 +37,6 @@ export const linkFields = {
 /** `picket report` masks this field because of its name, also in released versions. */
 const tokenHash = hexDigits(64, 'SHA-256 of the token');
 
-export type IssueLink = Fields<typeof issueFields>;
 export const issueFields = { ...linkFields, tokenHash };
 
 export type ClusterLink = Infer<typeof ClusterLink>;
