@@ -55,7 +55,7 @@ export async function guestConsoleCommand(
   if (!graphical && process.getuid?.() !== 0)
     throw new CliError('the serial console requires root, whose SSH key connects the nodes. Use sudo');
   const config = await activeConfig(client);
-  if (config === undefined) throw new CliError('this version of Picket cannot read the active cluster.xml');
+  if (config === undefined) throw new CliError('the active cluster.xml is not readable by this version');
   const guest = findGuest(config, given);
   const status = await client.status();
   const owner = consoleNode(guest, status);

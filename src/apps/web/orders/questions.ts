@@ -172,7 +172,7 @@ function aboutOnline(node: string, stay: boolean, { conditions = [] }: StatusDoc
   return [
     ...(has('reboot.pending') ? [`The pending reboot or reset of ${node} will be canceled.`] : []),
     `${node} will accept services again. This also ends a standby that began earlier.`,
-    ...(stay ? [] : [`Guests that the standby has moved away will migrate back to ${node}.`]),
+    ...(stay ? [] : [`Guests that the standby has moved away will migrate back to ${node} if possible.`]),
   ].join('\n');
 }
 
