@@ -11,6 +11,12 @@ export function clockTime(at: Millis, now: Millis): string {
   return Math.abs(now - at) < DAY ? time : `${day(date)} ${time}`;
 }
 
+/** Like `clockTime`, but with the date on any day except today. */
+export function dayAndTime(at: Millis, now: Millis): string {
+  const date = day(new Date(at));
+  return date === day(new Date(now)) ? clockTime(at, at) : `${date} ${clockTime(at, at)}`;
+}
+
 /** `02:13:05 (12 s ago)`; `-` when it never happened (0). */
 export function since(at: Millis, now: Millis): string {
   return at <= 0 ? '-' : `${clockTime(at, now)} (${duration(now - at)} ago)`;

@@ -6,6 +6,8 @@ import { took } from '#src/config/elapsed-time.ts';
 /** Steps of a start or a stop, which the service's own event also reports. */
 const STEPS = /^resource\.(starting|started|stopping|stopped)$/;
 const FAILURES = /^resource\.(failed|start-failed|stop-failed)$/;
+/** This ending already states the cause of the stop. */
+const SHUTDOWN = ' after a shutdown from inside';
 const STATES =
   /^service\.(checking|starting|started|migrating|stopping|stopped|disabled|recovering|failed|error)$/;
 
@@ -89,7 +91,7 @@ function completed(begin: ClusterEvent, end: ClusterEvent, isRecovering: boolean
       if (isFailure(begin) || !/^\S+ (was disabled and )?stopped on /.test(message)) return undefined;
       return {
         ...end,
-        message: `${message.replace(/ on [^\s;]+/, (place) => `${place} ${length}`)}: ${why}`,
+        message: `${message.replace(/ on [^\s;]+/, (place) => `${place} ${length}`)}${message.endsWith(SHUTDOWN) ? '' : `: ${why}`}`,
       };
     case 'service.migrating':
       return end.name === 'service.started' ? end : undefined;

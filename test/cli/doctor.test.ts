@@ -479,7 +479,7 @@ describe('the cluster', () => {
     expect(judged(healthy({ services }))).toEqual([
       'error node1: service:old has failed on node1: stop timed out | picket disable service:old && picket enable service:old',
       'error : service:down is not running: crashed | picket why service:down',
-      'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket relocate service:flaky',
+      'error node1: service:flaky keeps failing on node1 (57 times): too many open files | picket move service:flaky',
       'error node1: service:down keeps failing on node1 (57 times): too many open files | picket enable service:down',
       'warning node1: service:db is frozen; a frozen service is not monitored, restarted or moved, and may be down | picket thaw service:db',
       'warning : service:past is disabled: disabled by root | picket enable service:past',

@@ -142,3 +142,14 @@ test('--service, --since and --until select events, also with --json and --follo
     '',
   ]);
 });
+
+test('--service reports the period before the last start of the daemon', async () => {
+  const { socketPath, cluster } = await withHistory();
+  cluster.emit({ at: NOW + 60_000, name: 'service.started', service: 'vm:db', message: 'vm:db is started' });
+  cluster.document = healthy({ eventsAfter: 3 });
+  const hint = async (...more: readonly string[]): Promise<string> =>
+    (await runCli('picket', ['events', '--service', 'vm:db', ...more], { socket: socketPath })).stderr;
+  expect(await hint()).toMatch(/^node1 recorded no events from .*02:13:21 to .*02:14:20, .* another node/);
+  expect(await hint('--json')).toBe('');
+  expect(await hint('--since', '2026-11-21 02:15')).toBe('');
+});

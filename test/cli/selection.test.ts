@@ -36,6 +36,8 @@ test.each([
 test.each([
   ['web db node1', undefined, 'node1 is both a node and a service'],
   ['wbe db bd', undefined, 'unknown service wbe, bd; nothing was changed'],
+  ['wbe db node2', undefined, 'Did you mean service:web?'],
+  ['web db n3', undefined, 'n3 is neither a service nor a node'],
   ['web node2 db', undefined, 'Specify the node with --to'],
   ['web db', 'node9', 'unknown node node9'],
 ])('"%s" with --to %s is refused', (line, to, message) => {

@@ -1,15 +1,15 @@
 /** `picket events`: prints this node's stored events, or a selection of them, one per line. */
 
 import type { ControlClient } from '#src/api/client.ts';
-import type { ClusterEvent } from '#src/api/types/status.ts';
-import { stamp } from '#src/conditions/times.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { dayAndTime, stamp } from '#src/conditions/times.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { serviceHistory } from '#src/views/history.ts';
 import { givenTime } from './given-time.ts';
 import { CliError } from './run.ts';
-import { findService, isInstanceOrSame } from './selection/names.ts';
-import { print } from './terminal.ts';
+import { findService, isInstanceOrSame, nameRemedy } from './selection/names.ts';
+import { print, printError } from './terminal.ts';
 
 export interface EventsOptions {
   readonly json?: boolean;
@@ -46,8 +46,10 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
     );
   };
   const stored = await client.events(after);
-  const select = await serviceFilter(client, options);
+  const status = options.service === undefined ? undefined : await client.status();
+  const select = await serviceFilter(client, status, options);
   for (const event of select(stored)) show(event);
+  if (status !== undefined && options.json !== true) reportGap(status, stored, since, until);
   if (options.follow === true && until > now) {
     let recent = stored;
     const ended = new AbortController();
@@ -66,20 +68,36 @@ export async function eventsCommand(client: ControlClient, options: EventsOption
   return 0;
 }
 
+/** A history that lacks the time before the daemon's last start may end with an outdated state. */
+function reportGap(
+  { node, nodes, eventsAfter = 0 }: StatusDocument,
+  stored: readonly ClusterEvent[],
+  since: number,
+  until: number,
+): void {
+  const from = stored.findLast(({ sequence }) => sequence <= eventsAfter)?.at;
+  const to = stored.find(({ sequence }) => sequence > eventsAfter)?.at;
+  if (nodes.length < 2 || from === undefined || to === undefined || to < since || from > until) return;
+  const now = createClock().wall();
+  printError(
+    `${node} recorded no events from ${dayAndTime(from, now)} to ${dayAndTime(to, now)}, when its picketd started. For that period, run this command on another node.`,
+  );
+}
+
 /** JSON keeps every event of the services, and text shows their histories. */
 async function serviceFilter(
   client: ControlClient,
+  status: StatusDocument | undefined,
   { service: names, json }: EventsOptions,
 ): Promise<(events: readonly ClusterEvent[]) => readonly ClusterEvent[]> {
-  if (names === undefined) return (events) => events;
-  const configured = (await client.status()).services.map(({ id }) => id);
+  if (names === undefined || status === undefined) return (events) => events;
+  const configured = status.services.map(({ id }) => id);
   // A service that was removed still has events.
   const known = [...configured, ...(await client.events(0)).flatMap(({ service }) => service ?? [])];
   const ids = new Set(
     names.flatMap((name) => {
       const found = findService(name, configured) ?? findService(name, known);
-      if (found === undefined)
-        throw new CliError(`unknown service ${name}. To list the services, run: picket service list`);
+      if (found === undefined) throw new CliError(`unknown service ${name}. ${nameRemedy(status, [name])}`);
       return known.filter((id) => isInstanceOrSame(id, found));
     }),
   );

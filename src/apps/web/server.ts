@@ -8,7 +8,7 @@ import { ControlError } from '#src/api/client-error.ts';
 import { limitClients } from '#src/api/client-limit.ts';
 import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
 import { onlyFields, readBody, textField } from '#src/api/request.ts';
-import { clockTime } from '#src/conditions/times.ts';
+import { dayAndTime } from '#src/conditions/times.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { DoctorView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
@@ -232,7 +232,7 @@ function sessionOf(
   return {
     right,
     who,
-    until: clockTime(expires, clock.wall()),
+    until: dayAndTime(expires, clock.wall()),
     local: node === undefined,
     port: socket.localPort ?? 0,
   };

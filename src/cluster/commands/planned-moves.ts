@@ -111,19 +111,31 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
   }
 
   function planRebalance({ coordinator, migrationFault }: PlanContext): MovePlan {
-    const { moves, stays } = planBalance({
-      ...balanceInput(coordinator.view),
-      obstacle: (id, from, to) =>
-        coordinator.services
-          .moveRanks(id)
-          .find(({ node }) => node === to)
-          ?.objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message ??
-        migrationFault(id, from, to),
-    });
+    const faults = new Set<string>();
+    function brokenPath(id: string, from: NodeId, to: NodeId): string | undefined {
+      const fault = migrationFault(id, from, to);
+      if (fault === undefined) return undefined;
+      faults.add(fault);
+      return `live migration from ${nodeName(from)} would fail`;
+    }
+    const planWith = (pathObstacle?: BalanceInput['obstacle']): ReturnType<typeof planBalance> =>
+      planBalance({
+        ...balanceInput(coordinator.view),
+        obstacle: (id, from, to) =>
+          coordinator.services
+            .moveRanks(id)
+            .find(({ node }) => node === to)
+            ?.objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message ??
+          pathObstacle?.(id, from, to),
+      });
+    const { moves, stays } = planWith(brokenPath);
     const message = moves.length === 0 ? 'Nothing to migrate' : `Would migrate ${guestCount(moves.length)}`;
     const absent = config().nodes.filter((one) => !coordinator.view.members.some(({ id }) => id === one.id));
     const warnings = absent.map(({ name }) => `${name} is offline, so it gets no guests`);
-    return { ...result('SUCCESS', message), moves, stays, warnings };
+    const causes = [...faults];
+    if (moves.length === 0 && causes.length > 0 && planWith().moves.length > 0)
+      return { ...result('FAIL', `Cannot rebalance: ${causes.join('. ')}`), moves, stays, warnings };
+    return { ...result('SUCCESS', message), moves, stays, warnings: [...warnings, ...causes] };
   }
 
   async function rebalance(request: RebalanceCommand): Promise<CommandResult> {
@@ -134,10 +146,16 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     if (coordinator === undefined) {
       const wait = condition('command.forwarded', { command, since: clock.wall() });
       forwarded.add(wait);
-      return deps
+      const outcome = await deps
         .rpc()
         .forward('rebalance', request)
         .finally(() => forwarded.delete(wait));
+      // A coordinator that was able to reply has added its own advice.
+      if (outcome.code !== 'AGAIN' || (outcome.steps ?? []).length > 0) return outcome;
+      return result(
+        'AGAIN',
+        advise`${outcome.message}. Some moves may be unfinished. Check ${picket('status')}, and then run ${picket('rebalance')} again`,
+      );
     }
     const moves = request.moves.map(({ service, to }) => ({ service: serviceId(service), to }));
     for (const { service, to } of moves) {

@@ -176,7 +176,8 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
       other.some((rank, one) => rank > (unit.preferences.get(unit.at)?.[one] ?? 0)),
     );
     const fine = isPreferred ? 'preferred by the failover domain' : 'a move would not even out the load';
-    const why = (wanted && whyNot(wanted)) ?? unit.fixed ?? fine;
+    const why =
+      (wanted && whyNot(wanted)) ?? unit.fixed ?? (members.length > 1 ? fine : 'no other node is online');
     return unit.group.map((one) => ({ service: one.id, node: name(survey.entry(one).owner), why }));
   });
   return { moves, stays };

@@ -143,7 +143,11 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       return parts.readiness.current();
     },
     get rebalance() {
-      return document.view?.mayStart === true ? parts.moves.suggestion() : undefined;
+      const suggestion = document.view?.mayStart === true ? parts.moves.suggestion() : undefined;
+      const isBroken = document.conditions?.some(
+        (one) => one.code === 'migration.unreachable' && one.node === suggestion?.node,
+      );
+      return isBroken ? undefined : suggestion;
     },
     get lastFailover() {
       return lastFailover(

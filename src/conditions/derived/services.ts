@@ -66,5 +66,5 @@ function flappingRemedy({ id, owner, only }: ServiceStatus, status: StatusDocume
     return wait.steps.find(({ command }) => command[1] !== 'disable') ?? picket('explain', id);
   if (owner === null) return picket('enable', id);
   const canMove = (status.view?.members.length ?? 0) > 1 && only === undefined;
-  return picket(canMove ? 'relocate' : 'explain', id);
+  return picket(canMove ? 'move' : 'explain', id);
 }

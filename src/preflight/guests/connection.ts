@@ -49,10 +49,12 @@ export async function testConnection(ports: VirshPorts, uri: string): Promise<Co
     : { uri, why: `the SSH host key of ${changedKey} has changed`, timedOut: false, changedKey };
 }
 
-export function connectionRemedy(from: string, { uri, changedKey, timedOut }: ConnectionTest): Advice {
+export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {
   const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
   const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
   if (host === undefined || timedOut === true) return advise`on ${from}: ${works}`;
+  if (why.includes('ssh: connect to host '))
+    return advise`check that sshd is running on ${host} and that no firewall blocks it; on ${from}, ${works}`;
   // ssh-copy-id also asks whether to accept an unknown host key.
   const login = run(from, 'ssh-copy-id', host);
   if (changedKey === undefined) return advise`on ${from} as root: ${login}; ${works}`;

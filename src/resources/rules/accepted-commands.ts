@@ -87,7 +87,7 @@ function explain(code: RefusalCode, id: string, entry: ServiceEntry, event: Oper
       if (event.type === 'relocate' || event.type === 'migrate')
         return advise`${id} is already running on that node`;
       return entry.state === 'started'
-        ? advise`${id} is already started; to move it, run ${picket('relocate', id)}`
+        ? advise`${id} is already started; to move it, run ${picket('move', id)}`
         : advise`${id} is already ${entry.state}`;
     case 'AGAIN':
       if (entry.state === 'failed' || entry.state === 'error') return explain('FAIL', id, entry, event);

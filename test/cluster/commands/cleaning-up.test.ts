@@ -121,7 +121,7 @@ test('a command that an error suggests is accepted verbatim', async () => {
   const moved = await give(world, 'relocate', { service: 'disk', node: 'node2' });
   expect(moved).toMatchObject({ code: 'SUCCESS', owner: 'node2' });
   const there = await give(world, 'enable', { service: 'disk' });
-  expect([there.code, typed(there)]).toEqual(['RUN', ['picket relocate service:disk']]);
+  expect([there.code, typed(there)]).toEqual(['RUN', ['picket move service:disk']]);
   expect(await give(world, 'relocate', { service: 'disk' })).toMatchObject({ code: 'SUCCESS' });
 });
 

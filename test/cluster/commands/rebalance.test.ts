@@ -161,6 +161,24 @@ test('a change of the membership ends the queue without a restart', async () => 
   expect(world.services.starts).toHaveLength(3);
 });
 
+test('the loss of the coordinator is reported with advice, and the next plan names the offline node', async () => {
+  const world = await lopsided({ services: [second('a'), second('b')] });
+  const lost = statusOf(world, 1).view?.coordinator === 'node1' ? 1 : 2;
+  const survivor = 3 - lost;
+  for (const { id } of world.config.services) world.services.behave(id, 1, { migrate: 'slow' });
+  const done = execute(world, await planOf(world), survivor);
+  await world.run(2_000);
+  world.apply({ kind: 'power-off', node: lost });
+  expect((await asked(world, done, 600_000)).message).toMatch(/coordinator.*Some moves may be unfinished/);
+  await world.until('the guests have recovered', () =>
+    statusOf(world, survivor).services.every(
+      ({ state, owner }) => state === 'started' && owner === `node${survivor}`,
+    ),
+  );
+  const { stays } = await asked(world, world.host(survivor).daemon?.plans.rebalance());
+  expect(stays.map(({ why }) => why)).toEqual(Array(2).fill('no other node is online'));
+});
+
 test('nothing is suggested or moved during a lock or a standby', async () => {
   const world = await lopsided({ services: [second('a'), second('b')] });
   const plan = await planOf(world);

@@ -87,6 +87,16 @@ describe('on the other host', () => {
     });
   });
 
+  test('a closed SSH port is not reported as a key problem', () => {
+    const why = 'Cannot recv data: ssh: connect to host 10.0.0.2 port 22: Connection refused';
+    const { report } = judged(
+      undefined,
+      {},
+      { peers: [{ node: 'n2', uri: 'qemu+ssh://10.0.0.2/system', why }] },
+    );
+    expect(report.nodes[1]?.findings[0]?.fix).toMatch(/^check that sshd is running on 10.0.0.2 /);
+  });
+
   test('a libvirt timeout is not reported as a key problem', () => {
     const uri = 'qemu+ssh://10.0.0.2/system';
     const peers = [{ node: 'n2', uri, why: 'libvirt does not answer (within 10 s)' }];

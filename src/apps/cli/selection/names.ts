@@ -1,6 +1,7 @@
 /** Resolves the service names on a command line, and the target node that may follow them. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { serviceNear } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { requireNode } from '../given-node.ts';
 import { CliError } from '../run.ts';
@@ -43,14 +44,26 @@ export function readNames(
   const unknown = wanted.filter((name) => findService(name, known) === undefined);
   if (unknown.length > 0) {
     const hasNode = takesNode && unknown.some((name) => findNode(status.nodes, name) !== undefined);
-    const remedy = hasNode ? 'Specify the node with --to' : 'To list the services, run: picket service list';
-    throw new CliError(`unknown service ${unknown.join(', ')}; nothing was changed. ${remedy}`);
+    const remedy = hasNode ? 'Specify the node with --to' : nameRemedy(status, unknown);
+    const mayBeNode = takesNode && !hasNode && to === undefined && names.length > 1 && unknown[0] === last;
+    const fault = mayBeNode
+      ? `${last} is neither a service nor a node`
+      : `unknown service ${unknown.join(', ')}`;
+    throw new CliError(`${fault}; nothing was changed. ${remedy}`);
   }
   const node = endsWithNode ? last : to;
   return {
     services: [...new Set(wanted.flatMap((name) => findService(name, known) ?? []))],
     node: node === undefined ? undefined : requireNode(status, node),
   };
+}
+
+/** The sentence that follows an error about unknown service names. */
+export function nameRemedy({ services }: Known, unknown: readonly string[]): string {
+  const meant = new Set(unknown.flatMap((name) => serviceNear(name, services) ?? []));
+  return meant.size === 0
+    ? 'To list the services, run: picket service list'
+    : `Did you mean ${[...meant].join(' and ')}?`;
 }
 
 function idsOf({ services }: Known): readonly string[] {

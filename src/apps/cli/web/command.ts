@@ -1,6 +1,6 @@
 /** `picket web`: prints a link to this node's web page, and starts picket-web if it is not running. */
 import { askForLink, type Link, type LinkRequest, webPlaces } from '#src/api/web-links.ts';
-import { clockTime } from '#src/conditions/times.ts';
+import { dayAndTime } from '#src/conditions/times.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -82,7 +82,7 @@ function printLink(
 ): void {
   print(url);
   const what = right === 'look' ? 'The link is read-only.' : 'The link allows commands, so do not share it.';
-  printError(`Valid until ${clockTime(expires, createClock().wall())}. ${what}`);
+  printError(`Valid until ${dayAndTime(expires, createClock().wall())}. ${what}`);
   if (id !== undefined) {
     const scope =
       local === true ? `only on ${host}${cause === undefined ? '' : `: ${cause}`}` : 'on every node';

@@ -5,7 +5,7 @@ import type { RevokeLinks, RevokeResult } from '#src/api/types/web-links.ts';
 import { localLinks, revokeLinks, webPlaces } from '#src/api/web-links.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { clockTime } from '#src/conditions/times.ts';
+import { dayAndTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
 import { columns } from '#src/views/columns.ts';
 import { CliError } from '../run.ts';
@@ -30,7 +30,7 @@ export async function listCommand(picketd: string, json: boolean): Promise<numbe
     id,
     who,
     right === 'look' ? 'read-only' : 'commands',
-    clockTime(expires, now),
+    dayAndTime(expires, now),
     by,
     local ? 'this node' : 'all nodes',
   ]);
