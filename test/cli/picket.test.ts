@@ -242,7 +242,7 @@ test.each([
   [['status', '--josn']],
   [['explode']],
   [['enable']],
-  [['disable', 'web', 'node2']],
+  [['restart', 'web', 'node2']],
   [['events', '--after', 'x']],
   [['fence', 'node2', '--off', '--reboot']],
   [[]],

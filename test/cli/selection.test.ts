@@ -44,6 +44,12 @@ test.each([
   expect(() => readNames(status, line.split(' '), to, true)).toThrow(message);
 });
 
+test('a node is a usage error for disable', () => {
+  expect(() => readNames(status, ['web', 'node2'], undefined, false)).toThrow(
+    expect.objectContaining({ exitCode: 2 }),
+  );
+});
+
 test.each([
   ['enable', ['vm:db', 'service:web']],
   ['disable', ['service:web', 'vm:db']],

@@ -82,7 +82,7 @@ test('the page of a service shows its resources, address, disks, nodes and event
   await card('Disks').getByText('vda').waitFor();
   expect(await card('Disks').textContent()).toMatch(/db0in syncPrimary, UpToDateSecondary, UpToDate/);
   expect(await card('Where it can run').textContent()).toMatch(/n1 \(owner\)yes.*n2yes/);
-  expect(await card('Recent events').textContent()).toContain('service:db0 is started on n1');
+  expect(await card('Recent events').textContent()).toContain('service:db0 started on n1');
 });
 
 test('a click migrates a guest, with a progress bar and without a reboot', async () => {

@@ -43,7 +43,8 @@ export function readNames(
   const wanted = endsWithNode ? names.slice(0, -1) : names;
   const unknown = wanted.filter((name) => findService(name, known) === undefined);
   if (unknown.length > 0) {
-    const hasNode = takesNode && unknown.some((name) => findNode(status.nodes, name) !== undefined);
+    const hasNode = unknown.some((name) => findNode(status.nodes, name) !== undefined);
+    if (hasNode && !takesNode) throw new CliError('this command takes only services, and no node', 2);
     const remedy = hasNode ? 'Specify the node with --to' : nameRemedy(status, unknown);
     const mayBeNode = takesNode && !hasNode && to === undefined && names.length > 1 && unknown[0] === last;
     const fault = mayBeNode
