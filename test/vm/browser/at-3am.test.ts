@@ -30,8 +30,7 @@ async function pageOf(node: string, socket: string): Promise<Visit> {
   const before = open.get(node);
   if (before?.socket === socket) return before.visit;
   const ends: Open['ends'] = [];
-  // Only a local link shows a node that has no quorum.
-  const visit = startWeb(socket, (end) => ends.push(end), true)('command');
+  const visit = startWeb(socket, (end) => ends.push(end))('command');
   open.set(node, { socket, visit, ends });
   await close(before);
   return visit;

@@ -15,8 +15,8 @@ export function useBrowser(): void {
 }
 
 /** Starts picket-web for this control socket until the test ends or `atEnd` fires. */
-export function startWeb(socket: string, atEnd: AtEnd = onTestFinished, local = false): OpenPage {
-  return serveWeb(browser, socket, atEnd, local);
+export function startWeb(socket: string, atEnd: AtEnd = onTestFinished): OpenPage {
+  return serveWeb(browser, socket, atEnd);
 }
 
 /** Returns all findings of axe-core, and a finding if the page is wider than the window. */

@@ -29,8 +29,8 @@ export function launchBrowser(names: Readonly<Record<string, string>> = {}): Pro
   });
 }
 
-/** Starts picket-web for this control socket, and returns a function that opens the page, optionally with a local link. */
-export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd, local = false): OpenPage {
+/** Starts picket-web for this control socket, and returns a function that opens the page. */
+export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd): OpenPage {
   const child = spawn(`${PICKET_HOME}/bin/picket-web`, ['--socket', socket, '--listen', '127.0.0.1:0'], {
     env: { PATH: process.env['PATH'] ?? '/usr/bin:/bin' },
     stdio: 'ignore',
@@ -38,7 +38,7 @@ export function serveWeb(browser: Browser, socket: string, atEnd: AtEnd, local =
   atEnd(() => void child.kill('SIGKILL'));
   const places = webPlaces(socket);
   return async (right, options = {}) => {
-    const wanted = { right, length: 3_600_000, who: 'admin', ...(local && { local }) };
+    const wanted = { right, length: 3_600_000, who: 'admin' };
     const { url } = await until('picket-web', () => askForLink(places.socket, wanted), 60_000);
     const context = await browser.newContext({ viewport: DESKTOP, ...options });
     context.setDefaultTimeout(90_000);
