@@ -1,6 +1,6 @@
 /** Bash completion for `picket`, loaded by the bash-completion package. */
 import type { CommandFacts } from './commands.ts';
-import { commandsBelow, type Kind, kindOf, namesOf, quoted } from './kinds.ts';
+import { commandsBelow, type Kind, kindOf, namesOf, operandsOf, quoted } from './kinds.ts';
 
 /** Finds the subcommand on the command line, then looks up the possible completions in the generated table. */
 const FUNCTIONS = `# Names come from the running daemon. If it is down, no names are offered.
@@ -54,7 +54,8 @@ complete -F _picket picket
 
 export function bashCompletion(commands: readonly CommandFacts[]): string {
   const cases = commands.flatMap((command) => {
-    const { name, options, arguments: operands } = command;
+    const { name, options } = command;
+    const operands = operandsOf(command);
     const values = options.flatMap(({ words, value, takesNext }) =>
       value === undefined || !takesNext
         ? []

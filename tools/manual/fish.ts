@@ -1,8 +1,8 @@
 /** Fish completion for `picket`. */
 import type { CommandFacts } from './commands.ts';
-import { commandsBelow, type Kind, kindOf, namesOf } from './kinds.ts';
+import { commandsBelow, type Kind, kindOf, namesOf, operandsOf } from './kinds.ts';
 
-/** `__picket_at N COMMAND...` tests whether one of the commands is followed by N operands. N may be `any`. */
+/** `__picket_at N COMMAND...` tests whether one of the commands is followed by N operands. `N+` means at least N. */
 const FUNCTIONS = `# Names come from the running daemon. If it is down, no names are offered.
 function __picket_names
     for kind in $argv
@@ -22,13 +22,16 @@ function __picket_at
             set -a typed $word
         end
     end
+    set -l wanted (string replace + '' -- $argv[1])
+    set -l comparison -eq
+    test $wanted = $argv[1]; or set comparison -ge
     for command in $argv[2..]
         set -l own (string split --no-empty ' ' -- $command)
         set -l depth (count $own)
         if test $depth -gt 0
             test "$typed[1..$depth]" = "$command"; or continue
         end
-        test $argv[1] = any; or test (count $typed) -eq (math $depth + $argv[1]); and return 0
+        test (count $typed) $comparison (math $depth + $wanted); and return 0
     end
     return 1
 end
@@ -38,20 +41,20 @@ complete -c picket -f
 
 export function fishCompletion(commands: readonly CommandFacts[]): string {
   const lines = commands.flatMap((command) => {
-    const at = (count: number | 'any'): string =>
+    const at = (count: number | `${number}+`): string =>
       `complete -c picket -n ${quoted(`__picket_at ${count} ${namesOf(command).map(inner).join(' ')}`)}`;
     const below = commandsBelow(commands, command.name).flatMap((one) =>
       namesOf(one).map((name) => `${at(0)} -a ${name.split(' ').at(-1)} -d ${quoted(one.summary)}`),
     );
-    const operands = command.arguments.map(({ name, choices, isVariadic }, index) =>
-      `${at(isVariadic ? 'any' : index)} ${action(kindOf(command, name, choices))}`.trimEnd(),
+    const operands = operandsOf(command).map(({ name, choices, isVariadic }, index) =>
+      `${at(isVariadic ? `${index}+` : index)} ${action(kindOf(command, name, choices))}`.trimEnd(),
     );
     const options = command.options.map(({ words, value, summary }) => {
       const names = words.map((word) =>
         word.startsWith('--') ? `-l ${word.slice(2)}` : `-s ${word.slice(1)}`,
       );
       const valueSpec = value === undefined ? '' : ` -r ${action(kindOf(command, value))}`.trimEnd();
-      return `${at('any')} ${names.join(' ')}${valueSpec} -d ${quoted(summary)}`;
+      return `${at('0+')} ${names.join(' ')}${valueSpec} -d ${quoted(summary)}`;
     });
     return [...below, ...operands.filter((line) => / -[aF]/.test(line)), ...options];
   });

@@ -8,12 +8,24 @@ export type Kind =
   | { readonly kind: 'text' };
 
 const FILES = new Set(['file', 'directory', 'path', 'old', 'new']);
+const SERVICE_OR_NODE = 'service-or-node';
+
+/** A list of services can end with the target node if the command has `--to`. */
+export function operandsOf({ arguments: operands, options }: CommandFacts): CommandFacts['arguments'] {
+  const [list] = operands;
+  if (list?.name !== 'service' || !list.isVariadic || !options.some(({ words }) => words.includes('--to')))
+    return operands;
+  return [
+    { ...list, isVariadic: false },
+    { ...list, name: SERVICE_OR_NODE },
+  ];
+}
 
 export function kindOf(command: CommandFacts, name: string, choices: readonly string[] = []): Kind {
   if (choices.length > 0) return { kind: 'words', words: choices };
   if (name === 'service') return { kind: 'names', of: ['services'] };
   if (/^node(\.\.\.)?$/.test(name)) return { kind: 'names', of: ['nodes'] };
-  if (command.name === 'why') return { kind: 'names', of: ['services', 'nodes'] };
+  if (command.name === 'why' || name === SERVICE_OR_NODE) return { kind: 'names', of: ['services', 'nodes'] };
   return FILES.has(name) ? { kind: 'files' } : { kind: 'text' };
 }
 

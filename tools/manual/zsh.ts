@@ -1,6 +1,6 @@
 /** Zsh completion for `picket`. */
 import type { CommandFacts, OptionFacts } from './commands.ts';
-import { commandsBelow, type Kind, kindOf, namesOf, quoted } from './kinds.ts';
+import { commandsBelow, type Kind, kindOf, namesOf, operandsOf, quoted } from './kinds.ts';
 
 export function zshCompletion(commands: readonly CommandFacts[]): string {
   return [
@@ -30,7 +30,7 @@ function functionOf(command: CommandFacts, commands: readonly CommandFacts[]): r
   ];
   const below = commandsBelow(commands, command.name);
   if (below.length === 0) {
-    const operands = command.arguments.map(({ name, choices, isVariadic }, index) =>
+    const operands = operandsOf(command).map(({ name, choices, isVariadic }, index) =>
       quoted(`${isVariadic ? '*' : index + 1}:${name}:${action(kindOf(command, name, choices))}`),
     );
     return [...head, `  _arguments -s ${[...options, ...operands].join(' \\\n    ')}`, '}'];
