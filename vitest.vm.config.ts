@@ -3,20 +3,13 @@
  * the full versions of the scenarios that CI shortens, and the tests of the lab's own fixtures.
  */
 import { defineConfig } from 'vitest/config';
-import { LONG_TESTS } from './test/thorough.ts';
+import { LAB_FILES } from './test/thorough.ts';
 
 export default defineConfig({
   test: {
-    include: [
-      'test/{lab,vm}/**/*.test.ts',
-      'test/sim/{sabotage-runs,seeds}.test.ts',
-      'test/cluster/commands/commands-while-fencing.test.ts',
-      'test/config/schema.test.ts',
-      'test/resources/rules/service-machine-walk.test.ts',
-      ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
-    ],
+    include: [...LAB_FILES],
     env: { PICKET_THOROUGH: '1' },
-    reporters: ['verbose', './test/reporter.ts'],
+    reporters: ['verbose', './test/vm/recorder.ts', './test/reporter.ts'],
     setupFiles: ['./test/each-file.ts'],
     globalSetup: 'test/lab/install.ts',
     fileParallelism: false,

@@ -109,3 +109,13 @@ export const LONG_TESTS: readonly string[] = [
   ...Object.keys(DATA_LOSS_TESTS),
   ...LAB_ONLY_TESTS,
 ];
+
+/** The files of `npm run test:lab`, as glob patterns. */
+export const LAB_FILES: readonly string[] = [
+  'test/{lab,vm}/**/*.test.ts',
+  'test/sim/{sabotage-runs,seeds}.test.ts',
+  'test/cluster/commands/commands-while-fencing.test.ts',
+  'test/config/schema.test.ts',
+  'test/resources/rules/service-machine-walk.test.ts',
+  ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),
+];

@@ -4,7 +4,7 @@ import { mkdir, mkdtemp, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 /** $PICKET_LAB_CACHE, or picket-lab in $XDG_CACHE_HOME or else in /var/cache. */
-function cacheDirectory(): string {
+export function cacheDirectory(): string {
   const { PICKET_LAB_CACHE: own, XDG_CACHE_HOME: caches } = process.env;
   return own ?? join(caches ?? '/var/cache', 'picket-lab');
 }

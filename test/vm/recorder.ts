@@ -1,0 +1,19 @@
+/** Stores the result of each file as soon as it ends, so that an interrupted run loses only its current file. */
+import type { Reporter, TestModule } from 'vitest/node';
+import { countTests } from '#test/reporter.ts';
+import { addResult, commitOf } from './results.ts';
+
+export default class Recorder implements Reporter {
+  readonly #commit = commitOf('HEAD') ?? '';
+
+  onTestModuleEnd(module: TestModule): void {
+    const { duration, collectDuration } = module.diagnostic();
+    addResult({
+      file: module.relativeModuleId,
+      commit: this.#commit,
+      date: new Date().toISOString(),
+      seconds: Math.round((collectDuration + duration) / 1000),
+      ...countTests([module]),
+    });
+  }
+}
