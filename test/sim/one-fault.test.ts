@@ -1,4 +1,5 @@
 /** One fault and no operator: what a client of the reference pair sees, with the fault on either host. */
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { clusterText } from '#src/apps/setup/cluster-text.ts';
@@ -10,6 +11,30 @@ import { OPERATIONS } from '#src/sim/pair/operations.ts';
 import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
+import { statusText } from '#src/views/status/text.ts';
+
+/** The number of the step in docs/acceptance.md, and the host that the step affects. */
+const STEPS: Readonly<Record<string, { readonly step: number; readonly host: number }>> = {
+  'a BMC loses its cable': { step: 1, host: 1 },
+  'the witness fails': { step: 2, host: 1 },
+  'picketd is killed': { step: 3, host: 1 },
+  'the replication cable fails': { step: 4, host: 1 },
+  "a host's LAN cable fails": { step: 5, host: 1 },
+  'the switch restarts': { step: 6, host: 1 },
+  'a kernel crashes': { step: 8, host: 1 },
+  'a host is powered off': { step: 9, host: 2 },
+  'all cords of a host are pulled, and there is a witness': { step: 10, host: 1 },
+};
+const PLAIN = { good: String, bad: String, careful: String, heading: String, dim: String };
+const CHECKLIST = readFileSync('docs/acceptance.md', 'utf8');
+/** The checklist's times exclude the BMC and the copying of memory, which the limits include. */
+const EXCLUDED_MS = 4_000;
+
+function rowOf(step: number): { readonly client: string; readonly quotes: readonly string[] } {
+  const row = CHECKLIST.split('\n').find((line) => line.startsWith(`| ${step} |`)) ?? '';
+  const [, , , client = '', status = ''] = row.split('|');
+  return { client, quotes: status.match(/(?<=`)\w[^`]*\w(?=`)/g) ?? ['a quote from the status'] };
+}
 
 describe.each(FAULTS)('$name', (fault) => {
   // The first host is the coordinator. The random scenarios of `npm run sim -- --calm` cover the other combinations.
@@ -17,9 +42,29 @@ describe.each(FAULTS)('$name', (fault) => {
     ...NODES.map((node) => ({ node, setup: 'the recommended setup', wiring: RECOMMENDED })),
     { node: 1 + (FAULTS.indexOf(fault) % 2), setup: 'two hosts alone', wiring: AS_IN_THE_GUIDE },
   ])('on host $node of $setup', async ({ node, wiring }) => {
-    const { violation, log } = await runTrial(fault, wiring, node, node);
+    let shown = '';
+    const undo: Trial['undo'] = (pair) => {
+      const status = pair.world.host(3 - node).daemon?.status();
+      if (status) shown = statusText(status, { width: 1_000, palette: PLAIN });
+      return fault.undo?.(pair, node);
+    };
+    const { violation, log } = await runTrial({ ...fault, undo }, wiring, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
+    const listed = STEPS[fault.name];
+    if (wiring === RECOMMENDED && listed?.host === node)
+      for (const quote of rowOf(listed.step).quotes) expect(shown).toContain(quote);
   });
+});
+
+test.each(Object.entries(STEPS))('the acceptance checklist has the limits for: %s', (name, { step }) => {
+  const { own, others } = FAULTS.find((fault) => fault.name === name) as Trial;
+  const { client } = rowOf(step);
+  expect(client.includes('boots')).toBe(own.boots === true);
+  expect(client.includes('No interruption')).toBe(own === UNAFFECTED && others === UNAFFECTED);
+  if (own === UNAFFECTED || name === 'the switch restarts') return;
+  const excluded = own.gap - 1_000 * Number(/(\d+) s\b/.exec(client)?.[1]);
+  expect(excluded).toBeGreaterThanOrEqual(0);
+  expect(excluded).toBeLessThanOrEqual(EXCLUDED_MS);
 });
 
 describe.each(WITNESS_FAULTS)('$name', (faults) => {
