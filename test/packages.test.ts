@@ -3,6 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { basename } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { buildAll } from '../tools/package/builders.ts';
 import { releaseOf } from '../tools/package/release.ts';
@@ -67,6 +68,13 @@ test('the tree contains the required files at the expected paths', () => {
   const copyright = readFileSync(`${tree}/usr/share/doc/picket/copyright`, 'utf8');
   for (const text of ['Node.js is licensed for use', '--- koffi ', 'node-addon-api'])
     expect(copyright).toContain(text);
+});
+
+test('SHA256SUMS verifies every package', () => {
+  const verified = execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: directory, encoding: 'utf8' });
+  expect(verified.trim().split('\n').toSorted()).toEqual(
+    packages.map((path) => `${basename(path)}: OK`).toSorted(),
+  );
 });
 
 test('the SELinux module labels the DRBD handlers at their installed paths', () => {

@@ -1,6 +1,6 @@
 /**
- * `npm run package [-- --output DIRECTORY --arch arm64]` builds .deb, .rpm and .tar.gz packages, with Node.js. The build
- * is reproducible for the same sources and SOURCE_DATE_EPOCH (default: the commit time).
+ * `npm run package [-- --output DIRECTORY --arch arm64]` builds .deb, .rpm and .tar.gz packages, with Node.js, and
+ * their SHA256SUMS. The build is reproducible for the same sources and SOURCE_DATE_EPOCH (default: the commit time).
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,6 @@
 /** Builds one package of each kind from the tree. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import type { Release } from './release.ts';
@@ -37,12 +37,20 @@ export function buildAll(options: BuildOptions): {
 } {
   const isInstalled = ({ program }: Builder): boolean =>
     spawnSync(program, ['--version'], { stdio: 'ignore' }).error === undefined;
+  const built = BUILDERS.filter(isInstalled).map(({ build }) => build(options));
+  if (built.length > 0) writeChecksums(options.output);
   return {
-    built: BUILDERS.filter(isInstalled).map(({ build }) => build(options)),
+    built,
     missing: BUILDERS.filter((builder) => !isInstalled(builder)).map(
       ({ kind, program, from }) => `no ${kind} was built: ${program} is required (package ${from})`,
     ),
   };
+}
+
+/** Covers every package in the directory, because each architecture is built by a separate command. */
+function writeChecksums(cwd: string): void {
+  const names = readdirSync(cwd).filter((name) => /^picket[-_].*\.(deb|rpm|tar\.gz)$/.test(name));
+  writeFileSync(`${cwd}/SHA256SUMS`, execFileSync('sha256sum', names.toSorted(), { cwd }));
 }
 
 const SUGGESTED = [
