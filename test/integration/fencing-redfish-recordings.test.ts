@@ -1,21 +1,20 @@
 /** Debian's fence_redfish and the built-in driver against the recorded responses of real BMCs; see test/lab/README.md. */
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { checkDevice, testDevice } from '#src/fencing/agents/calls.ts';
 import { identityOf } from '#src/fencing/drivers/identity.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
 import { selfSigned } from '#test/fencing/support/management.ts';
 import { cycleWithDebianAgent } from '#test/fencing/support/redfish/debian-agent.ts';
-import { at, RECORDINGS, recordedTree, recordingsMissing } from '#test/fencing/support/redfish/trees.ts';
+import { RECORDINGS } from '#test/fencing/support/redfish/recordings.ts';
+import { at } from '#test/fencing/support/redfish/trees.ts';
 import { type RedfishBmc, startRedfish } from '#test/fencing/support/redfish.ts';
 import { method, realPorts, request, watchFence } from '#test/fencing/support/world.ts';
 
 const tls = await selfSigned();
-const missing = recordingsMissing();
-beforeEach(({ skip }) => skip(missing !== undefined, missing));
 
-describe.each(RECORDINGS)('%s', (name) => {
+describe.each(RECORDINGS)('$name', ({ name, read: readTree }) => {
   const start = async (): Promise<RedfishBmc> => {
-    const bmc = await startRedfish(tls, { tree: recordedTree(name), quirks: { strictHeaders: true } });
+    const bmc = await startRedfish(tls, { tree: readTree(), quirks: { strictHeaders: true } });
     onTestFinished(bmc.stop);
     return bmc;
   };
@@ -57,7 +56,8 @@ describe.each(RECORDINGS)('%s', (name) => {
       const reader = driverOf(bmc.builtIn().agent).sensors?.(ports, bmc.builtIn());
       return await reader?.read().finally(() => reader.close());
     };
-    const power = Object.entries(bmc.tree).find(([uri]) => uri.endsWith('/Power'))?.[1];
+    const power =
+      bmc.tree[`${at(bmc.tree[bmc.system], 'Links', 'Chassis', 0, '@odata.id')}/Power`.replace('//', '/')];
     // The OpenBMC recording has no sensors.
     expect(await read()).toBeOneOf(power === undefined ? [[], undefined] : [[]]);
     if (power === undefined) return;

@@ -1,13 +1,12 @@
-/** The CIBs of Pacemaker's own regression tests. They belong to that project, so they are kept outside the repository. */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+/** The CIBs of 38 two- and three-node clusters from Pacemaker's own regression tests. */
+import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { compare } from '#test/config/import/pacemaker/comparison/compare.ts';
 import { brokenConstraints } from '#test/config/import/pacemaker/constraints.ts';
 import { importCib } from '#test/config/import/pacemaker/samples.ts';
 import { imported, problemsOf } from '#test/config/import/samples.ts';
+import { publicFile } from '#test/public-files.ts';
 
-const DIRECTORY = process.env['PICKET_PACEMAKER_CIBS'] ?? '../shared/cases/pacemaker';
-const MISSING = `needs the CIBs in ${DIRECTORY}; set PICKET_PACEMAKER_CIBS to use another directory`;
 const REMOTE = 'Picket has no remote or guest nodes';
 const PROMOTABLE = 'DRBD is the only promotable resource';
 const REFUSED: Record<string, string> = {
@@ -23,16 +22,23 @@ const REFUSED: Record<string, string> = {
   'whitebox-fail1.xml': `container1: ${REMOTE}`,
 };
 
-const files = existsSync(DIRECTORY) ? readdirSync(DIRECTORY).filter((name) => name.endsWith('.xml')) : [];
-const importable = files.filter((file) => !(file in REFUSED));
+const importable = `
+  asymmetric bnc-515172 bug-1820-1 bug-5028-bottom bug-5140-require-all-false
+  bug-cl-5168 bug-lf-1920 bug-lf-2153 bug-lf-2317 bug-lf-2453
+  bug-n-385265-2 clone-anon-probe-1 clone-max-zero failcount group-dependents
+  interleave-pseudo-stop migrate-5 migrate-partial-3 migration-ping-pong multiple-active-block-group
+  not-reschedule-unneeded-monitor order-serialize-set promoted-dependent-ban promoted-move promoted-reattach
+  reload-becomes-restart start-then-stop-with-unfence systemhealth1`
+  .trim()
+  .split(/\s+/)
+  .map((name) => `${name}.xml`);
+const files = [...importable, ...Object.keys(REFUSED)];
 
-test('at least 70% of the CIBs are imported', ({ skip }) => {
-  skip(files.length === 0, MISSING);
-  expect(importable.length / files.length).toBeGreaterThanOrEqual(0.7);
-});
+const read = (file: string): string =>
+  readFileSync(publicFile('ClusterLabs/pacemaker', `cts/scheduler/xml/${file}`), 'utf8');
 
 test.for(files)('%s keeps its mandatory constraints, or is refused for the expected reason', async (file) => {
-  const text = readFileSync(`${DIRECTORY}/${file}`, 'utf8');
+  const text = read(file);
   const result = await importCib(text);
   if (file in REFUSED) expect(problemsOf(result).join('\n')).toContain(REFUSED[file]);
   else expect(brokenConstraints(text, imported(result), result.notes)).toEqual([]);
@@ -42,17 +48,16 @@ test.for(importable)(
   '%s behaves as under Pacemaker, or a note names the difference',
   { timeout: 600_000 },
   async (file) => {
-    const text = readFileSync(`${DIRECTORY}/${file}`, 'utf8');
+    const text = read(file);
     const result = await importCib(text);
     expect((await compare(text, imported(result), result.notes)).unnoted).toEqual([]);
   },
 );
 
-test('at most one imported cluster in five has a note that something stays down', async ({ skip }) => {
-  skip(files.length === 0, MISSING);
+test('at most one imported cluster in five has a note that something stays down', async () => {
   const noted: string[] = [];
   for (const file of importable) {
-    const { notes } = await importCib(readFileSync(`${DIRECTORY}/${file}`, 'utf8'));
+    const { notes } = await importCib(read(file));
     if (notes.some(({ impact }) => impact === 'stays-down')) noted.push(file);
   }
   expect(noted.length, noted.join(', ')).toBeLessThanOrEqual(importable.length / 5);

@@ -1,7 +1,4 @@
-/** The resources that the Redfish test server serves: a small tree with variants, or the recording of a real BMC. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+/** The resources that the Redfish test server serves: a small tree with variants. */
 
 export type Resource = Record<string, unknown>;
 /** URI to body. Only the service root ends with a slash. */
@@ -125,38 +122,4 @@ function subsystems(chassis: string, fault: Layout['sensors']): Tree {
 /** The value at a path of properties, or undefined. */
 export function at(value: unknown, ...path: readonly (string | number)[]): unknown {
   return path.reduce((inner, key) => (inner as Resource | null | undefined)?.[key], value);
-}
-
-export const RECORDINGS = [
-  'dell-idrac9',
-  'hpe-gen12',
-  'hpe-ilo5',
-  'lenovo-xcc',
-  'openbmc-two-systems',
-  'supermicro',
-] as const;
-export type Recording = (typeof RECORDINGS)[number];
-
-/** The recordings belong to other projects, so they are kept outside the repository. */
-function recordingsDirectory(): string {
-  const named = process.env['PICKET_REDFISH_RECORDINGS'];
-  if (named !== undefined) return named;
-  let checkout = resolve(import.meta.dirname, '../../../..');
-  if (existsSync(join(checkout, '.git'))) {
-    // In a linked worktree, this is the .git directory of the main checkout.
-    const git = execFileSync('git', ['rev-parse', '--git-common-dir'], { cwd: checkout, encoding: 'utf8' });
-    checkout = resolve(checkout, git.trim(), '..');
-  }
-  return resolve(checkout, '../shared/cases/redfish');
-}
-
-/** The reason to skip a test that needs the recordings, or undefined if they are present. */
-export function recordingsMissing(): string | undefined {
-  const directory = recordingsDirectory();
-  if (existsSync(directory)) return undefined;
-  return `needs the Redfish recordings in ${directory}; set PICKET_REDFISH_RECORDINGS to use another directory`;
-}
-
-export function recordedTree(name: Recording): Tree {
-  return JSON.parse(readFileSync(join(recordingsDirectory(), `${name}.json`), 'utf8')) as Tree;
 }
