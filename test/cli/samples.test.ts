@@ -133,8 +133,7 @@ async function sampleChange(): Promise<void> {
   const { services } = load(XML.replace('<process name="mail-server"', `${filter} $&`));
   // Simulated nodes store their configuration as JSON.
   write('cluster.xml', configText({ ...cluster.config, version: 2, services }));
-  await sample('config diff ./cluster.xml');
-  await sample('config push ./cluster.xml -m "add a mail filter"');
+  await picket('config push ./cluster.xml -m "add a mail filter"');
   await sample('config history');
 }
 
