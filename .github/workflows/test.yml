@@ -15,7 +15,7 @@ jobs:
     timeout-minutes: 60
     # The integration tests install Debian packages, and create namespaces, control groups and loop devices.
     container:
-      image: node:24-trixie
+      image: node:24-bookworm
       options: --privileged --init --cgroupns=host --volume /dev:/dev --volume /sys/fs/cgroup:/sys/fs/cgroup
     steps:
       - uses: actions/checkout@v7
