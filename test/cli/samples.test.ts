@@ -77,11 +77,9 @@ async function picket(line: string): Promise<string> {
   return stripVTControlCharacters(output).replaceAll(`${directory}/`, '');
 }
 
-/** Records the output of a command, or only the part that matches `excerpt`. */
-async function sample(line: string, excerpt?: RegExp): Promise<void> {
+async function sample(line: string): Promise<void> {
   const output = await picket(line);
-  const shown = excerpt === undefined ? output : `...\n${excerpt.exec(output)?.[0]}\n...`;
-  samples.push(`${`# picket ${line}\n${shown.trimEnd()}`.replace(/^(?=.)/gm, '    ')}\n`);
+  samples.push(`${`# picket ${line}\n${output.trimEnd()}`.replace(/^(?=.)/gm, '    ')}\n`);
 }
 
 /** Serves the API of node2. Simulated time advances only while the node executes a request. */
@@ -117,10 +115,7 @@ async function sampleFailover(): Promise<void> {
   await world.until('the failover', () => serviceOn(world, 2, 'service:shop').owner === 'node2');
   await world.until('the failback', isFailedBack, 300_000);
   await world.run(60_000);
-  for (const line of ['status', 'why shop', 'doctor', 'explain shop', 'fences']) await sample(line);
-  await sample('events --failover');
-  await picket('fence node2 --test');
-  await sample('status --all', /^Nodes\n.*?\n\nFencing\n.*?(?=\n\n)/ms);
+  await sample('status');
 }
 
 function isFailedBack(): boolean {
