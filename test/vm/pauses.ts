@@ -1,4 +1,4 @@
-/** Measures how long the shared file system is blocked. The tests only print this; bench/README.md has the figures. */
+/** Measures how long the shared file system is blocked. The tests only print this, in lines that begin with `figure:`. */
 import { readFile } from 'node:fs/promises';
 import { loadavg } from 'node:os';
 import { createControlClient } from '#src/api/client.ts';
