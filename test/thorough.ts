@@ -42,6 +42,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'create/hardware',
   'enable-fast-failover',
   'init-fencing',
+  'init-login',
   'node-add',
   'operations-released',
   'readiness-network',

@@ -39,7 +39,6 @@ test.each<[readonly string[], TargetOptions, string]>([
 test('init asks for an address, except in unattended use', async () => {
   expect(await gatherAlertMail({}, dialog(['Email', 'a@'], ['Email', 'a@b, root']))).toBe('a@b root');
   expect(await gatherAlertMail({}, dialog(['Email', '']))).toBeUndefined();
-  expect(await gatherAlertMail({ yes: true }, dialog())).toBeUndefined();
   expect(await gatherAlertMail({}, undefined)).toBeUndefined();
   expect(await gatherAlertMail({ alertMail: ['a@b', 'root'] }, dialog())).toBe('a@b root');
   await expect(gatherAlertMail({ alertMail: ['|x'] }, undefined)).rejects.toThrow(

@@ -40,7 +40,10 @@ async function answer(options: InitOptions, asker?: Asker, passwords = ['good'])
     open,
     readSecret: async (path) => SECRETS[path] ?? '',
   };
-  return gatherAnswers(options, await gatherHosts(options, OWN, deps), deps);
+  const hosts = await gatherHosts(options, OWN, deps);
+  const proposed = await gatherAnswers(options, hosts, deps);
+  // With a dialog, the user chooses to change the proposal.
+  return asker === undefined ? proposed : gatherAnswers(options, hosts, deps, undefined, proposed);
 }
 
 test('everything except the peer address and the BMC credentials is detected', async () => {
@@ -127,34 +130,34 @@ test('no fence device is configured with --no-fencing', async () => {
 test('prompts for the rest, repeats a prompt after an invalid answer, and tests each BMC immediately', async () => {
   const asker = dialog(
     ['Name or address of the second host', ''],
+    ['Name or address of the second host', 'n2 n2'],
+    ['Name or address of the second host', 'n1'],
     ['Name or address of the second host', 'n2'],
-    ['Another host', 'n2'],
-    ['Another host', ''],
-    ['Heartbeat networks', 'eth1'],
-    ["Address of n1's BMC", ''],
-    ['user', ''],
-    ['password', 'bad'],
+    ["Address of n2's BMC", '10.9.0.1'],
+    ["Address of n2's BMC", '10.9.0.2'],
+    ['BMC user', ''],
+    ['BMC password', ''],
+    ["password of n1's BMC", 'bad'],
     ['Keep these settings', ''],
     ["Address of n1's BMC", ''],
     ['user', 'picket'],
     ['password', 'good'],
-    ["Address of n2's BMC", '10.9.0.1'],
-    ["Address of n2's BMC", '10.9.0.2'],
-    ['user', ''],
-    ['password', ''],
+    ["password of n2's BMC", ''],
+    ['Heartbeat networks', 'eth1'],
     ['Fence method for a power loss', ''],
     ['Router', '-'],
     ['Cluster name', 'shop'],
+    ['Email', 'root'],
   );
   const found = await answer({}, asker);
   expect(asker.left()).toEqual([]);
-  expect(found).toMatchObject({ name: 'shop', links: ['eth1'], ping: undefined });
+  expect(found).toMatchObject({ name: 'shop', links: ['eth1'], ping: undefined, alertMail: 'root' });
   const login = { methods: IPMI, user: 'picket', password: 'good' };
   expect(found.nodes.map(({ bmc }) => bmc)).toEqual([
     { ...login, ip: '10.9.0.1' },
-    { ...login, ip: '10.9.0.2' },
+    { ...login, ip: '10.9.0.2', user: 'admin' },
   ]);
-  expect(asker.output.join('\n')).toContain('n2 was already added');
+  expect(asker.output.join('\n')).toContain('n2 is listed twice');
   expect(asker.output.join('\n')).toContain('the BMC rejected the password');
 });
 
@@ -167,6 +170,7 @@ test('prompts for the details of a host that SSH cannot reach', async () => {
     ['Fence method for a power loss', ''],
     ['Router', ''],
     ['Cluster name', ''],
+    ['Email', ''],
   );
   const found = await answer({ node: ['10.0.0.3'], bmcUser: ['a'], bmcPasswordFile: ['/root/a'] }, asker, [
     'one',

@@ -9,7 +9,7 @@ import { gatherFencing } from '#src/apps/cli/setup/gather-fencing.ts';
 import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
 import { isProblem, readOutlets } from '#src/apps/setup/answers.ts';
-import { clusterText } from '#src/apps/setup/cluster-text.ts';
+import { type ClusterAnswers, clusterText } from '#src/apps/setup/cluster-text.ts';
 import { readDeviceOption } from '#src/apps/setup/device-options.ts';
 import { addNode } from '#src/apps/setup/edit-nodes.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
@@ -29,6 +29,7 @@ const OPTIONS: InitOptions = {
   bmcPasswordFile: ['/root/good'],
   name: 'c',
   ping: false,
+  alertMail: ['root'],
   yes: true,
 };
 const PDU: InitOptions = {
@@ -36,6 +37,7 @@ const PDU: InitOptions = {
   pduPasswordFile: '/root/good',
 };
 
+const BMC = { ip: '10.9.0.1', user: 'admin', password: 'good', methods: [] };
 const MANUAL_WITNESS = { address: '10.0.0.9', why: 'no SSH', remedy: '' };
 
 function host(number: number, shell?: Shell): SetupHost {
@@ -53,15 +55,16 @@ interface Outcome {
 
 async function init(options: InitOptions, devices: FakeDevices, peer?: Shell): Promise<Outcome> {
   const open = (): Shell => expect.unreachable();
-  const answers = await gatherAnswers(
-    { ...OPTIONS, ...options },
-    [host(1), host(2, peer)],
-    {
-      ...devices,
-      open,
-    },
-    options.witness === undefined ? undefined : MANUAL_WITNESS,
-  );
+  const gather = (before?: ClusterAnswers): Promise<ClusterAnswers> =>
+    gatherAnswers(
+      { ...OPTIONS, ...options },
+      [host(1), host(2, peer)],
+      { ...devices, open },
+      options.witness === undefined ? undefined : MANUAL_WITNESS,
+      before,
+    );
+  // With a dialog, the user chooses to change the proposal.
+  const answers = await gather(devices.asker && (await gather()));
   const text = clusterText(answers);
   return { text, config: good(text), files: passwordFiles(answers.nodes).map(({ path }) => path) };
 }
@@ -193,12 +196,7 @@ describe('protocol detection', () => {
   });
 
   test('in a dialog, a declined certificate gets no password, and both methods are the default', async () => {
-    const asker = dialog(
-      ['Trust', 'n'],
-      ['Trust', ''],
-      ['Use both', ''],
-      ['Fence method for a power loss', ''],
-    );
+    const asker = dialog(['Trust', 'n'], ['Trust', ''], ['Fence method for a power loss', '']);
     const devices = fakeDevices(BOTH, asker);
     const found = await init({ yes: false }, devices);
     expect([methods(found), methods(found, 1)]).toEqual([
@@ -316,7 +314,8 @@ describe('a power loss', () => {
     const gather = (options: InitOptions, bmc: string | undefined, asker?: Asker) => {
       const found = inventory('n2', ['eth0 10.0.0.2/24'], { bmc, hasWatchdog: true, watchdogs });
       const hosts = [host(1), { ...host(2), inventory: found }];
-      const surroundings = { witness: MANUAL_WITNESS };
+      const bmcs = ['n1', 'n2'].map((name) => ({ name, ips: [], outlets: [], self: false, bmc: BMC }));
+      const surroundings = { witness: MANUAL_WITNESS, before: asker && bmcs };
       return gatherFencing({ ...OPTIONS, ...options }, hosts, surroundings, fakeDevices({}, asker), []);
     };
     const refusal = /only watchdog of n2 is its BMC's.*Replace ipmi_watchdog/;
@@ -325,6 +324,7 @@ describe('a power loss', () => {
     expect((await gather({ watchdog: true }, '10.9.0.2')).of('n2').self).toBe(false);
     const asker = dialog(['Fence method', 'watchdog'], ['Fence method', 'none']);
     expect((await gather({ yes: false }, '10.9.0.2', asker)).watchdog).toBe(false);
+    expect(asker.left()).toEqual([]);
   });
 
   test('the dialog sets up a watchdog only with a witness', async () => {

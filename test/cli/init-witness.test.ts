@@ -217,16 +217,10 @@ test.each<[string, Setting, string]>([
 test('the dialog recommends a witness, and asks again for an unsuitable host', async () => {
   const asked = { yes: false };
   const question = 'Name or address of the witness';
-  const asker = dialog(
-    [question, 'n1'],
-    [question, '10.0.0.8'],
-    [question, 'pi'],
-    ['Email', ''],
-    ['Write', ''],
-  );
+  const asker = dialog([question, 'n1'], [question, '10.0.0.8'], [question, 'pi'], ['Write', '']);
   expect((await init(asked, { asker })).fencesItself).toEqual([true, true]);
   expect(asker.output.join('\n')).toMatch(/pulled power cord.*cluster node n1.*Permission denied/s);
-  const declined = dialog([question, ''], ['Fence method', ''], ['Router', ''], ['Email', ''], ['Write', '']);
+  const declined = dialog([question, ''], ['Write', '']);
   const { config, output } = await init(asked, { asker: declined });
   expect(config?.quorum.twoNode).toBe(true);
   expect(output).toMatch(/loses all power.*picket witness add HOST/s);

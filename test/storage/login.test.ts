@@ -1,8 +1,7 @@
-/** How a storage command logs in to a peer. */
+/** How a command logs in to a peer. */
 import { expect, test } from 'vitest';
 import type { NodeStatus } from '#src/api/types/status.ts';
-import { asRoot } from '#src/apps/cli/setup/ports.ts';
-import { logIn, loginsTo, SSH_FAILED } from '#src/apps/cli/storage/login.ts';
+import { asRoot, logIn, loginsTo, SSH_FAILED } from '#src/apps/cli/setup/login.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { HostError } from '#src/host/ports.ts';
 
@@ -15,13 +14,17 @@ const NODE = {
 } as unknown as NodeConfig;
 
 /** `known` is the entry in known_hosts. Returns each attempt as the key's name and the address. */
-async function attempts(known: string, { hasKey = true, mayAsk = false, down = '' } = {}) {
+async function attempts(known: string, { hasKey = true, mayAsk = false, down = '', stored = '' } = {}) {
   const links = NODE.addresses.map(({ link }) => ({ name: link, up: link !== down }));
   const tried: string[] = [];
-  await logIn(loginsTo(NODE, links as unknown as NodeStatus['links']), mayAsk, async (login, asks) => {
-    const { args } = asRoot(login.address, [], asks, login.keyName);
-    const key = /HostKeyAlias=(\S+)/.exec(args.join(' '))?.[1] ?? args.at(-1);
-    tried.push(`${key} at ${args.at(-1)}`);
+  const files = { read: async () => Buffer.from(stored) };
+  const logins = await loginsTo(NODE, links as unknown as NodeStatus['links'], files);
+  await logIn(logins, mayAsk, async (login, asks) => {
+    const { args } = asRoot(login, [], asks);
+    const address = args[args.indexOf('--') + 1];
+    const key = /HostKeyAlias=(\S+)/.exec(args.join(' '))?.[1] ?? address;
+    tried.push(`${key} at ${address}`);
+    if (address === 'alias') return;
     if (!args.includes('BatchMode=yes')) tried.push('prompt');
     else if (key !== known) throw new HostError(SSH_FAILED, 'Host key verification failed.');
     else if (!hasKey) throw new HostError(SSH_FAILED, 'Permission denied (publickey,password).');
@@ -55,4 +58,10 @@ test('the password is requested after the first refusal', async () => {
     '192.0.2.2 at 192.0.2.2',
     'prompt',
   ]);
+});
+
+test('the destination that the operator gave to picket init is tried before any prompt', async () => {
+  const options = { stored: 'alias\n', mayAsk: true };
+  expect((await attempts('', options)).at(-1)).toBe('alias at alias');
+  expect((await attempts('192.0.2.2', { ...options, hasKey: false })).at(-1)).toBe('alias at alias');
 });

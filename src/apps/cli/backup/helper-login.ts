@@ -5,8 +5,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { HostError } from '#src/host/ports.ts';
 import { CliError } from '../run.ts';
-import { asRoot } from '../setup/ports.ts';
-import { logIn, loginsTo, SSH_FAILED } from '../storage/login.ts';
+import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 
 export async function connectTo(
   node: NodeConfig,
@@ -14,7 +13,7 @@ export async function connectTo(
   guest: string,
 ): Promise<Connection> {
   const { name } = node;
-  const logins = loginsTo(node, status.nodes.find((one) => one.name === name)?.links);
+  const logins = await loginsTo(node, status.nodes.find((one) => one.name === name)?.links);
   try {
     if (name === status.node)
       return await connectHelper(
@@ -22,8 +21,8 @@ export async function connectTo(
         guest,
         name,
       );
-    return await logIn(logins, false, ({ address, keyName }) =>
-      connectHelper(asRoot(address, ['picket', 'backup-helper'], false, keyName), guest, name),
+    return await logIn(logins, false, (login) =>
+      connectHelper(asRoot(login, ['picket', 'backup-helper'], false), guest, name),
     );
   } catch (error) {
     if (!(error instanceof HostError)) throw error;

@@ -55,7 +55,9 @@ export function planBmcWatchdogs(
     return [];
   }
   const cost =
-    driver === 'ipmi_devintf' ? 'It never resets a host' : 'It also resets a host whose daemon or BMC hangs';
+    driver === 'ipmi_devintf'
+      ? 'It never resets a host, but a host that freezes for that long is fenced'
+      : 'It also resets a host whose daemon or BMC hangs';
   report(`The BMC's timer lets the other nodes detect a crashed host within about 2 s. ${cost}.`);
   report(
     `  ${listed(changes.map(({ name }) => name))}: load ${driver} at every boot (${LOAD_FILES[driver]}). To decline, use --no-bmc-watchdog.`,

@@ -20,7 +20,7 @@ import { readHostname } from '../hostname.ts';
 import { CliError, canceled, noTerminal } from '../run.ts';
 import { print, printError } from '../terminal.ts';
 import { type Asker, agrees } from './ask.ts';
-import { reachHost } from './hosts.ts';
+import { reachHost, routeTo } from './hosts.ts';
 import type { SetupPorts } from './ports.ts';
 
 export interface ChangeOptions {
@@ -121,9 +121,10 @@ async function replaceFiles(
 ): Promise<Readonly<Record<string, Placed | string>>> {
   const hostname = await readHostname(createFiles());
   const found: Record<string, Placed | string> = {};
-  for (const { name, addresses } of config.nodes) {
+  for (const node of config.nodes) {
+    const { name } = node;
     const isHere = isSameHost(name, hostname);
-    const host = isHere ? { shell: open() } : await reachHost(open, { reach: addresses[0]?.ip ?? name });
+    const host = isHere ? { shell: open() } : await reachHost(open, routeTo(node));
     if ('why' in host) found[name] = host.why;
     else {
       const placed = await placeFiles(host.shell, [{ path: CLUSTER_FILE, text, mode: '600', instead }]);

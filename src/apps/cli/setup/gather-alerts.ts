@@ -3,13 +3,12 @@ import { readAddresses } from '#src/config/alerts.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { InitOptions } from './options.ts';
 
-/** A command line that needed no prompt in earlier versions, because of --yes or --dry-run, still needs none. */
 export async function gatherAlertMail(
-  { alertMail, yes, dryRun }: InitOptions,
+  { alertMail }: InitOptions,
   asker: Asker | undefined,
 ): Promise<string | undefined> {
   if (alertMail !== undefined) return valid<string>(readAddresses(alertMail.join(' ')), '--alert-mail');
-  if (asker === undefined || yes === true || dryRun === true) return undefined;
+  if (asker === undefined) return undefined;
   const question =
     'Email address for alerts (needs sendmail; press Enter for none, or to add Slack or ntfy later)';
   const answer = await askFor<string>(asker, question, undefined, (text) =>

@@ -4,6 +4,7 @@ import { type BmcAnswers, passwordFile } from '#src/apps/setup/node-fencing.ts';
 import { protocolOf } from '#src/apps/setup/protocols.ts';
 import { CliError } from '../run.ts';
 import { type Asker, agrees, askFor } from './ask.ts';
+import { askForAllBmcs, type KnownBmc } from './ask-all-bmcs.ts';
 import { type Detection, detectBmc } from './detect-bmc.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { type GivenBmc, givenBmcs } from './given-bmcs.ts';
@@ -46,7 +47,7 @@ export async function gatherBmcs(
     return missing.length > 0 ? new Map() : verifyAll(wanted, context);
   }
   const found = new Map<string, BmcAnswers>();
-  for (const given of wanted) {
+  for (const given of wanted.length > 1 ? await askForAllBmcs(wanted, hosts, { ...deps, asker }) : wanted) {
     const { name } = given.host;
     const bmc = await askForBmc(given, found, { ...context, asker });
     if (bmc !== undefined) found.set(name, bmc);
@@ -104,7 +105,7 @@ async function verify(
 
 /** Prompts for missing settings, and again if the BMC rejects them. Returns undefined if the node has no BMC. */
 async function askForBmc(
-  known: GivenBmc,
+  known: KnownBmc,
   others: ReadonlyMap<string, BmcAnswers>,
   { asker, report, options, hosts, probe: local }: Context & { readonly asker: Asker },
 ): Promise<BmcAnswers | undefined> {
@@ -116,14 +117,16 @@ async function askForBmc(
     const owner = [...others].find(([, bmc]) => bmc.ip === ip)?.[0];
     return owner === undefined ? ip : { problem: `${text} is the BMC of ${owner}` };
   };
-  const accepted = new Set<string>();
+  const accepted = new Set(known.confirmed);
   let { ip, user, agent } = known;
+  if (ip === '-') return undefined;
   for (let isFirst = true; ; isFirst = false) {
     if (!isFirst || ip === undefined || user === undefined)
       ip = await askFor(asker, `Address of ${node}'s BMC (- if it has none)`, ip, readAddress);
     if (ip === '-') return undefined;
-    let detection = await detectBmc({ ...known, agent }, ip, hosts, local);
-    for (const line of detection.lines) report(`  ${line}`);
+    const earlier = isFirst && ip === known.ip ? known.detection : undefined;
+    let detection = earlier ?? (await detectBmc({ ...known, agent }, ip, hosts, local));
+    if (earlier === undefined) for (const line of detection.lines) report(`  ${line}`);
     const { instead } = detection;
     if (instead !== undefined && confirmer && (await agrees(asker, `  Use ${instead} instead`, true))) {
       agent = instead;
@@ -143,11 +146,7 @@ async function askForBmc(
     const password = (isFirst ? known.password : undefined) ?? (await askForPassword(asker, node, before));
     const bmc = { ip, user, password, methods };
     const working = await workingMethods(node, bmc, probe, report);
-    if (working.length > 0) {
-      const question = '  Use both protocols, with Redfish as the second fence method';
-      const isAll = working.length === 1 || confirmer === undefined || (await agrees(asker, question, true));
-      return { ...bmc, methods: isAll ? working : working.slice(0, 1) };
-    }
+    if (working.length > 0) return { ...bmc, methods: working };
     if (!responds && reach === undefined)
       report('  Some BMCs are unreachable from their own host. The peer will test this BMC later.');
     if (await agrees(asker, '  Keep these settings anyway', false))
@@ -158,7 +157,7 @@ async function askForBmc(
 async function askForPassword(asker: Asker, node: string, before: BmcAnswers | undefined): Promise<string> {
   for (;;) {
     const same = before === undefined ? '' : '; press Enter to reuse the previous one';
-    const password = await asker.secret(`  password (not shown${same})`);
+    const password = await asker.secret(`  password of ${node}'s BMC (not shown${same})`);
     if (password !== '') return password;
     if (before !== undefined) return before.password;
     asker.print(`  ${node}'s BMC requires a password`);

@@ -1,6 +1,7 @@
 /** Determines all fence methods of each node: its BMC, and a PDU or watchdog for the case that the BMC loses power. */
 
 import type { Problem } from '#src/apps/setup/answers.ts';
+import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -18,6 +19,8 @@ interface Surroundings {
   readonly witness?: Witness | undefined;
   /** The number of its heartbeat links. */
   readonly links?: number;
+  /** Earlier answers that the user wants to change. Their devices are kept. */
+  readonly before?: readonly NodeAnswers[] | undefined;
   /** The cluster to which the hosts are added. */
   readonly existing?: ClusterConfig;
 }
@@ -33,7 +36,7 @@ const NEEDS_WITNESS = 'two nodes need a witness for this. Enter none, and later 
 export async function gatherFencing(
   options: FencingOptions,
   hosts: readonly SetupHost[],
-  { witness, links = 0, existing }: Surroundings,
+  { witness, links = 0, before, existing }: Surroundings,
   deps: FencingDeps,
   missing: string[],
 ): Promise<Fencing> {
@@ -57,12 +60,18 @@ export async function gatherFencing(
   const wiring = givenWiring(names, context);
   if (asker === undefined && options.pduPasswordFile === undefined && hasNewPdu(wiring, existing))
     missing.push('--pdu-password-file FILE');
-  const bmcs = await gatherBmcs(options, hosts, [...wiring.keys()], deps, missing);
+  const bmcs =
+    before === undefined
+      ? await gatherBmcs(options, hosts, [...wiring.keys()], deps, missing)
+      : new Map(before.flatMap(({ name, bmc }) => (bmc === undefined ? [] : [[name, bmc] as const])));
   if (options.watchdog === true && missing.length === 0) {
     const why = bmcWatchdogObstacle(hosts.filter(({ name }) => !bmcs.has(name)));
     if (why !== undefined) throw new CliError(`--watchdog: ${why}`);
   }
-  let outlets: Outlets = missing.length > 0 ? new Map() : await gatherPdus(wiring, context);
+  let outlets: Outlets = new Map(
+    before?.filter((node) => node.outlets.length > 0).map((node) => [node.name, node.outlets]),
+  );
+  if (before === undefined && missing.length === 0) outlets = await gatherPdus(wiring, context);
   // Without a running witness, self-fencing would stop the services of the last node.
   const isRecommended = witness !== undefined && 'shell' in witness && options.watchdog !== true;
   if (isRecommended && options.watchdogFallback === undefined && missing.length === 0) {
@@ -73,7 +82,9 @@ export async function gatherFencing(
       deps.report,
     );
   }
-  if (asker !== undefined && options.yes !== true && bmcs.size > 0 && wiring.size === 0 && !isFallback) {
+  // The summary of a new cluster names these remedies, so the first round does not prompt for them.
+  const offersRemedy = options.yes !== true && (before ?? existing) !== undefined;
+  if (asker !== undefined && offersRemedy && bmcs.size > 0 && wiring.size === 0 && !isFallback) {
     const remedy = await askForRemedy(asker, needsWitness ? NEEDS_WITNESS : fallbackObstacle);
     if (remedy === 'pdu') outlets = await askForPdus(names, { ...context, asker });
     isFallback = remedy === 'watchdog';

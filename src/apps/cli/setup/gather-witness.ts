@@ -70,7 +70,7 @@ export async function findWitness(
         remedy: 'Use another host. If it is no longer a node, remove /etc/picket there',
       }
     : obstacleOf(name, facts, cluster);
-  return obstacle === undefined ? { address, name, shell, facts } : { address, ...obstacle };
+  return obstacle === undefined ? { address, name, reach, shell, facts } : { address, ...obstacle };
 }
 
 function addressesOf({ ips, inventory }: SetupHost): readonly string[] {

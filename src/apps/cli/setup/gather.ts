@@ -1,5 +1,12 @@
 /** Collects the settings for the first cluster.xml from the options, the hosts and interactive prompts. */
-import { type GivenHost, type Problem, readHost, readIp, readName } from '#src/apps/setup/answers.ts';
+import {
+  type GivenHost,
+  isProblem,
+  type Problem,
+  readHost,
+  readIp,
+  readName,
+} from '#src/apps/setup/answers.ts';
 import type { ClusterAnswers, NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import {
   commonRouter,
@@ -11,6 +18,7 @@ import { listed } from '#src/conditions/format.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
+import { gatherAlertMail } from './gather-alerts.ts';
 import { gatherFencing } from './gather-fencing.ts';
 import { type OpenShell, reachHost, type SetupHost, type Witness } from './hosts.ts';
 import type { InitOptions } from './options.ts';
@@ -34,22 +42,30 @@ export async function gatherHosts(
   if (asker === undefined || hosts.length > 1) return hosts;
   asker.print(`This host is ${own.name}.`);
   for (;;) {
-    const isFirst = hosts.length === 1;
-    const question = isFirst ? 'Name or address of the second host' : 'Another host (press Enter to finish)';
-    const answer = await askFor(asker, question, undefined, (text) => {
-      if (text === '' && !isFirst) return 'no more';
-      const host = readHost(text);
-      const isKnown = hosts.some(({ name, reach }) => text === name || text === reach);
-      return isKnown ? { problem: `${text} was already added` } : host;
-    });
-    if (typeof answer === 'string') return hosts;
+    const question = 'Name or address of the second host (or several, separated by spaces)';
+    const peers = await askFor(asker, question, undefined, (text) => readPeers(text, own.name));
     try {
-      hosts.push(await joinHost(answer, { asker, open }));
+      const joined: SetupHost[] = [];
+      for (const peer of peers) joined.push(await joinHost(peer, { asker, open }));
+      return [...hosts, ...joined];
     } catch (error) {
       if (!(error instanceof UnknownHost)) throw error;
       asker.print(`  ${error.message}`);
     }
   }
+}
+
+function readPeers(answer: string, own: string): readonly GivenHost[] | Problem {
+  const peers: GivenHost[] = [];
+  // Commas and spaces also separate the addresses in NAME=ADDRESS,ADDRESS.
+  for (const text of answer.split(answer.includes('=') ? /\s+(?=[^\s,=]+=)/ : /[\s,]+/)) {
+    const peer = readHost(text);
+    if (isProblem(peer)) return peer;
+    if (peer.name === own) return { problem: `${own} is this host` };
+    if (peers.some(({ reach }) => reach === peer.reach)) return { problem: `${text} is listed twice` };
+    peers.push(peer);
+  }
+  return peers;
 }
 
 /** The host name does not resolve. It is misspelled, or the host must be specified by address. */
@@ -87,15 +103,20 @@ export async function joinHost(
   return { name, reach: known[0], ips: known, inventory: undefined, shell: undefined };
 }
 
-/** Collects all settings. In non-interactive mode, it throws a CliError that lists all missing options. */
+/**
+ * Collects all settings, and prompts only for those without a default. If the user wants to change the result, it is passed
+ * as `before`, and the other settings are prompted for. Without a terminal, it throws a CliError that lists all missing options.
+ */
 export async function gatherAnswers(
   options: InitOptions,
   hosts: readonly SetupHost[],
   deps: GatherDeps,
   witness?: Witness,
+  before?: ClusterAnswers,
 ): Promise<ClusterAnswers> {
-  const { asker } = deps;
-  const missing = asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
+  const asker = before && deps.asker;
+  const missing =
+    deps.asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
   if (hosts.length < 2) missing.push('--node ADDRESS of the second host');
   const networks = hosts.length < 2 ? [] : must(heartbeatNetworks(hosts));
   const links =
@@ -108,7 +129,8 @@ export async function gatherAnswers(
       `--replication-link: unknown network ${options.replicationLink}. Choose from: ${names.join(' ')}`,
       2,
     );
-  const fencing = await gatherFencing(options, hosts, { witness, links: links.length }, deps, missing);
+  const surroundings = { witness, links: links.length, before: before?.nodes };
+  const fencing = await gatherFencing(options, hosts, surroundings, deps, missing);
   if (missing.length > 0) {
     const sorted = missing.toSorted((a, b) => Number(a === '--yes') - Number(b === '--yes'));
     throw new CliError(`cannot prompt without a terminal. Missing options: ${sorted.join(', ')}`, 2);
@@ -132,6 +154,7 @@ export async function gatherAnswers(
     ping,
     witness: witness?.address,
     watchdog: fencing.watchdog,
+    alertMail: await gatherAlertMail(options, asker),
   };
 }
 

@@ -20,6 +20,8 @@ export interface SetupHost {
 export interface ReadyWitness {
   readonly address: string;
   readonly name: string;
+  /** Name or address for ssh. */
+  readonly reach: string;
   readonly shell: Shell;
   readonly facts: WitnessFacts;
 }
@@ -37,15 +39,18 @@ export type Reached =
   /** The error message from ssh. */
   | { readonly why: string };
 
-/** Opens a root shell on the given host, or on this host if none is given. */
-export type OpenShell = (reach?: string) => Shell;
+/** Opens a root shell on the given host, or on this host if none is given. With `node`, its other logins are tried too. */
+export type OpenShell = (reach?: string, node?: NodeConfig) => Shell;
 
 /** The login timeout is long because the operator may have to look up a password. */
 const LOGIN: Millis = 180_000;
 
 /** Logs in and inspects the host. */
-export async function reachHost(open: OpenShell, { reach }: Pick<SetupHost, 'reach'>): Promise<Reached> {
-  const shell = open(reach);
+export async function reachHost(
+  open: OpenShell,
+  { reach, node }: Pick<SetupHost, 'reach'> & { readonly node?: NodeConfig },
+): Promise<Reached> {
+  const shell = open(reach, node);
   try {
     const inventory = await readInventory(shell, LOGIN);
     if (inventory.isRoot) return { inventory, shell };
@@ -58,15 +63,16 @@ export async function reachHost(open: OpenShell, { reach }: Pick<SetupHost, 'rea
   }
 }
 
+/** The arguments of `reachHost` for a node of an existing cluster. */
+export function routeTo(node: NodeConfig): { readonly reach: string; readonly node: NodeConfig } {
+  return { reach: node.addresses[0]?.ip ?? node.name, node };
+}
+
 /** Logs in to a node of an existing cluster. If that fails, the result has no shell. */
-export async function reachNode(
-  open: OpenShell,
-  { name, addresses }: NodeConfig,
-  isHere = false,
-): Promise<SetupHost> {
-  const ips = addresses.map(({ ip }) => ip);
-  const reach = isHere ? undefined : (ips[0] ?? name);
-  return { name, ips, reach, inventory: undefined, shell: undefined, ...(await reachHost(open, { reach })) };
+export async function reachNode(open: OpenShell, node: NodeConfig, isHere = false): Promise<SetupHost> {
+  const route = isHere ? { reach: undefined } : routeTo(node);
+  const host = { name: node.name, ips: node.addresses.map(({ ip }) => ip), reach: route.reach };
+  return { ...host, inventory: undefined, shell: undefined, ...(await reachHost(open, route)) };
 }
 
 /** Runs `work`, and then closes all shells that it opened. */
@@ -75,8 +81,8 @@ export async function withShells<P extends { readonly open: OpenShell }, T>(
   work: (ports: P) => Promise<T>,
 ): Promise<T> {
   const shells: Shell[] = [];
-  const open: OpenShell = (reach) => {
-    const shell = ports.open(reach);
+  const open: OpenShell = (reach, node) => {
+    const shell = ports.open(reach, node);
     shells.push(shell);
     return shell;
   };

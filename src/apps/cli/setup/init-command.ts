@@ -6,22 +6,25 @@ import { pathRows } from '#src/apps/cli/fence-test-command.ts';
 import { CliError, explain } from '#src/apps/cli/run.ts';
 import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
+import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';
 import { hasFencing } from '#src/apps/setup/node-fencing.ts';
+import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
 import { listed } from '#src/conditions/format.ts';
+import { findNode } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { commandFile } from '#src/host/installation.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis, Shell } from '#src/host/ports.ts';
 import { columns } from '#src/views/columns.ts';
 import { agrees } from './ask.ts';
-import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
+import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
+import { confirmPlan } from './confirm-plan.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
-import { gatherAlertMail } from './gather-alerts.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
 import { gatherWitness } from './gather-witness.ts';
-import { type SetupHost, withShells } from './hosts.ts';
+import { type SetupHost, type Witness, withShells } from './hosts.ts';
 import { ignoredOptionLines } from './ignored-options.ts';
 import type { InitOptions } from './options.ts';
 import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
@@ -60,6 +63,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml, ...summary }));
     return 0;
   }
+  await storeDestinations(shell, plan);
   const picket = commandFile('picket');
   const outcomes: HostOutcome[] = [];
   for (const host of plan.hosts) {
@@ -72,7 +76,13 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const witness = await equipWitness(plan, outcomes);
   const fences = await testFences(plan, picket);
   if (fences.length > 0) output(columns(pathRows(fences, palette()), width(), 0).join('\n'));
-  const started = await startAll(options, plan, ports);
+  // After a problem, the user decides again whether to start.
+  const isClean =
+    outcomes.every(({ problems }) => problems.length === 0) &&
+    fences.every(({ ok }) => ok) &&
+    witness?.failure === undefined;
+  const wantsStart = options.start ?? (plan.isStartConfirmed === true && isClean ? true : undefined);
+  const started = await startAll(wantsStart, plan, ports);
   const isTogether = started.nodes.length === plan.config.nodes.length;
   const { hasWaited, apart } = isTogether
     ? await waitForMembers(started.nodes)
@@ -144,15 +154,44 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
       `${old.name} has /etc/cluster/cluster.conf, which Picket can use (see docs/migration-rgmanager.md). To start from scratch, move that file away first`,
     );
   const witness = await gatherWitness(options, hosts, ports);
-  const answers = {
-    ...(await gatherAnswers(options, hosts, ports, witness)),
-    alertMail: await gatherAlertMail(options, asker),
-  };
-  if (witness !== undefined && 'shell' in witness) ports.report(witnessPlan(witness));
+  const propose = async (before?: ClusterAnswers): Promise<Proposal> =>
+    showProposal(await gatherAnswers(options, hosts, ports, witness, before), hosts, witness, options, ports);
+  let proposal = await propose();
+  if (options.dryRun === true) return proposal.plan;
+  let isStartConfirmed = false;
+  if (options.yes !== true && asker !== undefined) {
+    const decision = await confirmPlan(asker, proposal.answers, options.start !== false);
+    if (decision === 'change') proposal = await propose(proposal.answers);
+    const question = `Write this configuration to ${listed(hosts.map(({ name }) => name))}`;
+    if (decision === 'no' || (decision === 'change' && !(await agrees(asker, question, true))))
+      throw new CliError('canceled; nothing was changed');
+    isStartConfirmed = decision === 'yes';
+  }
+  if (await applyBmcWatchdogs(proposal.changes, ports.report)) return { ...proposal.plan, isStartConfirmed };
+  ports.report('cluster.xml is written without <bmc_timer>.');
+  return { ...proposal.plain, isStartConfirmed };
+}
+
+interface Proposal {
+  readonly answers: ClusterAnswers;
+  readonly plan: Plan;
+  /** The plan without <bmc_timer>, for the case that one of the `changes` fails. */
+  readonly plain: Plan;
+  readonly changes: readonly HostChange[];
+}
+
+async function showProposal(
+  answers: ClusterAnswers,
+  hosts: readonly SetupHost[],
+  witness: Witness | undefined,
+  options: InitOptions,
+  { asker, random, report }: SetupPorts,
+): Promise<Proposal> {
+  if (witness !== undefined && 'shell' in witness) report(witnessPlan(witness));
   const plain = { ...(await firstPlan(answers, hosts, random)), witness };
   const hasBmc = hosts.some(({ inventory }) => inventory?.watchdogs.hasBmc === true);
   const wantsTimer = hasBmc && options.bmcWatchdog !== false;
-  const changes = wantsTimer ? planBmcWatchdogs('ipmi_devintf', plain.config, plain.hosts, ports.report) : [];
+  const changes = wantsTimer ? planBmcWatchdogs('ipmi_devintf', plain.config, plain.hosts, report) : [];
   const plan =
     changes.length > 0
       ? { ...(await firstPlan({ ...answers, bmcWatchdog: true }, hosts, random)), witness }
@@ -162,17 +201,17 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
     if (!hasFencing(node) && asker === undefined) printError(WITHOUT_FENCING(node.name));
   const fenced = answers.nodes.filter(hasFencing).map(({ name }) => name);
   if (options.json !== true) for (const line of powerLossLines(plan.config, fenced)) printError(line);
-  if (options.dryRun === true) return plan;
-  const where = listed(hosts.map(({ name }) => name));
-  if (
-    options.yes !== true &&
-    asker !== undefined &&
-    !(await agrees(asker, `Write this configuration to ${where}`, true))
-  )
-    throw new CliError('canceled; nothing was changed');
-  if (await applyBmcWatchdogs(changes, ports.report)) return plan;
-  ports.report('cluster.xml is written without <bmc_timer>.');
-  return plain;
+  return { answers, plan, plain, changes };
+}
+
+/** Lets later commands log in to each host in the same way. */
+async function storeDestinations(shell: Shell, { config, hosts, witness }: Plan): Promise<void> {
+  for (const host of hosts) {
+    const ips = findNode(config.nodes, host.name)?.addresses.map(({ ip }) => ip) ?? [];
+    if (host.shell !== undefined) await storeDestination(shell, ips, host.reach);
+  }
+  if (witness !== undefined && 'shell' in witness)
+    await storeDestination(shell, [witness.address], witness.reach);
 }
 
 /** Loads the driver for the BMC's timer on each host that may lack it, as after a reinstallation. */
@@ -202,7 +241,7 @@ function hostLine({ node, files, problems }: HostOutcome): string {
 }
 
 async function startAll(
-  options: InitOptions,
+  wantsStart: boolean | undefined,
   { hosts }: Plan,
   { asker }: SetupPorts,
 ): Promise<{
@@ -217,10 +256,8 @@ async function startAll(
   const names = listed(idle.map(({ name }) => name));
   const isWanted =
     idle.length > 0 &&
-    (options.start === true ||
-      (options.start === undefined &&
-        asker !== undefined &&
-        (await agrees(asker, `Start Picket on ${names} now and at every boot`, true))));
+    (wantsStart ??
+      (asker !== undefined && (await agrees(asker, `Start Picket on ${names} now and at every boot`, true))));
   if (!isWanted) return { nodes: running, problems: [], areNew: false };
   const problems = (await Promise.all(idle.map(start))).filter((why) => why !== undefined);
   const areNew = problems.length === 0;

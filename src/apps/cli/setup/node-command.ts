@@ -17,6 +17,7 @@ import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
 import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
+import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
@@ -32,7 +33,7 @@ import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summar
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
-import { reachHost, type SetupHost, withShells } from './hosts.ts';
+import { reachHost, routeTo, type SetupHost, withShells } from './hosts.ts';
 import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
@@ -108,6 +109,8 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       hosts,
       details: fencingSummary(grown, ports.notes),
       async prepare() {
+        const ips = findNode(grown.nodes, name)?.addresses.map(({ ip }) => ip) ?? [];
+        await storeDestination(ports.open(), ips, fresh.reach);
         await applyBmcWatchdogs(watchdogs, ports.report);
         if (secrets.length > 0) for (const one of hosts) await place(one, secrets);
         const [first] = hosts;
@@ -143,7 +146,7 @@ export function nodeRemoveCommand(
       throw new CliError(`${node.name} cannot remove itself. Run this command on another node`);
     const edited = valid(removeNode(text, node.name));
     const hosts = await hostsOf(good(edited.text).nodes, ports);
-    const leaving = await reachHost(ports.open, { reach: node.addresses[0]?.ip ?? node.name });
+    const leaving = await reachHost(ports.open, routeTo(node));
     if ('why' in leaving && ['member', 'held', 'lost'].includes((await standingOf(client, node.name)) ?? ''))
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
@@ -260,10 +263,9 @@ function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: Setu
 async function hostsOf(nodes: ClusterConfig['nodes'], { open }: SetupPorts): Promise<readonly DaemonHost[]> {
   const hostname = await readHostname(createFiles());
   const hosts: DaemonHost[] = [];
-  for (const { name, addresses } of nodes) {
-    const found = isSameHost(name, hostname)
-      ? { shell: open() }
-      : await reachHost(open, { reach: addresses[0]?.ip ?? name });
+  for (const node of nodes) {
+    const { name } = node;
+    const found = isSameHost(name, hostname) ? { shell: open() } : await reachHost(open, routeTo(node));
     if ('why' in found)
       throw new CliError(
         `cannot log in to ${name} as root over SSH: ${found.why}. Nothing was changed. For the manual procedure, see docs/maintenance.md`,

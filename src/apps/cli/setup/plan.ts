@@ -23,6 +23,8 @@ export interface Plan {
   readonly missing: readonly string[];
   /** The witness of a new cluster. */
   readonly witness?: Witness | undefined;
+  /** Whether the user's confirmation of the plan included the start. */
+  readonly isStartConfirmed?: boolean;
 }
 
 /** Whether the host already has the file, in which case it must not be replaced. */

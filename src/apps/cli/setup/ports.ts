@@ -8,40 +8,18 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
-import { type Files, NO_LOG, type Program, type Random } from '#src/host/ports.ts';
+import { type Files, NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { openShell } from '#src/host/shell.ts';
 import { CliError } from '../run.ts';
 import { printError } from '../terminal.ts';
 import { terminalAsker } from './ask.ts';
 import type { GatherDeps } from './gather.ts';
+import { openRootShell } from './login.ts';
 
 export interface SetupPorts extends GatherDeps {
   readonly random: Random;
   /** The messages that were passed to `report`. */
   readonly notes: readonly string[];
-}
-
-const SSH = ['-T', '-o', 'ConnectTimeout=10', '-o', 'ServerAliveInterval=10'];
-
-/** Runs a fixed command on this host, or over SSH. ssh prompts for a password only if `mayAsk` is set. */
-export function asRoot(
-  reach: string | undefined,
-  command: readonly string[],
-  mayAsk: boolean,
-  keyName?: string,
-): Program {
-  // ssh needs the environment, for example to find ssh-agent.
-  const env = Object.fromEntries(
-    Object.entries(process.env).flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-  );
-  const alias = keyName === undefined ? [] : ['-o', `HostKeyAlias=${keyName}`];
-  const ssh =
-    reach === undefined
-      ? []
-      : ['ssh', ...SSH, ...alias, ...(mayAsk ? [] : ['-o', 'BatchMode=yes']), '-l', 'root', '--', reach];
-  const [file = '', ...args] = [...ssh, ...command];
-  return { file, args, env };
 }
 
 /** If `mayAsk` is false, there are no prompts, even on a terminal. */
@@ -52,7 +30,7 @@ export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const notes: string[] = [];
   return {
     asker,
-    open: (reach) => openShell(asRoot(reach, ['sh'], asker !== undefined)),
+    open: (reach, node) => openRootShell(reach, node, asker !== undefined),
     probe: localProbe(agentPorts),
     metadata: cached(metadataReader(agentPorts)),
     // Standard input can be read only once, but it may hold the password of several nodes.

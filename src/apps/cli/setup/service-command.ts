@@ -211,8 +211,9 @@ async function surveyUnit(
   const lines = names.map(
     (name) => `${commandLine({ command: ['systemctl', 'show', properties, '--', name] })}; echo`,
   );
-  for (const { name: node, addresses } of nodes) {
-    const shell = open(isSameHost(node, hostname) ? undefined : addresses[0]?.ip);
+  for (const config of nodes) {
+    const { name: node, addresses } = config;
+    const shell = isSameHost(node, hostname) ? open() : open(addresses[0]?.ip ?? node, config);
     try {
       const { stdout } = await shell.run(`${PATH_LINE}${lines.join('\n')}`, WITHIN);
       const states = stdout.trim().split(/\n\n+/);

@@ -17,6 +17,7 @@ import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { addWitness, hasSelfMethod, removeSelfFencing, removeWitness } from '#src/apps/setup/edit-witness.ts';
 import { commonRouter } from '#src/apps/setup/networks.ts';
 import { fetchFiles } from '#src/apps/setup/place-files.ts';
+import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
 import { FORGET_CLUSTER, keysIn, uninstallWitness } from '#src/apps/setup/witness-host.ts';
 import { listed } from '#src/conditions/format.ts';
 import { assessPowerLoss, describePowerLoss } from '#src/config/fencing/power-loss.ts';
@@ -94,6 +95,7 @@ export function witnessAddCommand(
     if (options.dryRun === true) return reportResult(change.result, options, details);
     await confirmChange(options, ports.asker);
     if ('shell' in witness) {
+      await storeDestination(ports.open(), [address], witness.reach);
       const failure = await startWitness(witness, config, cluster.keys);
       if (failure !== undefined) throw unfinished(failure);
       change = await plan();

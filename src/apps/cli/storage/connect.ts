@@ -9,11 +9,10 @@ import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.t
 import { SILENCE_MS } from '#src/host/remote-port.ts';
 import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
-import { asRoot } from '../setup/ports.ts';
+import { asRoot, type Login, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { printError } from '../terminal.ts';
 import { user } from '../user.ts';
 import { type Access, requireDispensable } from './access.ts';
-import { type Login, logIn, loginsTo, SSH_FAILED } from './login.ts';
 
 const BUSY = '75';
 /** The wait outlasts the helper of a command whose node has crashed. */
@@ -51,7 +50,7 @@ export async function withCluster<T>(
     // All commands lock the nodes in the same order.
     for (const node of configured.filter(({ name }) => members.includes(name)).sort((a, b) => a.id - b.id)) {
       const { links } = status.nodes.find(({ name }) => name === node.name) ?? {};
-      const logins = node.name === status.node ? undefined : loginsTo(node, links);
+      const logins = node.name === status.node ? undefined : await loginsTo(node, links);
       const connection = connections.get(node.name) ?? (await connect(node.name, logins, locks));
       connections.set(node.name, connection);
       nodes.push(createNode(node, connection));
@@ -92,8 +91,8 @@ async function connect(
   ];
   try {
     if (logins === undefined) return await openRemoteHost(asRoot(undefined, command, false));
-    return await logIn(logins, process.stdin.isTTY, ({ address, keyName }, mayAsk) =>
-      openRemoteHost(asRoot(address, command, mayAsk, keyName)),
+    return await logIn(logins, process.stdin.isTTY, (login, mayAsk) =>
+      openRemoteHost(asRoot(login, command, mayAsk)),
     );
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
