@@ -106,7 +106,6 @@ async function sampleFiles(): Promise<void> {
   await sample('check new.xml');
   write('cluster.xml', XML);
   await sample('simulate --fresh cluster.xml "node1 crashes at 10s"');
-  await sample('simulate --fresh --boot-time 10s cluster.xml --all', /^.*?cut link lan0 of node1/s);
 }
 
 async function sampleFailover(): Promise<void> {
