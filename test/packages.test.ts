@@ -1,10 +1,12 @@
 /** `npm run package`: the content of the packages, their reproducibility, and the order of their versions. */
+
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { VERSION } from '#src/wire/version.ts';
 import { buildAll } from '../tools/package/builders.ts';
 import { releaseOf } from '../tools/package/release.ts';
 import { addFile, filesOf, layOutTree, ROOT } from '../tools/package/tree.ts';
@@ -158,8 +160,8 @@ test('without dpkg-deb and rpmbuild, builds the archive and names the missing to
   ]);
 });
 
-test.skipIf(missing)('versions sort by age: the release, later commits, the next release', async () => {
-  const ages = ['0.1.0', '0.1.0+20260102030405.ffffffff', '0.1.0+20260102030406.00000000', '0.1.1'];
+test.skipIf(missing)('versions sort by age: no known commit, later commits, the next version', async () => {
+  const ages = ['0.1.0', '0.1.0+20260102030405.ffffffff', '0.1.0+20260102030406.00000000', VERSION];
   for (const [index, later] of ages.slice(1).entries()) {
     const earlier = ages[index] ?? '';
     await must(['dpkg', '--compare-versions', earlier, 'lt', later]);
@@ -167,9 +169,9 @@ test.skipIf(missing)('versions sort by age: the release, later commits, the next
   }
 });
 
-test('the version combines package.json and the commit', () => {
+test('the version combines package.json and the commit', async () => {
   vi.stubEnv('SOURCE_DATE_EPOCH', '1234567890');
-  const { version, epoch } = releaseOf(ROOT);
+  const { version, epoch } = await releaseOf(ROOT);
   vi.unstubAllEnvs();
   expect(version).toMatch(/^\d+\.\d+\.\d+(\+\d{14}\.[0-9a-f]{8,}(\.modified)?)?$/);
   expect(epoch).toBe(1_234_567_890);

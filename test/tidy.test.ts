@@ -13,7 +13,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'conditions/derived/': [...BASE, 'api/types/', 'config/safe-text.ts'],
   'libvirt/': ['host/ports.ts', 'host/changed-host-key.ts', 'host/usual-path.ts', 'config/xml/tree.ts'],
   'config/': [...BASE, 'agents/agent.ts'],
-  'wire/': [...BASE, 'config/'],
+  'wire/': [...BASE, 'config/', '../package.json'],
   'agents/': [...BASE, 'host/link-speed.ts', 'config/', 'libvirt/'],
   'membership/': CORE,
   'fencing/': CORE,

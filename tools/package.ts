@@ -20,7 +20,7 @@ if (!Object.hasOwn(ARCHITECTURES, values.arch)) {
   console.error(`--arch: unknown architecture ${values.arch}. Choose from: ${Object.keys(ARCHITECTURES).join(' ')}`);
   process.exit(2);
 }
-const release = { ...releaseOf(ROOT), arch: values.arch };
+const release = { ...(await releaseOf(ROOT)), arch: values.arch };
 const work = mkdtempSync(join(tmpdir(), 'picket-package-'));
 try {
   const tree = `${work}/tree`;

@@ -41,3 +41,8 @@ export function inState(state: string): string {
 export function memoryText(mib: number): string {
   return mib < 1024 ? `${mib} MiB` : `${Number((mib / 1024).toFixed(1))} GiB`;
 }
+
+/** `0.2.0 (commit fe60613f)`, or only the version number if the commit is unknown. */
+export function buildText(version: string, commit = ''): string {
+  return commit === '' ? version : `${version} (commit ${commit})`;
+}

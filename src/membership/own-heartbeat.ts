@@ -2,7 +2,7 @@
 import type { Clock, Kernel, Millis } from '#src/host/ports.ts';
 import { OWN_ABILITIES } from '#src/wire/abilities.ts';
 import type { Carrier, Heartbeat, HeartbeatState } from '#src/wire/types.ts';
-import { VERSION } from '#src/wire/version.ts';
+import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
 import type { Agreement } from './agreement.ts';
 import type { Echoing } from './echoes.ts';
 import type { Health } from './heartbeats.ts';
@@ -78,6 +78,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       keys,
       mtus: mtus(),
       version: VERSION,
+      ...(BUNDLED_COMMIT ? { commit: BUNDLED_COMMIT } : {}),
       abilities: OWN_ABILITIES,
       wall: clock.wall(),
       race,

@@ -29,6 +29,7 @@ import { toLedger } from '#src/membership/ledger.ts';
 import { createLedgerStore, type DurableState } from '#src/membership/ledger-store.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
+import { VERSION } from '#src/wire/version.ts';
 import { simulatedAgents } from './agents.ts';
 import type { Bridges } from './bridges.ts';
 import { createClock, type Timeline } from './clock.ts';
@@ -123,7 +124,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   events.onEvent(parts.onEvent);
   const { agents = simulatedAgents } = parts;
   const node = new Node({
-    version: 'sim',
+    version: VERSION,
     self,
     incarnation,
     config: runningConfig(configuration),

@@ -59,6 +59,7 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
     ...(heartbeat.contained === true && { contained: true }),
     ...(heartbeat.disksDown && { disksDown: true, disksUp: [...heartbeat.disksDown.except] }),
     ...(heartbeat.version !== undefined && { version: heartbeat.version.slice(0, MAX_VERSION_LENGTH) }),
+    ...(heartbeat.commit !== undefined && { commit: heartbeat.commit.slice(0, MAX_VERSION_LENGTH) }),
     ...(heartbeat.abilities !== undefined && { abilities: writeAbilities(heartbeat.abilities) }),
     ...(heartbeat.wall !== undefined && { wallMs: Math.max(0, Math.round(heartbeat.wall)) }),
     ...(heartbeat.blocked !== undefined && {
@@ -116,6 +117,7 @@ function read(wire: picket.Heartbeat): Heartbeat {
     ...(wire.contained && { contained: true }),
     ...(wire.disksDown && { disksDown: { except: wire.disksUp } }),
     ...(wire.version !== '' && { version: wire.version }),
+    ...(wire.commit !== '' && { commit: wire.commit }),
     ...(wire.abilities.length > 0 && { abilities: readAbilities(wire.abilities) }),
     ...(readNumber(wire.wallMs) > 0 && { wall: readNumber(wire.wallMs) }),
     ...(wire.blocked.length > 0 && { blocked: wire.blocked.map(readBlocked) }),

@@ -333,6 +333,9 @@ export namespace picket {
         /** Heartbeat race. */
         race?: (picket.RaceTerms.$Properties|null);
 
+        /** Heartbeat commit. */
+        commit: string;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -452,6 +455,9 @@ export namespace picket {
 
             /** Heartbeat race */
             race?: (picket.RaceTerms.$Properties|null);
+
+            /** Heartbeat commit */
+            commit?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

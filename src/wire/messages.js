@@ -556,6 +556,7 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [disksDown] Heartbeat disksDown
          * @property {Array.<string>|null} [disksUp] Heartbeat disksUp
          * @property {picket.RaceTerms.$Properties|null} [race] Heartbeat race
+         * @property {string|null} [commit] Heartbeat commit
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -851,6 +852,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.race = null;
 
         /**
+         * Heartbeat commit.
+         * @member {string} commit
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.commit = "";
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -933,6 +942,8 @@ export const picket = $root.picket = (() => {
                     writer.uint32(/* id 33, wireType 2 =*/266).string(message.disksUp[i]);
             if (message.race != null && $Object.hasOwnProperty.call(message, "race"))
                 $root.picket.RaceTerms.encode(message.race, writer.uint32(/* id 40, wireType 2 =*/322).fork(), _depth + 1).ldelim();
+            if (message.commit != null && $Object.hasOwnProperty.call(message, "commit") && message.commit !== "")
+                writer.uint32(/* id 41, wireType 2 =*/330).string(message.commit);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1271,6 +1282,15 @@ export const picket = $root.picket = (() => {
                         if (wireType !== 2)
                             break;
                         message.race = $root.picket.RaceTerms.decode(reader, reader.size(), $undefined, _depth + 1, message.race);
+                        continue;
+                    }
+                case 41: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.commit = value;
+                        else
+                            delete message.commit;
                         continue;
                     }
                 }

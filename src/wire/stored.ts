@@ -41,12 +41,9 @@ export function readStored(name: string, format: number, bytes: Uint8Array): Sto
   }
   const match = first.startsWith(`${name} `) ? /^(\d{1,6})(?: |$)/.exec(first.slice(name.length + 1)) : null;
   if (Number(match?.[1] ?? 0) <= format) return { kind: 'damaged' };
-  const writer = writerOf(text);
-  // If this version wrote the file, the higher format number must be corrupt. If the writer is unknown, only the
-  // checksum can distinguish a newer file from a corrupt one.
-  if (writer === VERSION || (writer === undefined && !first.endsWith(` ${checksum(body)}`)))
-    return { kind: 'damaged' };
-  return { kind: 'later', later: { format: Number(match?.[1]), writer } };
+  // A newer format may have another checksum, and its writer may be another build of this version. A corrupt format
+  // number is therefore indistinguishable, and refusing the file is the safe choice.
+  return { kind: 'later', later: { format: Number(match?.[1]), writer: writerOf(text) } };
 }
 
 /** Extracts the writer's version from the start of a file, regardless of the format of the rest. */
@@ -61,9 +58,13 @@ export class LaterFormatError extends Error {
 
   /** `known` is the format that this version reads. `otherwise` is the remedy that needs no other version. */
   constructor(path: string, known: number, { format, writer }: Later, otherwise: string) {
-    const by = writer === undefined ? 'a newer version of Picket' : `Picket ${writer}`;
-    const needed = writer === undefined ? 'that version' : `Picket ${writer} or later`;
-    const message = `${path} was written in format ${format} by ${by}, but Picket ${VERSION} reads only format ${known}`;
+    const [by, needed] =
+      writer === undefined
+        ? ['a newer version of Picket', 'that version']
+        : writer === VERSION
+          ? [`a newer build of Picket ${writer}`, 'that build']
+          : [`Picket ${writer}`, `Picket ${writer} or later`];
+    const message = `${path} was written in format ${format} by ${by}, but ${writer === VERSION ? 'this build' : `Picket ${VERSION}`} reads only format ${known}`;
     super(message);
     this.lines = [message, `reinstall ${needed} on this host; ${otherwise}`];
   }

@@ -145,6 +145,8 @@ export interface Heartbeat {
   readonly disksDown?: { readonly except: readonly string[] } | undefined;
   /** The sender's Picket version. The first release sends neither a version nor abilities. */
   readonly version?: string;
+  /** The commit of the sender's build, if it is known. Absent in older versions. */
+  readonly commit?: string;
   readonly abilities?: readonly Ability[];
   /** The sender's wall clock, in ms since 1970. Absent in older versions. */
   readonly wall?: number;

@@ -1,9 +1,14 @@
-/** The version for `--version`, clustat and the API. A test verifies that it matches package.json. */
-export const VERSION = '0.1.0';
+/** Identifies this build. The version number is set only in package.json. */
+import manifest from '../../package.json' with { type: 'json' };
+
+export const VERSION: string = manifest.version;
+
+/** The first builds of this version announce no version to their peers. */
+export const UNANNOUNCED_VERSION = '0.1.0';
 
 /** Defined by tools/bundle.ts. */
 declare const PICKET_COMMIT: string | undefined;
 
-/** Undefined when running from source, and empty if the bundle was not built from a clone. */
+/** Undefined when running from source, and empty if the sources of the bundle had no known commit. */
 export const BUNDLED_COMMIT: string | undefined =
   typeof PICKET_COMMIT === 'string' ? PICKET_COMMIT : undefined;

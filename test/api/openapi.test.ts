@@ -4,7 +4,6 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { OPERATIONS, ROUTES } from '#src/api/operations.ts';
 import { CALLS } from '#src/cluster/base/calls.ts';
-import { VERSION } from '#src/wire/version.ts';
 import { openApi } from '../../tools/reference/openapi.ts';
 
 const document = openApi();
@@ -64,8 +63,4 @@ test('the coordinator accepts the command names that released daemons forward', 
       'config-push',
     ]),
   );
-});
-
-test('the version matches package.json', () => {
-  expect(VERSION).toBe((JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }).version);
 });

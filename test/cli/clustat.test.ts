@@ -1,6 +1,8 @@
 /** The exact text and XML of clustat, because scripts and agents parse them. */
+
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { VERSION } from '#src/wire/version.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, NOW, node, service } from '#test/api/sample-status.ts';
 import { serve, tempDirectory } from '#test/api/serve.ts';
@@ -166,7 +168,7 @@ test('-i refreshes the screen', async () => {
 
 test('handles -I, -v, -h and usage errors', async () => {
   expect(await clustat(['-I'])).toMatchObject({ code: 0, stdout: '0x00000001\n' });
-  expect(await clustat(['-v'])).toMatchObject({ code: 0, stdout: 'clustat version 0.1.0\n' });
+  expect(await clustat(['-v'])).toMatchObject({ code: 0, stdout: `clustat version ${VERSION}\n` });
   expect(await clustat(['-h'])).toMatchObject({ code: 0, stderr: '' });
   expect(await clustat(['-k'])).toMatchObject({ code: 1, stdout: '' });
   expect(await clustat(['-i', '2', '-x'])).toEqual({

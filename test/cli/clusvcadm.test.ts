@@ -1,6 +1,8 @@
 /** clusvcadm has rgmanager's output and exit codes, so that existing scripts keep working. */
+
 import { expect, test } from 'vitest';
 import type { ResultCode } from '#src/api/types/result-code.ts';
+import { VERSION } from '#src/wire/version.ts';
 import { serve, tempDirectory } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -239,7 +241,7 @@ test('a usage error prints the usage and exits with 1', async () => {
 });
 
 test('-v prints the version, -F excludes -n', async () => {
-  expect(await runCli('clusvcadm', ['-v'])).toMatchObject({ code: 0, stdout: '0.1.0\n' });
+  expect(await runCli('clusvcadm', ['-v'])).toMatchObject({ code: 0, stdout: `${VERSION}\n` });
   expect(await runCli('clusvcadm', ['-e', 'web', '-F', '-n', 'node1'])).toEqual({
     code: 1,
     stdout: '',

@@ -1,6 +1,6 @@
 /** Command names and aliases, the groups in `picket --help`, and `--version`. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
@@ -157,7 +157,7 @@ describe('version', () => {
     },
   );
 
-  test('the commit is taken only from the root of a clone', async () => {
+  test('the commit is taken from the root of a clone or from a source archive', async () => {
     const root = mkdtempSync(`${tmpdir()}/picket-version-`);
     onTestFinished(() => rmSync(root, { recursive: true, force: true }));
     const git = (...args: readonly string[]): string =>
@@ -172,7 +172,9 @@ describe('version', () => {
     expect(await commitOf(root)).toBe('');
     git('init');
     writeFileSync(`${root}/file`, 'one');
-    git('add', 'file');
+    cpSync('.gitattributes', `${root}/.gitattributes`);
+    writeFileSync(`${root}/.archived-commit`, '$Format:%ct %H$\n');
+    git('add', '.');
     git('commit', '-m', 'first');
     const commit = git('rev-parse', '--short=8', 'HEAD');
     expect(await commitOf(root)).toBe(commit);
@@ -180,5 +182,8 @@ describe('version', () => {
     expect(await commitOf(root)).toBe(`${commit}, modified`);
     mkdirSync(`${root}/unpacked`);
     expect(await commitOf(`${root}/unpacked`)).toBe('');
+    git('archive', '--output=source.tar', 'HEAD');
+    execFileSync('tar', ['-xf', `${root}/source.tar`, '-C', `${root}/unpacked`]);
+    expect(await commitOf(`${root}/unpacked`)).toBe(commit);
   });
 });

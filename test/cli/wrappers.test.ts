@@ -1,7 +1,9 @@
 /** The executables find their installation regardless of the working directory and of symbolic links. */
+
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { VERSION } from '#src/wire/version.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';
 
@@ -13,7 +15,7 @@ test('they work through relative and absolute symbolic links, from another direc
   const command = `cd "${directory}/sbin" && ./clustat -v && PATH="${directory}/sbin:$PATH" clustat -v`;
   expect(await runCli('/bin/sh', ['-c', command])).toEqual({
     code: 0,
-    stdout: 'clustat version 0.1.0\nclustat version 0.1.0\n',
+    stdout: `clustat version ${VERSION}\n`.repeat(2),
     stderr: '',
   });
 });

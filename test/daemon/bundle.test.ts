@@ -69,7 +69,7 @@ test('the bundled daemons form a cluster, start services and respond to the bund
   const status = await installed('picket', '--socket', cluster.socket('n1'), 'status');
   expect(status).toContain('service:a');
   const version = await installed('picketd', '--version');
-  expect(/, build (\w+)/.exec(status)?.[1]).toBe(/commit (\w+)/.exec(version)?.[1]);
+  expect(/, Picket \S+ \(commit (\w+)/.exec(status)?.[1]).toBe(/commit (\w+)/.exec(version)?.[1]);
   n2.signal('SIGTERM');
   expect(await n2.ended).toBe(0);
 });

@@ -38,6 +38,16 @@ test.each([
     return stdout;
   }
 
+  // A mixed cluster is visible, but it is not a problem.
+  const upgraded = old === 'n1' ? 'n2' : 'n1';
+  const onUpgraded = (...args: string[]) =>
+    run([`${PICKET_HOME}/bin/picket`, '--socket', cluster.socket(upgraded), ...args]);
+  const versions = /^Versions: +(.*)$/m.exec((await onUpgraded('status')).stdout)?.[1];
+  expect(versions?.split('; ').toSorted()).toEqual(
+    [`${old} runs 0.1.0`, `${upgraded} runs ${(await onUpgraded('--version')).stdout.trim()}`].toSorted(),
+  );
+  expect(await onUpgraded('status', '--check')).toMatchObject({ code: 0 });
+
   // An older node could neither accept nor revoke a link, so picket-web must issue a local one.
   const { webLinks } = (old === 'n1' ? n2 : n1).client;
   const link = {

@@ -15,7 +15,7 @@ const missing = await run(['lintian', '--version']).then(
 test.skipIf(missing)('lintian reports no errors and no warnings', async () => {
   const output = mkdtempSync(`${tmpdir()}/picket-lintian-`);
   onTestFinished(() => rmSync(output, { recursive: true, force: true }));
-  const release = releaseOf(ROOT);
+  const release = await releaseOf(ROOT);
   const tree = `${output}/tree`;
   layOutTree(tree, release);
   const debs = BUILDERS.filter(({ kind }) => kind === '.deb').map(({ build }) =>

@@ -1,4 +1,5 @@
 /** Durable state is either on disk, or the node knows that it is missing. */
+
 import { describe, expect, test } from 'vitest';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
@@ -9,6 +10,7 @@ import {
   encode,
   NOTHING_KNOWN,
 } from '#src/membership/ledger-store.ts';
+import { VERSION } from '#src/wire/version.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { type TestDisk, testDisk } from './support/disk.ts';
 import { boot, epoch, member, record, view } from './support/samples.ts';
@@ -59,8 +61,8 @@ describe('the ledger file', () => {
     ['empty', () => new Uint8Array()],
     ['torn', () => encode(STATE).subarray(0, 200)],
     [
-      'with a flipped bit in its format',
-      () => encode(STATE).map((byte, index) => (index === 14 ? byte ^ 4 : byte)),
+      'with a flipped bit that lowers its format',
+      () => encode(STATE).map((byte, index) => (index === 14 ? byte ^ 1 : byte)),
     ],
     ['with a flipped bit', () => encode(STATE).map((byte, index) => (index === 150 ? byte ^ 1 : byte))],
     ['something else', () => Buffer.from('hello\n')],
@@ -77,20 +79,24 @@ describe('the ledger file', () => {
   });
 
   test.each([
-    ['2', /ledger was written in format 2 by Picket \d+\.\d+\.\d+, but Picket .* reads only format 1/],
-    ['2 by another rule', /ledger was written in format 2 by/],
-  ])('in the newer format %s prevents startup and is left in place', async (format, message) => {
-    const disk = testDisk();
-    const text = Buffer.from(encode(STATE))
-      .toString('utf8')
-      .replace('picket-ledger 1', `picket-ledger ${format}`)
-      .replace(/"picket":"[^"]*"/, '"picket":"99.0.0"');
-    await disk.done(disk.files.writeDurably(`${DIRECTORY}/ledger`, Buffer.from(text)));
-    await expect(storeOn(disk).store.load()).rejects.toMatchObject({
-      lines: [expect.stringMatching(message), expect.stringMatching(/^reinstall Picket .* on this host/)],
-    });
-    expect(Buffer.from((await disk.files.read(`${DIRECTORY}/ledger`)) ?? []).toString('utf8')).toBe(text);
-  });
+    ['2', '99.0.0', /ledger was written in format 2 by Picket 99.0.0, but Picket .* reads only format 1/],
+    ['2 by another rule', '99.0.0', /ledger was written in format 2 by/],
+    ['2', VERSION, /ledger was written in format 2 by a newer build of Picket/],
+  ])(
+    'in the newer format %s of %s prevents startup and is left in place',
+    async (format, writer, message) => {
+      const disk = testDisk();
+      const text = Buffer.from(encode(STATE))
+        .toString('utf8')
+        .replace('picket-ledger 1', `picket-ledger ${format}`)
+        .replace(/"picket":"[^"]*"/, `"picket":"${writer}"`);
+      await disk.done(disk.files.writeDurably(`${DIRECTORY}/ledger`, Buffer.from(text)));
+      await expect(storeOn(disk).store.load()).rejects.toMatchObject({
+        lines: [expect.stringMatching(message), expect.stringMatching(/^reinstall .* on this host/)],
+      });
+      expect(Buffer.from((await disk.files.read(`${DIRECTORY}/ledger`)) ?? []).toString('utf8')).toBe(text);
+    },
+  );
 
   test('is never partially trusted: every truncation and every changed byte is detected', () => {
     const whole = encode(STATE);

@@ -79,6 +79,7 @@ test.each([
     carriers: ['up', 'up'],
     keys: [2 ** 32 - 1, 2 ** 31],
     version: '10.10.10',
+    commit: 'fe60613f, modified',
     abilities: ['refuses-unknown'],
   });
   const sealer = createSealer(deriveKeys('pair', [{ id: 1, secret: new Uint8Array(32) }]), createDice(1));

@@ -21,19 +21,23 @@ test('stored data round-trips, and an earlier version recognizes it as a later f
       const byLater = Buffer.from(bytes).toString().replace(`"picket":"${VERSION}"`, '"picket":"99.0.0"');
       const later = { format, writer: '99.0.0' };
       expect(readStored(NAME, format - 1, Buffer.from(byLater))).toEqual({ kind: 'later', later });
-      // This version writes no later format.
-      expect(readStored(NAME, format - 1, bytes)).toEqual({ kind: 'damaged' });
+      const byAnotherBuild = { format, writer: VERSION };
+      expect(readStored(NAME, format - 1, bytes)).toEqual({ kind: 'later', later: byAnotherBuild });
       expect(readStored(NAME, format + 1, bytes)).toEqual({ kind: 'damaged' });
       expect(readStored('picket', format, bytes)).toEqual({ kind: 'damaged' });
     }),
   );
 });
 
-test('a later format with an unreadable writer needs a valid checksum, or is damaged', () => {
-  const body = '{"something":"of a later version"}';
-  const whole = `${NAME} 7 ${checksum(body)}\n${body}\n`;
-  expect(readStored(NAME, 1, Buffer.from(whole))).toEqual({ kind: 'later', later: { format: 7 } });
-  expect(readStored(NAME, 1, Buffer.from(whole.replace('of a', 'of\0a')))).toEqual({ kind: 'damaged' });
+test.each([
+  ['no writer', `7 ${checksum('{}')}\n{}\n`],
+  ['another kind of checksum', '7 crc32=a3a6bf43\n{}\n'],
+  ['a binary body', '7\n\x1f\x8b\0'],
+])('a later format with %s is not damaged', (_, rest) => {
+  expect(readStored(NAME, 1, Buffer.from(`${NAME} ${rest}`))).toEqual({
+    kind: 'later',
+    later: { format: 7 },
+  });
 });
 
 test('anything else is damaged', () => {

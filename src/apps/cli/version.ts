@@ -1,17 +1,30 @@
 /** The output of `--version`. The commit distinguishes builds that have the same version number. */
+import { buildText } from '#src/conditions/format.ts';
 import { createCommands } from '#src/host/commands.ts';
+import { createFiles } from '#src/host/files.ts';
 import { BUNDLED_COMMIT, VERSION } from '#src/wire/version.ts';
 
 const GIT_TIMEOUT_MS = 10_000;
 
-/** `0.1.0 (commit fe60613f)`, or only the version number if the commit is unknown. */
-export async function versionLine(): Promise<string> {
-  const commit = BUNDLED_COMMIT ?? (await commitOf(`${import.meta.dirname}/../../..`));
-  return commit === '' ? VERSION : `${VERSION} (commit ${commit})`;
+export interface Source {
+  readonly commit: string;
+  /** The commit time in Unix seconds. */
+  readonly time: number;
+  readonly isModified: boolean;
 }
 
-/** The commit of a clone, followed by `, modified` if it has uncommitted changes. Empty if `root` is not a clone. */
+export async function versionLine(): Promise<string> {
+  return buildText(VERSION, BUNDLED_COMMIT ?? (await commitOf(`${import.meta.dirname}/../../..`)));
+}
+
+/** The commit of the sources, followed by `, modified` if they have uncommitted changes. Empty if it is unknown. */
 export async function commitOf(root: string): Promise<string> {
+  const source = await sourceOf(root);
+  return source === undefined ? '' : `${source.commit}${source.isModified ? ', modified' : ''}`;
+}
+
+/** Identifies a clone or an unpacked `git archive`. Returns undefined for any other directory. */
+export async function sourceOf(root: string): Promise<Source | undefined> {
   const git = async (...args: readonly string[]): Promise<string> => {
     const outcome = await createCommands().run({
       file: 'git',
@@ -22,8 +35,12 @@ export async function commitOf(root: string): Promise<string> {
     return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '';
   };
   // A prefix means that `root` is only a subdirectory of an unrelated repository.
-  const [prefix, commit = ''] = (await git('rev-parse', '--show-prefix', '--short=8', 'HEAD')).split('\n');
-  if (prefix !== '' || commit === '') return '';
-  const isModified = (await git('status', '--porcelain', '--untracked-files=no')) !== '';
-  return isModified ? `${commit}, modified` : commit;
+  const isClone = (await git('rev-parse', '--show-prefix')) === '\n';
+  const text = isClone
+    ? await git('log', '-1', '--no-show-signature', '--format=%ct %H')
+    : new TextDecoder().decode(await createFiles().read(`${root}/.archived-commit`));
+  const [, time, commit] = /^(\d+) ([0-9a-f]{8})/.exec(text) ?? [];
+  if (commit === undefined) return undefined;
+  const isModified = isClone && (await git('status', '--porcelain', '--untracked-files=no')) !== '';
+  return { commit, time: Number(time), isModified };
 }

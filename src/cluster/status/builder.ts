@@ -37,7 +37,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { BUNDLED_COMMIT } from '#src/wire/version.ts';
+import { BUNDLED_COMMIT, UNANNOUNCED_VERSION } from '#src/wire/version.ts';
 import {
   directiveFields,
   directiveReason,
@@ -273,7 +273,7 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
   const { self, peers, ledger, config, now } = input;
   const record = nodeRecord(ledger, node.id);
   const peer = peers.find((one) => one.id === node.id);
-  const version = node.id === self ? input.version : peer?.heartbeat?.version;
+  const build = node.id === self ? { version: input.version, commit: BUNDLED_COMMIT } : peer?.heartbeat;
   const links = node.addresses.map(({ link, ip, port }, index) => {
     const seen = peer?.links[index];
     const address = port === config.heartbeat.port ? ip : `${ip}:${port}`;
@@ -299,7 +299,8 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
     local: node.id === self,
     standing: record.standing,
     peer: node.id === self ? 'self' : (peer?.state ?? 'unknown'),
-    ...(version !== undefined && { version }),
+    ...(build && { version: build.version ?? UNANNOUNCED_VERSION }),
+    ...(build?.commit ? { commit: build.commit } : {}),
     since: record.since === 0 ? now : record.since,
     ...offlineReason(node, input),
     ...standbyField(ledger, node.id),

@@ -121,7 +121,7 @@ export function createJournal(deps: JournalDeps): OperationJournal {
         { path, reason: journal },
         'cannot read the operation journal; assuming that any service may be running on this node',
       );
-      await files.rename(path, `${path}.corrupt`).catch(() => {});
+      await files.rename(path, `${path}.unreadable`).catch(() => {});
       allBegun = true;
       return [];
     }

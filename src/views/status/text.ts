@@ -4,6 +4,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { redundancy } from '#src/conditions/derived/redundancy.ts';
+import { buildText } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
@@ -25,6 +26,7 @@ import {
   trialLines,
 } from './readiness.ts';
 import { serviceCounts, serviceRows, serviceSummary } from './services.ts';
+import { mixedVersions } from './versions.ts';
 
 const FENCES_SHOWN = 5;
 const OUTCOMES_SHOWN = 3;
@@ -46,9 +48,13 @@ export function statusText(status: StatusDocument, style: OutputStyle): string {
 }
 
 function wholeTables(status: StatusDocument, style: OutputStyle): readonly Section[] {
-  const { palette } = style;
+  const { palette, width } = style;
+  const versions = mixedVersions(status);
   return [
     table('Nodes', nodeRows(status, palette), style),
+    versions === undefined
+      ? []
+      : columns([[{ text: 'Versions:', paint: palette.heading }, { text: versions }]], width, 0),
     table('Fencing', fencingRows(status, palette), style),
     table('Lockspaces', lockspaceRows(status, palette), style),
     table(serviceTitle(status), serviceRows(status, palette), style),
@@ -69,6 +75,7 @@ function shortTables(status: StatusDocument, style: OutputStyle): readonly Secti
     advise`${status.rebalance.node} runs all services. To spread the guests by live migration, run: ${picket('rebalance')}`;
   const healthy: readonly (readonly [string, string | undefined, (readonly Step[] | undefined)?])[] = [
     ['Nodes', nodes],
+    ['Versions', mixedVersions(status)],
     ['Fencing', fencing],
     ['Lockspaces', lockspaces],
     ['Backups', backupsLine(status)],
@@ -124,7 +131,7 @@ function header(status: StatusDocument, style: OutputStyle): readonly string[] {
   const { view, at } = status;
   const name = `Cluster ${palette.heading(status.cluster)}`;
   const digest = status.configDigest === undefined ? '' : ` (${status.configDigest.slice(0, 12)})`;
-  const build = status.commit === undefined ? '' : `, build ${status.commit}`;
+  const build = status.commit === undefined ? '' : `, Picket ${buildText(status.version, status.commit)}`;
   const source = `config version ${status.configVersion}${digest}, reported by ${status.node} at ${clockTime(at, at)}${build}`;
   if (view === null) {
     const state = status.state === 'joining' ? withoutView(status) : status.state;

@@ -5,6 +5,7 @@ import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { ARMED, fencingRows, toBeFenced } from '#src/views/status/fencing.ts';
 import { nodeRows, withoutDeafLinks } from '#src/views/status/nodes.ts';
+import { nodeBuild } from '#src/views/status/versions.ts';
 import { memoryOf } from './memory.ts';
 import type { NodeView, ReplicaView } from './model.ts';
 import { copiesOn } from './storage.ts';
@@ -40,7 +41,7 @@ export function nodesOf(
           ? { text: ARMED[node.fencing.armed], tone }
           : { text: '', tone: 'plain' },
       methods: methods.map(({ name, devices }) => ({ name, devices: [...new Set(devices.map(deviceText))] })),
-      version: node.version ?? '',
+      version: nodeBuild(node),
       ...(memory && { memory }),
       ...(copies && { copies }),
     };

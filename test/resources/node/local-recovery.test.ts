@@ -147,12 +147,15 @@ it('warns about host problems with a service for as long as the service is confi
   expect(daemon.warnings()).toEqual([]);
 });
 
-it('a damaged journal is moved aside, and a missing program then does not prove that a service is stopped', async () => {
-  writeFileSync(fixture.path('operations.json'), '{"version":1,"bo');
+it.each([
+  ['corrupt', '{"version":1,"bo'],
+  ['newer', '{"version":2}'],
+])('a %s journal is moved aside, and a missing program then proves no stop', async (_, text) => {
+  writeFileSync(fixture.path('operations.json'), text);
   const missing = { ...program('x'), type: 'ocf', id: 'ocf:x', attributes: { agent: 'NotInstalledHere' } };
   const daemon = fixture.daemon([web(missing)]);
   await daemon.recover();
-  expect(existsSync(fixture.path('operations.json.corrupt'))).toBe(true);
+  expect(existsSync(fixture.path('operations.json.unreadable'))).toBe(true);
   expect((await daemon.probe(WEB)).state).toBe('may-run');
 });
 

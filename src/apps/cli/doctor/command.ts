@@ -26,6 +26,7 @@ import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
+import { versionNotes } from '#src/views/doctor/versions.ts';
 import { palette, print, width } from '../terminal.ts';
 import { hostHere } from './host.ts';
 import { findWithoutDaemon } from './without-daemon.ts';
@@ -88,6 +89,7 @@ export async function examine(
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
   const notes = [
+    ...versionNotes(status),
     ...powerLossNotes(status),
     ...failoverTimeNotes(status),
     ...drillNotes(status),

@@ -16,7 +16,7 @@ import { timeline } from '#src/apps/report/timeline.ts';
 import { stamp } from '#src/conditions/times.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { statusText } from '#src/views/status/text.ts';
-import { VERSION } from '#src/wire/version.ts';
+import { versionLine } from '../version.ts';
 import { type ArchiveBuilder, openArchiveBuilder } from './archive.ts';
 import { createReportPorts, type ReportPorts } from './ports.ts';
 
@@ -225,6 +225,7 @@ async function gatherHere(
 ): Promise<HostPart> {
   const { clock, commands, files, env } = ports;
   await yieldToOthers(ports);
+  const version = await versionLine();
   return gather(
     {
       clock,
@@ -234,8 +235,8 @@ async function gatherHere(
       agents,
       places: { config, state, etc: '/etc' },
       node: node ?? (await readHostname(files)),
-      version: VERSION,
-      about: `Picket ${VERSION}, Node.js ${process.version}`,
+      version,
+      about: `Picket ${version}, Node.js ${process.version}`,
       status: async () => {
         const document = await client.status();
         return { document, text: statusText(document, { width: 130, palette: PLAIN }) };
