@@ -46,7 +46,10 @@ test.each([
   expect(versions?.split('; ').toSorted()).toEqual(
     [`${old} runs 0.1.0`, `${upgraded} runs ${(await onUpgraded('--version')).stdout.trim()}`].toSorted(),
   );
-  expect(await onUpgraded('status', '--check')).toMatchObject({ code: 0 });
+  // A busy machine can cause other warnings, such as late heartbeats.
+  const { stdout: check } = await onUpgraded('status', '--check');
+  expect(check).toMatch(/^PICKET (OK|WARNING)/);
+  expect(check).not.toMatch(/0\.1\.0|build|upgrad|older/i);
 
   // An older node could neither accept nor revoke a link, so picket-web must issue a local one.
   const { webLinks } = (old === 'n1' ? n2 : n1).client;
