@@ -1,6 +1,6 @@
-/** `<bmc_timer>` through the kernel's /dev/ipmi0, next to the watchdog of the chipset (docs/watchdog.md). */
+/** `<bmc_timer>` through the kernel's /dev/ipmi0, next to the chipset's watchdog without a lease (docs/watchdog.md). */
 import { rm, writeFile } from 'node:fs/promises';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hangFile } from '#test/lab/bmc.ts';
 import { until } from '#test/lab/until.ts';
@@ -18,12 +18,14 @@ import {
 import type { VmLab } from './lab.ts';
 
 const OWN_TIMER = /SMS\/OS.*Started\/Running.*No action.*Initial Countdown: +60\.0 sec/s;
+/** A daemon must start within this time. systemd kills a hung one after 80 s at the earliest, which feeds the watchdog. */
+const TIMEOUT_S = 70;
 
 let lab: VmLab;
 let boots: Readonly<Record<string, string>>;
 
 beforeAll(async () => {
-  const more = '<bmc_timer/><watchdog timeout="60s"/>';
+  const more = `<bmc_timer/><watchdog timeout="${TIMEOUT_S}s"/>`;
   lab = await createVmCluster({ rm: PREFER_N2, more, agent: 'fence_ipmi', localBmc: true });
   boots = await bootTogether(lab);
   await statusWhen(lab, 'n1', 'web on n2', (status) => ownerOf(status, 'web') === 'n2');
@@ -34,6 +36,10 @@ afterEach(async ({ task }) => {
 afterAll(async () => lab?.destroy());
 
 const timerOf = (node: string): Promise<string> => sendToBmc(lab, node, 'mc watchdog get');
+const driver = async (node: string, name: string): Promise<string> =>
+  (await lab.must(node, ['cat', `/sys/class/watchdog/watchdog0/${name}`])).trim();
+const signalDaemon = (node: string, signal: string): Promise<string> =>
+  lab.must(node, ['systemctl', 'kill', '--kill-whom=main', `--signal=${signal}`, 'picket']);
 const isUsed = ({ timing }: StatusDocument, node: string): boolean =>
   timing?.failover?.find((one) => one.node === node)?.bmcWatchdog === 'yes';
 
@@ -48,6 +54,7 @@ test('the peer reads a timer without an action, and the chipset keeps /dev/watch
   expect(timer).toMatch(OWN_TIMER);
   expect(timer).toMatch(/Logging: +Off.*Pre-timeout interrupt: +None/s);
   expect((await eventOf(lab, 'n2', 'watchdog.armed')).data).toMatchObject({ identity: 'i6300ESB timer' });
+  expect([await driver('n2', 'state'), await driver('n2', 'timeout')]).toEqual(['active', String(TIMEOUT_S)]);
 });
 
 test('the timer is set again after it was changed', async () => {
@@ -83,9 +90,10 @@ test('the host with the lower fencing priority skips the fence delay for a dead 
   await timerRuns('n2');
 });
 
-test('a clean stop stops the timer', async () => {
+test('a clean stop stops the timer, and disarms the watchdog', async () => {
   await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
   expect(await timerOf('n2')).toMatch(/Watchdog Timer Is: +Stopped/);
+  expect(await driver('n2', 'state')).toBe('inactive');
 });
 
 test("another program's watchdog is reported, and neither changed nor fed", async () => {
@@ -100,4 +108,21 @@ test("another program's watchdog is reported, and neither changed nor fed", asyn
   const timer = await timerOf('n2');
   expect(timer).toMatch(/OS Load.*Started\/Running.*Hard Reset/s);
   expect(Number(/Present Countdown: +([\d.]+)/.exec(timer)?.[1])).toBeLessThan(3_001 - elapsed);
+});
+
+test('a killed daemon is restarted in time to feed the watchdog, and a hung one has its host reset', async () => {
+  // The peer would fence n1 before the watchdog expires.
+  await lab.must('n2', ['systemctl', 'stop', 'picket'], { timeout: WAIT_MS });
+  await statusWhen(lab, 'n1', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
+  const machine = await lab.machineEvents('n1');
+  onTestFinished(() => machine.close());
+  await signalDaemon('n1', 'KILL');
+  await lab.must('n1', ['sleep', String(TIMEOUT_S + 5)]);
+  expect(machine.seen.map(({ event }) => event)).not.toContain('WATCHDOG');
+  expect(await driver('n1', 'state')).toBe('active');
+
+  await signalDaemon('n1', 'STOP');
+  expect((await machine.wait('WATCHDOG', WAIT_MS)).data).toEqual({ action: 'reset' });
+  await machine.wait('RESET', WAIT_MS);
+  expect(await lab.orders('n1')).toEqual([]);
 });

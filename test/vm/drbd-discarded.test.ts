@@ -75,10 +75,7 @@ test('an operator chooses the older copy', async () => {
   await writeLabel('n1', 'discarded');
   await dies('n1');
   await returns('n2');
-  await statusWhen(lab, 'n2', 'its wait', ({ waits }) => waits.some(({ steps }) => steps !== undefined));
-  await drbd.when('n2', 'a copy that may be old', /ds:Consistent\//);
-  await shell('n2', 'picket confirm-down n1 --yes');
-  await shell('n2', 'picket drbd use-data r0 n2 --yes');
+  await drbd.choose('n2', 'n1');
   await runsOn('n2');
   expect(await readLabel('n2')).toBe('');
   await writeLabel('n2', 'chosen');
@@ -144,7 +141,7 @@ test('a stale copy that becomes UpToDate by connecting to a diskless peer is not
   const remedy = 'picket node rebuild n1 --accept-outdated r0';
   await until(
     'the remedy',
-    async () => (await shell('n2', 'picket status; true')).includes(remedy) || undefined,
+    async () => (await shell('n2', 'picket status; picket explain data; true')).includes(remedy) || undefined,
     WAIT_MS,
   );
   expect(await drbd.state('n2')).toContain('ro:Secondary/Secondary');

@@ -1,6 +1,6 @@
 /**
  * With fast failover, a fence is confirmed while DRBD still considers the peer connected. A long `ping-int` keeps that order
- * on emulated hosts. The second test continues from the state that the first one left.
+ * on emulated hosts. Each test continues from the state that the previous one left.
  */
 import { expect, test } from 'vitest';
 import type { ClusterEvent } from '#src/api/types/status.ts';
@@ -8,7 +8,7 @@ import { followEvents } from '#test/lab/control.ts';
 import { WAIT_MS } from './cluster.ts';
 import { drbdFiles } from './drbd.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
-import { defineScenarios } from './scenarios.ts';
+import { defineScenarios, ordersOf } from './scenarios.ts';
 
 let guest: DrbdGuest;
 
@@ -60,4 +60,17 @@ test('the Secondary loses power: DRBD detects that after the fence, and needs no
   });
   expect(named(events, 'fence.succeeded', 'drbd.lost')).toEqual(['fence.succeeded', 'drbd.lost']);
   expect(await guest.starts()).toBe(2);
+});
+
+test('a drill powers off the Primary, and the guest returns there without a restart', async () => {
+  const { lab } = guest;
+  await guest.returned('n1');
+  await guest.settled('n2');
+  const before = await ordersOf(lab);
+  await lab.must('n1', ['picket', 'drill', 'n2', '--yes'], { timeout: WAIT_MS });
+  await guest.returned('n2');
+  await guest.runsOn('n2');
+  await guest.settled('n2');
+  expect(await guest.starts()).toBe(2);
+  expect(await ordersOf(lab)).toEqual({ ...before, n2: ['set power 0', 'set power 1'] });
 });

@@ -34,7 +34,7 @@ let boot: string;
 
 beforeAll(async () => {
   const files = { ...(await drbdFiles()), writer: WRITER };
-  lab = await createVmCluster({ rm: RM, deadtime: DEADTIME, files });
+  lab = await createVmCluster({ rm: RM, deadtime: DEADTIME, agent: 'fence_ipmi', files });
   drbd = drbdOf(lab);
   boot = (await bootTogether(lab))['n2'] ?? '';
   await drbd.create();
@@ -117,7 +117,9 @@ test('a peer cannot be fenced: I/O stays suspended and is reported until an oper
   const before = await writes();
   await frozen();
   expect(await writes()).toBe(before);
-  await lab.must('n1', ['picket', 'confirm-down', 'n2', '--yes'], { timeout: WAIT_MS });
+  // The stuck BMC still reports on.
+  const confirmation = ['picket', 'confirm-down', 'n2', '--although-power-is-on', '--yes'];
+  await lab.must('n1', confirmation, { timeout: WAIT_MS });
   await drbdWhen('I/O to resume', / C r/);
   await written(2);
 });

@@ -7,6 +7,7 @@ import { lastConsoles, POLL_MS, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
 const PACKAGED = join(import.meta.dirname, '../../packaging/drbd/picket-drbd-8.4.conf');
+const REFUSAL_MS = 240_000;
 
 export interface DrbdFiles {
   /** The resync rate per second. */
@@ -58,6 +59,8 @@ export interface VmDrbd {
   when(node: string, what: string, fits: RegExp): Promise<string>;
   /** Initializes both disks as connected, identical and Secondary, without a resync. */
   create(): Promise<void>;
+  /** Confirms that the peer is down, and chooses the copy of a host that has booted alone. `before` runs in between. */
+  choose(node: string, peer: string, before?: () => Promise<void>): Promise<void>;
 }
 
 export function drbdOf(lab: VmLab): VmDrbd {
@@ -84,6 +87,22 @@ export function drbdOf(lab: VmLab): VmDrbd {
       );
       for (const node of lab.nodes) await drbd.when(node, 'DRBD connected', /cs:Connected .* r[-a-z]{5} /);
       await drbd.drbdadm('n1', 'new-current-uuid', '--clear-bitmap', 'r0');
+    },
+    async choose(node, peer, before) {
+      // The daemon refuses both commands until it has probed its services and formed a view.
+      async function repeat(...command: readonly string[]): Promise<void> {
+        let output = '';
+        const attempt = async (): Promise<true | undefined> => {
+          const { code, stdout, stderr } = await lab.exec(node, ['picket', ...command, '--yes']);
+          output = stdout + stderr;
+          return code === 0 || undefined;
+        };
+        await until(command.join(' '), attempt, REFUSAL_MS, () => output, POLL_MS);
+      }
+      await drbd.when(node, 'a copy that may be old', /ds:Consistent\//);
+      await repeat('confirm-down', peer);
+      await before?.();
+      await repeat('drbd', 'use-data', 'r0', node);
     },
   };
   return drbd;

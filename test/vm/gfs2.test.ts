@@ -1,4 +1,4 @@
 /** A guest whose disk is a file on GFS2, directly on DRBD. */
 import { defineSharedScenarios } from './shared-scenarios.ts';
 
-defineSharedScenarios('gfs2');
+defineSharedScenarios('gfs2', ['migration', 'power loss', 'withdrawal']);

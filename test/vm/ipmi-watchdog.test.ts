@@ -107,7 +107,7 @@ test('a host whose own BMC has failed reports that, and still fences its peer', 
   const killed = await lab.kill('n2');
   const fenced = await eventOf(lab, 'n1', 'fence.succeeded', killed);
   console.log(`figure: fenced ${fenced.at - killed} ms after the death`);
-  await statusWhen(lab, 'n1', 'a warning', (status) =>
-    JSON.stringify(status).includes('watchdog is not armed'),
+  await statusWhen(lab, 'n1', 'a warning', ({ conditions = [] }) =>
+    conditions.some(({ code }) => code === 'watchdog.not-armed'),
   );
 });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { statusWhen } from './cluster.ts';
 import { defineStorageScenarios } from './storage-scenarios.ts';
 
-const hosts = defineStorageScenarios('clvm');
+const hosts = defineStorageScenarios('clvm', ['grow', 'backup', 'clone', 'remove']);
 
 test('the volume of an interrupted command does not keep its node from leaving', async () => {
   await hosts.run(

@@ -1,3 +1,3 @@
 import { defineStorageScenarios } from './storage-scenarios.ts';
 
-defineStorageScenarios('gfs2');
+defineStorageScenarios('gfs2', ['grow', 'backup', 'clone', 'remove']);

@@ -9,7 +9,7 @@ import {
   createBareHosts,
   DEVICE,
   guestCreate,
-  initCluster,
+  initSlowCluster,
   nextTick,
   reinstall,
   shell,
@@ -33,9 +33,15 @@ export interface StorageLab {
   inSync(): Promise<void>;
 }
 
-/** `execute` runs the commands that create, grow, rebuild and delete the guest's disk. */
+type Scenario = 'grow' | 'attach' | 'backup' | 'clone' | 'rebuild' | 'remove';
+
+/**
+ * `clone` requires `backup`, and `rebuild` requires `attach`.
+ * `execute` runs the commands that create, grow, rebuild and delete the guest's disk.
+ */
 export function defineStorageScenarios(
   design: string,
+  selected: readonly Scenario[],
   execute: (lab: VmLab, command: string) => Promise<unknown> = asOperator,
 ): StorageLab {
   let lab: VmLab;
@@ -77,6 +83,18 @@ export function defineStorageScenarios(
 
   const { run, ownerOf, capacityOf, boots, inSync } = fixture;
 
+  function scenario(name: Scenario, title: string, body: () => Promise<void>): void {
+    if (selected.includes(name)) test(title, body);
+  }
+
+  async function migrate(): Promise<void> {
+    await inSync();
+    const source = await ownerOf('web0');
+    await run('picket migrate web0');
+    await nextTick(lab, 'web0');
+    expect(await ownerOf('web0')).toBe(peerOf(source));
+  }
+
   async function expectChanges(): Promise<void> {
     const drives = await run('virsh domblklist web0', await ownerOf('web0', 'n2'));
     expect(drives).toMatch(/vdb +\S*(drbd\d+|second)/);
@@ -108,44 +126,45 @@ export function defineStorageScenarios(
     );
   }
 
-  test('four commands take two bare hosts to a guest that migrates', async () => {
-    await initCluster(lab);
+  test('three commands take two bare hosts to a running guest', async () => {
+    await initSlowCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
     await execute(lab, guestCreate('web0'));
     await nextTick(lab, 'web0');
-    const source = await fixture.ownerOf('web0');
-    await fixture.run('picket migrate web0');
-    await nextTick(lab, 'web0');
-    expect(await fixture.ownerOf('web0')).toBe(peerOf(source));
-    expect(await fixture.boots('web0')).toBe(1);
-  });
-
-  test('the disk grows by zeros while the guest runs, and the guest migrates with its new size', async () => {
-    const previous = await capacityOf('web0');
-    await soilFreeSpace();
-    await execute(lab, 'picket disk grow web0 64M --yes');
-    const capacity = await capacityOf('web0');
-    expect(capacity).toBeGreaterThanOrEqual(64 * MIB);
-    await expectZeros(previous, capacity);
-    await inSync();
-    await run('picket migrate web0');
-    await nextTick(lab, 'web0');
-    expect(await capacityOf('web0')).toBe(capacity);
-    await expectZeros(previous, capacity);
     expect(await boots('web0')).toBe(1);
   });
 
-  test('the running guest gets a second disk and a CD, and migrates with both', async () => {
+  scenario(
+    'grow',
+    'the disk grows by zeros while the guest runs, and the guest migrates with its new size',
+    async () => {
+      const previous = await capacityOf('web0');
+      await soilFreeSpace();
+      await execute(lab, 'picket disk grow web0 64M --yes');
+      const capacity = await capacityOf('web0');
+      expect(capacity).toBeGreaterThanOrEqual(64 * MIB);
+      await expectZeros(previous, capacity);
+      await migrate();
+      expect(await capacityOf('web0')).toBe(capacity);
+      await expectZeros(previous, capacity);
+      expect(await boots('web0')).toBe(1);
+    },
+  );
+
+  scenario('attach', 'the running guest gets a second disk and a CD, and migrates with both', async () => {
     await execute(lab, 'picket disk create second --size 8M --attach web0 --yes');
     await run('xorrisofs -o /run/rescue.iso /etc/passwd; picket guest cdrom web0 /run/rescue.iso --yes');
-    await inSync();
-    await run('picket migrate web0');
-    await nextTick(lab, 'web0');
+    await migrate();
     await expectChanges();
+    const copy = await run(
+      `md5sum <$(virsh domblklist web0 | grep -o '/.*cdrom-rescue.*')`,
+      await ownerOf('web0'),
+    );
+    expect(copy).toBe(await run('md5sum </run/rescue.iso'));
     expect(await boots('web0')).toBe(1);
   });
 
-  test('a backup has the last write of the running guest, and of the stopped one', async () => {
+  scenario('backup', 'a backup has the last write of the running guest, and of the stopped one', async () => {
     const owner = await ownerOf('web0');
     async function savedCount(): Promise<number> {
       const command = 'mkdir -p /shared/backups; picket guest backup web0 --to /shared/backups --json';
@@ -162,7 +181,7 @@ export function defineStorageScenarios(
     await nextTick(lab, 'web0');
   });
 
-  test('a clone from a backup continues from the saved count', async () => {
+  scenario('clone', 'a clone from a backup continues from the saved count', async () => {
     const restore = `sed s/web0.console/twin.console/ "$(ls /shared/backups/web0/*/domain.xml | tail -1)" >/run/twin.xml
       picket guest restore /shared/backups/web0 --as twin --definition /run/twin.xml --allow-host-access --yes --json`;
     const { disks } = JSON.parse(await run(restore));
@@ -173,31 +192,36 @@ export function defineStorageScenarios(
     await run(`picket guest remove twin --yes ${names.map((name) => `--delete-disk ${name}`).join(' ')}`);
   });
 
-  test('a reinstalled host with an empty disk is rebuilt, and takes over with the data intact', async () => {
-    if ((await ownerOf('web0')) === 'n2') await run('picket migrate web0');
-    await reinstall(lab);
-    await execute(lab, `picket node rebuild n2 --device ${DEVICE} --yes`);
-    await statusWhen(lab, 'n2', 'the storage', ({ services }) =>
-      services.every(({ state }) => state === 'started'),
-    );
-    expect(await run('picket disk verify --yes')).toContain('the copies are identical');
-    const [count, bootId] = [await nextTick(lab, 'web0'), await lab.reach('n1')];
-    await lab.kill('n1');
-    expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
-    await lab.reach('n1', bootId);
-    await together(lab);
-    expect(await ownerOf('web0', 'n2')).toBe('n2');
-    expect(await boots('web0')).toBe(3);
-    await expectChanges();
-    await statusWhen(lab, 'n1', 'the storage', ({ services }) =>
-      services.every(({ state }) => state === 'started'),
-    );
-    await inSync();
-  });
+  scenario(
+    'rebuild',
+    'a reinstalled host with an empty disk is rebuilt, and takes over with the data intact',
+    async () => {
+      if ((await ownerOf('web0')) === 'n2') await migrate();
+      const starts = await boots('web0');
+      await reinstall(lab);
+      await execute(lab, `picket node rebuild n2 --device ${DEVICE} --yes`);
+      await statusWhen(lab, 'n2', 'the storage', ({ services }) =>
+        services.every(({ state }) => state === 'started'),
+      );
+      expect(await run('picket disk verify --yes')).toContain('the copies are identical');
+      const [count, bootId] = [await nextTick(lab, 'web0'), await lab.reach('n1')];
+      await lab.kill('n1');
+      expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
+      await lab.reach('n1', bootId);
+      await together(lab);
+      expect(await ownerOf('web0', 'n2')).toBe('n2');
+      expect(await boots('web0')).toBe(starts + 1);
+      await expectChanges();
+      await statusWhen(lab, 'n1', 'the storage', ({ services }) =>
+        services.every(({ state }) => state === 'started'),
+      );
+      await inSync();
+    },
+  );
 
-  test('a removed guest keeps its data until its disk is deleted by name', async () => {
+  scenario('remove', 'a removed guest keeps its data until its disk is deleted by name', async () => {
     const count = await nextTick(lab, 'web0');
-    await run('picket guest remove web0 --delete-disk second --yes');
+    await run('picket guest remove web0 --yes');
     await run(guestCreate('web0', '--use-disk web0'));
     expect(await nextTick(lab, 'web0')).toBeGreaterThan(count);
     await execute(lab, 'picket guest remove web0 --delete-disk web0 --yes');

@@ -28,7 +28,7 @@ let boots: Record<string, string>;
 
 beforeAll(async () => {
   // A daemon takes seconds to start here, and must not be declared dead while systemd restarts it.
-  lab = await createVmCluster({ rm: RM, deadtime: '600s' });
+  lab = await createVmCluster({ rm: RM, deadtime: '600s', agent: 'fence_ipmi' });
   boots = { ...(await bootTogether(lab)) };
   await statusWhen(lab, 'n2', 'web on n1', (status) => ownerOf(status, 'web') === 'n1');
 });

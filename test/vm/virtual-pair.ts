@@ -57,6 +57,9 @@ export async function createVirtualPair(
   const lab = await createBareHosts({ kvm: true, recommended });
   try {
     step('both hosts have booted');
+    // The kernel polls the BMC at the lowest priority, and the guests will compete for the only CPU.
+    if (recommended)
+      for (const host of HOSTS) await shell(lab, host, 'renice -n -10 -p "$(pgrep -x kipmi0)"');
     await installGuest(lab.shared);
     // By default, init sets up self-fencing only on physical hosts.
     await initCluster(

@@ -41,8 +41,6 @@ async function fenceAfter(
 
 /** A busy emulated host feeds its BMC slowly, and then withdraws the timer as evidence for five minutes. */
 async function timerIsAnnounced(pair: VirtualPair, host: string): Promise<void> {
-  // The kernel polls the BMC at the lowest priority, and the guests compete for the only CPU.
-  await pair.shell(host, 'renice -n -10 -p "$(pgrep -x kipmi0)"');
   const isAnnounced = async () => {
     const status = await pair.status(host);
     return (status && !conditionsOf(status).some(({ code }) => code.startsWith('watchdog.'))) || undefined;
@@ -59,9 +57,10 @@ async function setCables(pair: VirtualPair, host: string, state: 'up' | 'down'):
   ]);
 }
 
-const PULLED_CORDS: Row<VirtualPair> = {
-  number: 3,
-  fault: 'all power cords of a host are pulled',
+/** This row begins with row 3, and verifies the guests' writes before the reset. */
+export const PULLED_CORDS: Row<VirtualPair> = {
+  number: 14,
+  fault: 'all power cords of a host are pulled, and the sole survivor is then reset',
   guest: 'restarts',
   async inject(pair, host) {
     const event = await fenceAfter(pair, host, 'the power loss', async () => {
@@ -72,6 +71,10 @@ const PULLED_CORDS: Row<VirtualPair> = {
     });
     expect.soft(event('node.fenced')?.message).toContain('reset by its watchdog');
   },
+  async restartPeer({ lab }, peer) {
+    await lab.reset(peer);
+    await lab.reach(peer);
+  },
   async undo(pair, host) {
     await silence(pair.prefix, []);
     await pair.setLink(peerOf(host), 'lan1', 'up');
@@ -80,7 +83,6 @@ const PULLED_CORDS: Row<VirtualPair> = {
 };
 
 export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
-  PULLED_CORDS,
   {
     number: 2,
     fault: 'a kernel crashes',
@@ -99,15 +101,6 @@ export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
       expect((await pair.orders(host)).map(({ order }) => order)).toContain('set power 0');
     },
     undo: (pair, host) => pair.powerOn(host),
-  },
-  {
-    ...PULLED_CORDS,
-    number: 14,
-    fault: 'the sole survivor is reset',
-    async restartPeer({ lab }, peer) {
-      await lab.reset(peer);
-      await lab.reach(peer);
-    },
   },
   {
     // The peer cannot distinguish this from a power loss.

@@ -1,0 +1,3 @@
+import { defineStorageScenarios } from './storage-scenarios.ts';
+
+defineStorageScenarios('clvm', ['attach', 'rebuild']);
