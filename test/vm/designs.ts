@@ -36,11 +36,11 @@ const OWN_DEVICE = {
   },
 };
 
-export const GFS2_STORAGE: string = `<service name="storage" instances="all">
+const GFS2_STORAGE = `<service name="storage" instances="all">
       <drbd name="r0" resource="r0" shared="yes" ${TOLERANT}/>
       <gfs2 name="images" device="${DEVICE}" mountpoint="/images"/>
     </service>`;
-export const MAKE_GFS2: string = `mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 ${DEVICE}`;
+const MAKE_GFS2 = `mkfs.gfs2 -O -q -p lock_dlm -t vm:images -j 2 -J 8 ${DEVICE}`;
 
 const GFS2 = {
   guest: GUEST_KINDS.qemu,
