@@ -9,6 +9,7 @@ Requires: systemd >= 240
 Requires: diffutils
 Recommends: iputils
 Suggests: ipmitool
+Suggests: ethtool
 Suggests: fence-agents-all
 Suggests: resource-agents
 Suggests: restic

@@ -163,4 +163,6 @@ test('a peer with the released version is reported as missing, and a released lo
       },
     ],
   });
+  const { top } = unpack(`${cluster.directory}/n2.tar.gz`, `${cluster.directory}/unpacked`);
+  expect(readFileSync(`${top}/summary.txt`, 'utf8')).toMatch(/n2, Picket .*\n +Server .*\nn1\n +missing/s);
 });

@@ -2,7 +2,7 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { checkDevice, testDevice } from '#src/fencing/agents/calls.ts';
 import { identityOf } from '#src/fencing/drivers/identity.ts';
-import { driverOf } from '#src/fencing/drivers/select.ts';
+import { compatibleDriver, driverOf } from '#src/fencing/drivers/select.ts';
 import { selfSigned } from '#test/fencing/support/management.ts';
 import { cycleWithDebianAgent } from '#test/fencing/support/redfish/debian-agent.ts';
 import { RECORDINGS } from '#test/fencing/support/redfish/recordings.ts';
@@ -44,6 +44,8 @@ describe.each(RECORDINGS)('$name', ({ name, read: readTree }) => {
     );
     const { guids } = identityOf([String(at(bmc.tree[bmc.system], 'UUID'))], []);
     expect(result).toMatchObject({ ok: true, power: 'on', identity: { guids } });
+    const product = await compatibleDriver(bmc.builtIn().agent)?.product(realPorts(), bmc.builtIn());
+    expect(product).toContain(at(bmc.tree[bmc.system], 'Model') ?? 'firmware');
     await expect.poll(bmc.openSessions).toBe(0);
   });
 

@@ -65,6 +65,11 @@ async function pretendedHost(): Promise<string> {
   write('state/ledger', `picket-ledger 1 abc\n${JSON.stringify({ version: 3, records: [record] })}\n`);
   write('etc/libvirt/qemu/web 1.xml', `<domain><graphics type='vnc' passwd='${VNC_PASSWORD}'/></domain>`);
   write('etc/drbd.d/r0.res', `resource r0 { net { shared-secret "${DRBD_SECRET}"; } }`);
+  const dmi = { sys_vendor: 'Dell Inc.', product_name: 'PowerEdge R650', bios_version: '1.13.2' };
+  for (const [name, value] of Object.entries({ ...dmi, product_serial: 'SERIAL', product_uuid: 'SERIAL' }))
+    write(`sys/class/dmi/id/${name}`, `${value}\n`);
+  for (const device of ['eno1/device', 'eno1v0/device', 'eno1v0/device/physfn', 'br0'])
+    write(`sys/class/net/${device}/uevent`, 'DRIVER=tg3\nPCI_ID=14E4:165F\n');
   return root;
 }
 
@@ -73,10 +78,10 @@ async function gatherAt(
   commands: Pick<Commands, 'run' | 'follow'>,
   more: Partial<GatherDeps> = {},
 ) {
-  const places = { config: `${root}/cluster.xml`, state: `${root}/state`, etc: `${root}/etc` };
+  const places = { config: `${root}/cluster.xml`, state: `${root}/state`, etc: `${root}/etc`, sys: `${root}/sys` };
   const deps = { clock: createClock(), files: createFiles(), commands, agents, env: {}, places, node: 'n1' };
   const status = async () => ({ document: { warnings: [LOG] }, text: LOG });
-  return gather({ ...deps, version: '1', about: 'Picket 1', status, ...more }, SPAN);
+  return gather({ ...deps, version: '1', about: 'Picket 1', status, bmc: async () => undefined, ...more }, SPAN);
 }
 
 const textOf = (part: HostPart, name: string): string =>
@@ -94,6 +99,7 @@ test('a part is complete and contains no secret in any encoding', async () => {
   expectNoSecret(JSON.stringify(part));
   for (const { text } of part.files) expectNoSecret(text);
   expect(part.files.map(({ name }) => name)).toEqual([
+    'hardware.txt',
     'status.txt',
     'status.json',
     'versions.txt',
@@ -128,6 +134,30 @@ test('a part is complete and contains no secret in any encoding', async () => {
       .split('\n')
       .map((line) => JSON.parse(line).name),
   ).toEqual(['fence.failed']);
+});
+
+test('the hardware is listed without serial numbers, addresses or virtual interfaces', async () => {
+  const outputs: Readonly<Record<string, string>> = {
+    uname: 'Linux 6.1.0-18-amd64 x86_64\n',
+    udevadm: 'ID_NET_NAME_MAC=enx0011\nID_MODEL_FROM_DATABASE=NetXtreme BCM5720\n',
+    ethtool: 'driver: tg3\nfirmware-version: FFV22.31.6 bc 5720-v1.39\nbus-info: 0000:04:00.0\n',
+  };
+  const part = await gatherAt(await pretendedHost(), {
+    run: async ({ file }) => exited(outputs[file] ?? ''),
+    follow: (_program, _line, ended) => {
+      queueMicrotask(() => ended('exit code 0', ''));
+      return () => {};
+    },
+  });
+  expect(textOf(part, 'hardware.txt').split('\n')).toEqual([
+    'Server        Dell Inc., PowerEdge R650',
+    'Board         unknown',
+    'Firmware      1.13.2',
+    'Watchdog      unknown',
+    'Kernel        6.1.0-18-amd64 x86_64',
+    'Adapter eno1  NetXtreme BCM5720, PCI 14E4:165F, driver tg3, firmware FFV22.31.6 bc 5720-v1.39',
+    '',
+  ]);
 });
 
 test('events that remain only in the failover file are included, without duplicates', async () => {

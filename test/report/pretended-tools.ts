@@ -6,7 +6,7 @@ import { TOOLS } from '#src/apps/report/tools.ts';
 export function pretendedTools(directory: string, script: string): string {
   mkdirSync(directory);
   const programs = TOOLS.flatMap(({ commands }) => commands.map(([program]) => program));
-  for (const program of new Set([...programs, 'journalctl']))
+  for (const program of new Set([...programs, 'journalctl', 'udevadm', 'ethtool']))
     writeFileSync(`${directory}/${program}`, `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   return `${directory}:${process.env['PATH']}`;
 }

@@ -55,7 +55,7 @@ function writeChecksums(cwd: string): void {
 
 const SUGGESTED = [
   // From Debian 13 on, each fence agent has its own package, and fence-agents installs all of them.
-  ...['ipmitool', 'fence-agents-common | fence-agents', 'resource-agents'],
+  ...['ipmitool', 'ethtool', 'fence-agents-common | fence-agents', 'resource-agents'],
   ...['libvirt-daemon-system', 'libvirt-clients'],
   // `picket guest create` uses these packages, and only its option --location uses the second group.
   ...['virt-install | virtinst', 'qemu-utils', 'xorriso', 'ovmf'],

@@ -3,6 +3,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import { type Clock, type Commands, errorMessage, type Files, type Millis } from '#src/host/ports.ts';
 import { createCleaner } from './cleaner.ts';
+import { hardwareFile } from './hardware.ts';
 import { type Gap, type HostPart, PART_LIMIT, type ReportFile, type Span } from './host-part.ts';
 import { knownSecrets, type Places } from './known-secrets.ts';
 import { readJournal, runTools } from './run-tools.ts';
@@ -23,6 +24,8 @@ export interface GatherDeps {
   readonly about: string;
   /** Returns the daemon's status as a document and as text. Rejects if the daemon does not respond. */
   readonly status: () => Promise<{ readonly document: object; readonly text: string }>;
+  /** Called after `status`. Returns undefined if no BMC can be queried. Never rejects, and settles within half a minute. */
+  readonly bmc: () => Promise<ReportFile | undefined>;
 }
 
 /** After this time no further program is started. */
@@ -42,6 +45,7 @@ export async function gather(deps: GatherDeps, span: Span): Promise<HostPart> {
   add(await statusFiles(deps, clean));
   const ports = { clock, commands, env, end: clock.now() + GATHER_MS };
   const hung = new Set<string>();
+  const bmc = deps.bmc();
   for (const tool of TOOLS) {
     const { file, gaps: missing } = await runTools(ports, tool, hung);
     const head = tool === TOOLS[0] ? `${deps.about}\n` : '';
@@ -55,6 +59,10 @@ export async function gather(deps: GatherDeps, span: Span): Promise<HostPart> {
     const { file, gaps: missing } = await readJournal(ports, span, journal);
     add({ files: file === undefined ? [] : [{ ...file, text: clean.text(file.text) }], gaps: missing });
   }
+  const hardware = await hardwareFile(ports, files, places.sys, hung);
+  const small = [...hardware.files, await bmc].flatMap((file) => file ?? []);
+  found.unshift(...small.map((file) => ({ ...file, text: clean.text(file.text) })));
+  add({ files: [], gaps: hardware.gaps });
   return { node, version, at: clock.wall(), ...bounded(found, gaps) };
 }
 

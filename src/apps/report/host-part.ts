@@ -1,4 +1,6 @@
 /** One host's part of `picket report`: the collected files, and a list of the unavailable items. */
+import * as v from 'valibot';
+import { ClusterEvent } from '#src/api/types/status.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 
@@ -40,6 +42,16 @@ const SAFE_NAME = /^[A-Za-z0-9][\w.+-]{0,99}(?:\/[A-Za-z0-9][\w.+-]{0,99}){0,2}$
 export function safeName(name: string): string {
   const plain = name.replaceAll(/[^\w.+-]/g, '_').slice(0, 90);
   return /^[A-Za-z0-9]/.test(plain) ? plain : `x${plain}`;
+}
+
+export function textOf({ files }: HostPart, name: string): string | undefined {
+  return files.find((file) => file.name === name)?.text;
+}
+
+/** Omits lines that are not valid events. */
+export function eventsOf(part: HostPart): readonly ClusterEvent[] {
+  const lines = textOf(part, 'events.jsonl')?.split('\n') ?? [];
+  return lines.map((line) => parseJson(line)).filter((event) => v.is(ClusterEvent, event));
 }
 
 /** Parses a part from another node; undefined if it is malformed. Files with unsafe names are dropped. */

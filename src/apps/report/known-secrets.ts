@@ -10,8 +10,9 @@ export interface Places {
   readonly config: string;
   /** The daemon's directory for persistent state. */
   readonly state: string;
-  /** /etc, except in tests. */
+  /** /etc and /sys, except in tests. */
   readonly etc: string;
+  readonly sys: string;
 }
 
 /** Attributes that refer to a secret file, such as `auth`, `identity_file`, `passwd_file` and `ssh_key`. */

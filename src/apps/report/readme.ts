@@ -26,6 +26,7 @@ export function readme(contents: Contents): string {
     `from ${second(span.from)} to ${second(span.to)}, according to the clock of the host that created it`,
     '',
     'Where to start',
+    '  summary.txt             the models and firmware of the hardware, and the measured times',
     ...(hasTimeline ? ['  timeline.txt            the events of all nodes in chronological order'] : []),
     '  NODE/status.txt         the cluster status on that node when the report was created',
     '  NODE/journal/picket.log the log of picketd',

@@ -1,5 +1,5 @@
 /** Merges the events of all nodes in chronological order, one per line. */
-import type { HostPart } from './host-part.ts';
+import { eventsOf, type HostPart } from './host-part.ts';
 
 interface Entry {
   readonly at: number;
@@ -11,12 +11,7 @@ interface Entry {
 const SAME_WITHIN_MS = 5_000;
 
 export function timeline(parts: readonly HostPart[], stamp: (at: number) => string): string {
-  const events = parts.flatMap(({ node, files }) =>
-    (files.find(({ name }) => name === 'events.jsonl')?.text ?? '')
-      .split('\n')
-      .filter((line) => line !== '')
-      .map((line) => ({ ...(JSON.parse(line) as { readonly at: number; readonly message: string }), node })),
-  );
+  const events = parts.flatMap((part) => eventsOf(part).map((event) => ({ ...event, node: part.node })));
   const entries: Entry[] = [];
   const last = new Map<string, Entry>();
   for (const { at, message, node } of events.toSorted((a, b) => a.at - b.at)) {

@@ -86,6 +86,24 @@ export function lastFailover(
   };
 }
 
+/** `fence` includes the delay, because only the fence record separates the two. */
+type Observed = Pick<FailoverStatus, 'id' | 'node' | 'at' | 'notice' | 'fence' | 'start' | 'services'>;
+
+/** Every completed failover in the events of one node. */
+export function observedFailovers(events: readonly ClusterEvent[]): readonly Observed[] {
+  const all = timed(events);
+  return all.flatMap((fenced) => {
+    const { name, node, failover: id } = fenced.event;
+    if (name !== 'node.fenced' || node === undefined || id === undefined) return [];
+    const lost = lossOf(node, id, all);
+    // The events do not show whether an operator requested the fence, so a late detection is never used.
+    const notice = (lost && silenceBefore(lost, true, all).ms) ?? null;
+    const fence = lost === undefined ? null : fenced.time - lost.time;
+    const { took: start, services } = startsAfter(fenced, id, all);
+    return { id, node, at: (lost ?? fenced).event.at - (notice ?? 0), notice, fence, start, services };
+  });
+}
+
 /** For a failover that this node did not observe: the services that were taken over and have not moved since. */
 function takenOver(
   from: NodeId,

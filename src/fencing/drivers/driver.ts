@@ -61,6 +61,8 @@ export interface BuiltInDriver extends FenceDriver {
   readonly compatibleAgents: ReadonlySet<string>;
   /** Returns undefined if the device cannot be queried. Never rejects, and settles within a minute. */
   readonly inspect?: (ports: AgentPorts, device: FenceDevice) => Promise<DeviceDetails | undefined>;
+  /** Returns the BMC's model and firmware for display, or undefined. Never rejects, and observes the device's timeout. */
+  product(ports: AgentPorts, device: FenceDevice): Promise<string | undefined>;
   /** Attributes that `picket init` adds to a device with this agent. */
   readonly setupAttributes?: (agent: string) => FenceDevice['attributes'];
   readonly localBmc?: LocalBmc;

@@ -9,9 +9,11 @@ import { readHostname } from '#src/apps/cli/hostname.ts';
 import { CliError, explain } from '#src/apps/cli/run.ts';
 import { socketPath } from '#src/apps/cli/socket-path.ts';
 import { print, printError } from '#src/apps/cli/terminal.ts';
+import { bmcFile } from '#src/apps/report/bmc.ts';
 import { gather } from '#src/apps/report/gather.ts';
 import { type HostPart, type Span, safeName } from '#src/apps/report/host-part.ts';
 import { type Missing, readme } from '#src/apps/report/readme.ts';
+import { summary } from '#src/apps/report/summary.ts';
 import { timeline } from '#src/apps/report/timeline.ts';
 import { stamp } from '#src/conditions/times.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -166,8 +168,10 @@ async function fill(
     for (const { name, text } of part.files) await workshop.add(`${directory}/${name}`, text);
   const timelineText = timeline(parts, stamp);
   if (timelineText !== '') await workshop.add('timeline.txt', timelineText);
-  const contents = { cluster, span, parts: placed, missing, hasTimeline: timelineText !== '', stamp };
-  await workshop.add('README.txt', readme({ ...contents, command: commandFor(span) }));
+  const hasTimeline = timelineText !== '';
+  const contents = { cluster, span, parts: placed, missing, hasTimeline, stamp, command: commandFor(span) };
+  await workshop.add('summary.txt', summary(contents));
+  await workshop.add('README.txt', readme(contents));
 }
 
 function commandFor({ from, to }: Span): string {
@@ -226,6 +230,7 @@ async function gatherHere(
   const { clock, commands, files, env } = ports;
   await yieldToOthers(ports);
   const version = await versionLine();
+  let status: StatusDocument | undefined;
   return gather(
     {
       clock,
@@ -233,14 +238,15 @@ async function gatherHere(
       files,
       env,
       agents,
-      places: { config, state, etc: '/etc' },
+      places: { config, state, etc: '/etc', sys: '/sys' },
       node: node ?? (await readHostname(files)),
       version,
       about: `Picket ${version}, Node.js ${process.version}`,
       status: async () => {
-        const document = await client.status();
-        return { document, text: statusText(document, { width: 130, palette: PLAIN }) };
+        status = await client.status();
+        return { document: status, text: statusText(status, { width: 130, palette: PLAIN }) };
       },
+      bmc: async () => status && bmcFile({ ...ports, agents, state }, status),
     },
     span,
   );

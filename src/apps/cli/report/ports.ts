@@ -1,11 +1,14 @@
 /** The host access that `picket report` needs. It runs its commands directly, without the daemon. */
+import type { AgentPorts } from '#src/fencing/drivers/driver.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
+import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
-import type { Host } from '#src/host/ports.ts';
+import { createHttps } from '#src/host/https.ts';
+import { type Host, NO_LOG } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 
-export interface ReportPorts extends Pick<Host, 'clock' | 'random' | 'commands' | 'files'> {
+export interface ReportPorts extends AgentPorts, Pick<Host, 'files'> {
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -19,6 +22,9 @@ export function createReportPorts(): ReportPorts {
     commands: createCommands(),
     files: createFiles(),
     random: createRandom(),
+    datagrams: createDatagrams(),
+    https: createHttps(createFiles()),
+    log: NO_LOG,
     env: { PATH: path === undefined ? SYSTEM_PATH : `${path}:${SYSTEM_PATH}`, LC_ALL: 'C.UTF-8' },
   };
 }

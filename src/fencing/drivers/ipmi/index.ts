@@ -5,7 +5,7 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentPorts, type BuiltInDriver, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
 import { askIpmi, callIpmi } from './call-ipmi.ts';
-import { inspectBmc, localGuid } from './inspect.ts';
+import { inspectBmc, localGuid, productOfBmc } from './inspect.ts';
 import { GET_WATCHDOG_TIMER, readWatchdogTimer, type WatchdogTimer } from './lan/commands.ts';
 import { respondsToIpmi } from './lan/login.ts';
 import { denial, stalled } from './messages.ts';
@@ -50,6 +50,7 @@ export const ipmiDriver: BuiltInDriver = {
   },
   sensors: sensorReader,
   inspect: inspectBmc,
+  product: productOfBmc,
   async detect(ports, { ip, port = IPMI_PORT }) {
     const host = canonicalIp(ip);
     if (host === undefined || !(await respondsToIpmi(ports, { host, port }))) return undefined;

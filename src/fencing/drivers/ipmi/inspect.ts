@@ -4,7 +4,7 @@ import type { FenceDevice } from '#src/config/model.ts';
 import { asLibraryReads, readsByLibrary } from '#src/fencing/drivers/attributes.ts';
 import { type AgentPorts, type DeviceDetails, type Failed, runTool } from '#src/fencing/drivers/driver.ts';
 import { type Identity, identityOf } from '#src/fencing/drivers/identity.ts';
-import { askAbout } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
+import { askAbout, GET_DEVICE_ID, productOf } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
 import type { Commands, Files, Millis } from '#src/host/ports.ts';
 import { type Call, IPMI_AGENT, usesIpmitool, withCall } from './call.ts';
 import { login } from './ipmitool-call.ts';
@@ -47,23 +47,51 @@ async function inspectInSession(call: Call): Promise<DeviceDetails | undefined> 
   return details(identityOf([guid], serials), lower(granted, limit));
 }
 
-async function inspectWithIpmitool(call: Call): Promise<DeviceDetails | undefined> {
+/** Runs the first query of a call, which also selects the cipher suite. */
+async function firstQuery(call: Call, commandArgs: readonly string[]) {
   if (!fitsEnvironment(call.settings.kg)) return undefined;
   const found = await negotiate(call, IPMITOOL_TIMEOUT, async (candidate) => {
-    const exited = await execQuery(candidate, ['-v', ...SESSION]);
+    const exited = await execQuery(candidate, ['-v', ...commandArgs]);
     if (exited.kind === 'failed') return exited;
     const { output } = exited;
     const session: Session =
       output.code === 0 ? { kind: 'taken', on: undefined } : { kind: 'hindered', by: hindrance(output) };
     return { ...exited, session };
   });
-  if (found.kind === 'failed') return undefined;
+  return found.kind === 'failed' ? undefined : found;
+}
+
+async function inspectWithIpmitool(call: Call): Promise<DeviceDetails | undefined> {
+  const found = await firstQuery(call, SESSION);
+  if (found === undefined) return undefined;
   const session = stdoutOf(found.run);
   const guid = await askBmc(found, ['mc', 'guid']);
   if (session === undefined && guid === undefined) return undefined;
   const fru = await askBmc(found, ['fru', 'print', '0']);
   const serials = ['Chassis Serial', 'Product Serial', 'Board Serial'].map((name) => field(fru, name));
   return details(identityOf([systemGuid(guid)], serials), await privilegeOf(found, session));
+}
+
+export async function productOfBmc(ports: AgentPorts, device: FenceDevice): Promise<string | undefined> {
+  const direct = { ...device, attributes: directAttributes(device) };
+  const data = await withCall(ports, direct, undefined, (call) =>
+    device.agent !== IPMI_AGENT || usesIpmitool(call) ? deviceIdWithIpmitool(call) : deviceIdInSession(call),
+  );
+  return Buffer.isBuffer(data) ? productOf(data) : undefined;
+}
+
+async function deviceIdInSession(call: Call): Promise<Buffer | undefined> {
+  const live = await anySession(call);
+  if (live.kind === 'failed') return undefined;
+  const response = await live.session.ask(GET_DEVICE_ID, { within: RESPONSE_TIMEOUT, cancel: call.stop });
+  call.keeper.keep(live);
+  return response?.code === 0 ? response.data : undefined;
+}
+
+async function deviceIdWithIpmitool(call: Call): Promise<Buffer | undefined> {
+  const found = await firstQuery(call, ['raw', String(GET_DEVICE_ID.netFn), String(GET_DEVICE_ID.command)]);
+  const lines = (found && stdoutOf(found.run))?.match(/^( [0-9a-f]{2})+$/gm);
+  return lines ? Buffer.from(lines.join('').replaceAll(' ', ''), 'hex') : undefined;
 }
 
 function details(identity: Identity, privilege: string | undefined): DeviceDetails {

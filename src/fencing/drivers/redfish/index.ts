@@ -3,7 +3,7 @@
 import type { FenceDevice } from '#src/config/model.ts';
 import { type AgentQuestion, type Answer, type BuiltInDriver, failed } from '#src/fencing/drivers/driver.ts';
 import { withCall } from './call.ts';
-import { detect, inspect, ping } from './inspect.ts';
+import { detect, inspect, ping, product } from './inspect.ts';
 import { REDFISH_METADATA } from './metadata.ts';
 import { powerCycle, powerOff, powerOn, readPower } from './power.ts';
 import { connectAhead, keepSessions } from './prepare.ts';
@@ -34,6 +34,7 @@ export const redfishDriver: BuiltInDriver = {
   ping,
   sensors: sensorReader,
   inspect,
+  product,
   detect,
 };
 

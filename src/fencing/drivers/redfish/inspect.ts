@@ -92,6 +92,19 @@ export async function inspect(ports: AgentPorts, device: FenceDevice): Promise<D
   return { right: RIGHTS.get(role) ?? 'unseen', privilege: role, identity };
 }
 
+export async function product(ports: AgentPorts, device: FenceDevice): Promise<string | undefined> {
+  const query = { attributes: asAgentReads(device), timeout: device.timeout };
+  const found = await withCall(ports, query, undefined, async (call) => {
+    const system = await readSystem(call);
+    const [path] = links(system, 'Links', 'ManagedBy');
+    // The account may not be allowed to read the manager.
+    const manager = path === undefined ? undefined : (await get(call, path)).body;
+    const names = [label(system, 'Manufacturer'), label(system, 'Model'), label(manager, 'Model')];
+    return [...names, `firmware ${label(manager, 'FirmwareVersion') ?? 'unknown'}`].filter(Boolean).join(', ');
+  });
+  return typeof found === 'string' ? found : undefined;
+}
+
 async function findAccount(call: Call): Promise<unknown> {
   const service = link(await serviceRoot(call), 'AccountService');
   const accounts = service && link(await read(call, service), 'Accounts');

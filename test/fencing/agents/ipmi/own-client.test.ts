@@ -3,7 +3,7 @@ import { describe, expect, test, vi } from 'vitest';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction } from '#src/fencing/drivers/driver.ts';
 import { belongsTo } from '#src/fencing/drivers/identity.ts';
-import { inspectBmc } from '#src/fencing/drivers/ipmi/inspect.ts';
+import { inspectBmc, productOfBmc } from '#src/fencing/drivers/ipmi/inspect.ts';
 import { BMC_ONLOOKER } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap, type Filter, LOSE, only, PASS } from '#test/fencing/support/tap.ts';
@@ -237,4 +237,12 @@ test.each([
     { node: 'n2', identity: { guids: other?.identity?.guids ?? [], serials: [] }, fromItsBmc: true },
   ];
   expect(belongsTo('n2', own?.identity, known)).toEqual({ kind: 'yes', words: 'same GUID' });
+});
+
+test('the product is the same with and without ipmitool, and undefined after a rejected login', async () => {
+  const { bmc, tap } = await stage();
+  const own = await productOfBmc(tap.ports, bmc.ipmi({}));
+  expect(own).toMatch(/^manufacturer 4753, product 0x0f02, firmware 9\.08/);
+  expect(await productOfBmc(realPorts(), bmc.ipmi({ ipmitool_path: '/usr/bin/ipmitool' }))).toBe(own);
+  expect(await productOfBmc(tap.ports, bmc.ipmi({ password: 'wrong' }))).toBeUndefined();
 });

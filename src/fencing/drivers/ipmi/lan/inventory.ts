@@ -1,5 +1,5 @@
 /**
- * Reads a BMC's GUID and the account's privilege (IPMI 2.0, 22.14, 22.20, 22.27), and the serial numbers (Platform
+ * Reads a BMC's product, GUID and account privilege (IPMI 2.0, 20.1, 22.14, 22.20, 22.27), and the serial numbers (Platform
  * Management FRU Information Storage Definition 1.0).
  */
 import { APP, LEVELS } from './commands.ts';
@@ -97,6 +97,18 @@ export async function askAbout(ask: Ask): Promise<About> {
   const [, , , access] = isKnown ? await data(GET_USER_ACCESS, channel & 0x0f, user & 0x3f) : [];
   const guid = (await data(GET_SYSTEM_GUID)).toString('hex');
   return { guid, serials: await readSerials(ask), granted: privilege(level), limit: privilege(access) };
+}
+
+export const GET_DEVICE_ID: Request = { netFn: APP, command: 0x01, data: [] };
+
+/** Formats the response to Get Device ID. The manufacturer is an IANA enterprise number. */
+export function productOf(data: Buffer): string | undefined {
+  if (data.length < 11) return undefined;
+  // The minor revision is in BCD. Several vendors put the rest of their version into the auxiliary bytes.
+  const firmware = `${data.readUInt8(2) & 0x7f}.${data.toString('hex', 3, 4)}`;
+  const auxiliary = data.length < 15 ? '' : `, auxiliary revision ${data.toString('hex', 11, 15)}`;
+  const product = data.readUInt16LE(9).toString(16).padStart(4, '0');
+  return `manufacturer ${data.readUIntLE(6, 3) & 0xfffff}, product 0x${product}, firmware ${firmware}${auxiliary}`;
 }
 
 /** Returns undefined without a response. `total` is infinite if the BMC does not report a limit. */
