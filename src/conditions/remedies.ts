@@ -31,17 +31,19 @@ export function upgradeFirst(nodes: readonly string[]): string {
   return `first upgrade Picket on ${listed(nodes)}, because the version there does not start with fast_failover in cluster.xml`;
 }
 
-/** The remedy for a mistake in cluster.xml, such as a wrong address or path. `apply` activates the corrected file. */
-export function correctFile(
-  { configFile = '/etc/picket/cluster.xml' }: { readonly configFile?: string | undefined },
-  about: 'the fence device' | 'the service' = 'the fence device',
-  apply = picket('config', 'push', configFile),
-): Ending {
-  const step = whenRepaired('cluster.xml is corrected and its config_version is increased', apply);
+/** The remedy for a mistake in cluster.xml, such as a wrong address or path. */
+export function correctFile(about: 'the fence device' | 'the service'): Ending {
+  const step = whenRepaired(`you know the correct settings for ${about}`, picket('config', 'edit'));
   return {
-    ...advise`if the settings for ${about} in ${configFile} are wrong, correct them, increase config_version, and run: ${step}`,
+    ...advise`if the settings for ${about} in cluster.xml are wrong, correct them with: ${step}`,
     manual: true,
   };
+}
+
+/** Replaces `correctFile` on a node without a view, where `picket config edit` would wait for one. */
+export function correctFileAndRestart(configFile = '/etc/picket/cluster.xml'): Advice {
+  const what = 'cluster.xml is corrected and its config_version is increased';
+  return advise`if the settings for the fence device in ${configFile} are wrong, correct them, increase config_version, and run: ${whenRepaired(what, picket('restart-daemon'))}`;
 }
 
 /** The remedy for a lost node whose fence device does not respond either. */

@@ -22,10 +22,7 @@ type Reboot = Named<'node' | 'who'> & { readonly isReset: boolean };
 /** `subject` is the name of the node, or `this node`. */
 type Leaver = Named<'node' | 'subject'>;
 type Rolling = Named<'who' | 'cause'> & { readonly remaining: readonly string[] };
-type Retry = Named<'service'> & {
-  readonly next: string | undefined;
-  readonly configFile: string | undefined;
-};
+type Retry = Named<'service'> & { readonly next: string | undefined };
 
 export interface LostNode {
   readonly node: string;
@@ -587,16 +584,7 @@ export const WAITS = {
     area: 'services',
     meaning: 'A service starts but fails repeatedly.',
     title: ({ service }) => `${service} keeps failing`,
-    /** `target`: the optional argument of `picket relocate`; undefined if the service has failed on every node. */
-    render({
-      service,
-      target,
-      also = '',
-    }: Named<'service' | 'cause'> & { target: readonly string[] | undefined; also?: string }) {
-      const move =
-        target === undefined
-          ? []
-          : [advise`to move the service${also}, run: ${picket('relocate', service, ...target)}`];
+    render({ service, move }: Named<'service' | 'cause'> & { move: readonly Advice[] }) {
       const remedies = [
         advise`correct the cause of the failures`,
         ...move,
@@ -797,12 +785,11 @@ function lost(
   };
 }
 
-function retryStart(facts: Retry): readonly Advice[] {
-  const { service, next } = facts;
+function retryStart({ service, next }: Retry): readonly Advice[] {
   return [
     advise`the next attempt${next === undefined ? '' : ` on ${next}`} succeeds`,
     manual(advise`correct the cause, then retry immediately with: ${picket('enable', service)}`),
-    correctFile(facts, 'the service'),
+    correctFile('the service'),
     manual(advise`to stop retrying, run: ${picket('disable', service)}`),
   ];
 }

@@ -9,6 +9,7 @@ import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
   correctFile,
+  correctFileAndRestart,
   correctPassword,
   type FenceDevices,
   freeSpaceAdvice,
@@ -132,8 +133,7 @@ export const WARNINGS = {
       const test = advise`repair the device, then verify it with: ${picket('fence', node, '--test')}`;
       const ifOffline =
         (hasView || facts.isSilent) && facts.distrusted !== true ? [restoreBmcPower(node)] : [];
-      // Without a view, no configuration can be pushed.
-      const correct = correctFile(facts, 'the fence device', hasView ? undefined : picket('restart-daemon'));
+      const correct = hasView ? correctFile('the fence device') : correctFileAndRestart(facts.configFile);
       return {
         summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
         remedies: [...(canTest ? [test] : ifOffline), ...correctPassword(facts.fence ?? []), correct],
@@ -645,16 +645,13 @@ export const WARNINGS = {
     area: 'cluster.xml',
     meaning: 'The local file was changed without raising its version.',
     render({ node, path, applied, digest }: Named<'node' | 'path' | 'applied' | 'digest'>) {
-      const push = whenRepaired(
-        'its config_version is increased',
-        run(node, 'picket', 'config', 'push', path),
-      );
+      const apply = whenRepaired('this is the correct file', run(node, 'picket', 'config', 'apply', path));
       const diff = run(node, 'picket', 'config', 'diff', path);
       return {
         summary: `${path} on ${node} (${digest}) differs from the active ${applied}`,
         remedies: [
           advise`${restore(node)} (to review the changes first: ${diff})`,
-          advise`to apply the file, increase its config_version and run on ${node}: ${push}`,
+          advise`to apply the file, run on ${node}: ${apply}`,
         ],
         action: diff,
       };

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tempDirectory } from '#test/api/serve.ts';
 import { cib, primitive } from '#test/config/import/pacemaker/samples.ts';
-import { type Ran, runCli } from './run-cli.ts';
+import { BIN, type Ran, runCli } from './run-cli.ts';
 
 const HA_CF = `keepalive 1
 deadtime 10
@@ -17,9 +17,11 @@ stonith_host * external/ipmi beta 10.9.0.2 admin secret-of-beta lan
 `;
 const ADDRESSES = ['--address', 'alpha=10.0.0.1', '--address', 'beta=10.0.0.2'];
 
-async function set(
-  haCf = HA_CF,
-): Promise<{ directory: string; run: (...more: readonly string[]) => Promise<Ran> }> {
+async function set(haCf = HA_CF): Promise<{
+  directory: string;
+  words: readonly string[];
+  run: (...more: readonly string[]) => Promise<Ran>;
+}> {
   const directory = await tempDirectory();
   await writeFile(join(directory, 'ha.cf'), haCf);
   await writeFile(
@@ -35,7 +37,7 @@ async function set(
     '--haresources',
     join(directory, 'haresources'),
   ];
-  return { directory, run: (...more) => runCli('picket', [...words, ...more]) };
+  return { directory, words, run: (...more) => runCli('picket', [...words, ...more]) };
 }
 
 const mode = (path: string): string => (statSync(path).mode & 0o777).toString(8);
@@ -206,3 +208,24 @@ test('a CIB is simulated and imported, and picket check points to the importer',
   expect(mode(join(directory, 'fence-bmc-alpha.passwd'))).toBe('600');
   expect((await runCli('picket', ['check', output])).code).toBe(0);
 });
+
+test.runIf(process.getuid?.() === 0)(
+  'an import to /etc/picket/cluster.xml warns about the hook',
+  async () => {
+    const { words } = await set();
+    // The import writes to an empty /etc in its own mount namespace. The suggested command is then run there.
+    const script = `mount -t tmpfs tmpfs /etc || exit; "$@" 2>/etc/output; cat /etc/output >&2
+    $(sed -n 's/^warning: .*until the switch: //p' /etc/output) && ls /etc/picket/*.xml`;
+    const command = [
+      `${BIN}/picket`,
+      ...words,
+      ...ADDRESSES,
+      '--output',
+      '/etc/picket/../picket/cluster.xml',
+    ];
+    expect(await runCli('/usr/bin/unshare', ['-m', 'sh', '-c', script, 'sh', ...command])).toMatchObject({
+      stdout: '/etc/picket/imported.xml\n',
+      stderr: expect.stringMatching(/^warning: .*hook prevents the old cluster manager from starting/m),
+    });
+  },
+);

@@ -95,7 +95,7 @@ test.each([
       signs: [],
       ownLinks: advise``,
       resetSeconds: undefined,
-      remedies: [correctFile({})],
+      remedies: [correctFile('the fence device')],
       cause: 'timed out',
       attempts: 1,
       seconds: 2,

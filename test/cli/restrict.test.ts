@@ -120,3 +120,18 @@ test('status and clustat show the active restrictions', async () => {
   const xml = (await runCli('clustat', ['-x'], { socket: socketPath })).stdout;
   expect(xml).toContain('nodeid="0x00000002" standby="1"/>');
 });
+
+test('a rebalance executes the possible moves, and exits with 1 if others are prevented', async () => {
+  const { socketPath, cluster } = await serve();
+  const moves = [{ service: 'vm:b', action: 'migrate', from: 'node1', to: 'node2', why: '' }];
+  const prevented = 'Cannot migrate vm:a: no route';
+  cluster.outcome = ({ kind }) => ({
+    code: 'SUCCESS',
+    message: 'Migrated 1 guest',
+    owner: null,
+    ...(kind === 'rebalance-plan' && { moves, prevented }),
+  });
+  const ran = await runCli('picket', ['rebalance', '--yes', '-q'], { socket: socketPath });
+  expect(ran).toEqual({ code: 1, stdout: '', stderr: `picket: Migrated 1 guest. ${prevented}\n` });
+  expect(cluster.received.at(-1)).toMatchObject({ kind: 'rebalance', moves: [{ service: 'vm:b' }] });
+});

@@ -74,3 +74,25 @@ test('the plans detect a migration that would fail', { timeout: 300_000 }, async
   expect((await hosts.status('n1')).services).toMatchObject(Array(2).fill({ state: 'started', owner: 'n1' }));
   await hosts.neverTwice();
 });
+
+test('a rebalance fails if a migration path is broken, and moves the other guests', {
+  timeout: 300_000,
+}, async ({ skip, onTestFinished }) => {
+  const missing = await libvirtMissing();
+  skip(missing !== undefined, missing);
+  const plans = { a: { home: 'n2', attributes: { migrate_transport: 'ssh' } }, b: { home: 'n2' } };
+  const hosts = await createGuestHosts(plans, { deadtime: DEADTIME });
+  onTestFinished(() => hosts.destroy());
+  await hosts.lab.powerOff('n2');
+  for (const name of ['a', 'b']) await hosts.started(name, 'n1', 120_000);
+  await hosts.together();
+  const fails = async (option: string, message: RegExp): Promise<void> => {
+    const run = await hosts.picket('n2', 'rebalance', option);
+    expect.soft(run).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });
+  };
+  await fails('--dry-run', /Would migrate 1 guest\. Cannot migrate vm:a: .*ssh/);
+  await fails('--yes', /Migrated 1 guest\. Cannot migrate vm:a: .*ssh/);
+  await fails('--yes', /Cannot rebalance: .*ssh/);
+  expect((await hosts.status('n1')).services.map(({ owner }) => owner)).toEqual(['n1', 'n2']);
+  await hosts.neverTwice();
+});

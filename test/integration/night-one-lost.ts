@@ -4,8 +4,10 @@
  */
 import { rm } from 'node:fs/promises';
 import { expect, test } from 'vitest';
+import { commandLine } from '#src/conditions/step.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
+import { PASSWORD } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { type Notification, type Onlooker, oneNight } from './night.ts';
 
@@ -26,8 +28,10 @@ export function failuresThatCostANode(onlooker?: Onlooker): void {
     await night.both(/^fence device power-n2 of n2 does not work from n1: .* rejected the password/);
     await night.lab.kill('n2');
     const lost = await night.reports('n1', /^n2 is lost, and fencing failed: .* rejected the password/);
-    await night.write('n1', 'cluster.xml', night.xml({ version: 3 }));
-    await night.type(step(lost, 'config push'), 'n1');
+    // The editor shows the password as ***. The operator replaces it, and leaves config_version unchanged.
+    const editor = `sed -i '/<fencedevice .*power-n2/s/[*][*][*]/${PASSWORD}/'`;
+    const edit = `EDITOR="${editor}" ${commandLine(step(lost, 'config edit'))} --yes`;
+    expect(await night.shell('n1', edit)).toMatchObject({ code: 0 });
     await night.well();
     await night.silent('n1', /rejected the password/);
   });

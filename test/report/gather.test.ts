@@ -78,10 +78,18 @@ async function gatherAt(
   commands: Pick<Commands, 'run' | 'follow'>,
   more: Partial<GatherDeps> = {},
 ) {
-  const places = { config: `${root}/cluster.xml`, state: `${root}/state`, etc: `${root}/etc`, sys: `${root}/sys` };
+  const places = {
+    config: `${root}/cluster.xml`,
+    state: `${root}/state`,
+    etc: `${root}/etc`,
+    sys: `${root}/sys`,
+  };
   const deps = { clock: createClock(), files: createFiles(), commands, agents, env: {}, places, node: 'n1' };
   const status = async () => ({ document: { warnings: [LOG] }, text: LOG });
-  return gather({ ...deps, version: '1', about: 'Picket 1', status, bmc: async () => undefined, ...more }, SPAN);
+  return gather(
+    { ...deps, version: '1', about: 'Picket 1', status, bmc: async () => undefined, ...more },
+    SPAN,
+  );
 }
 
 const textOf = (part: HostPart, name: string): string =>

@@ -23,9 +23,13 @@ test('each migration and failover is listed once, with the times that the status
   });
   const rest = { span: { from: 0, to: 1 }, missing: [], hasTimeline: true, command: '' };
   const text = summary({ ...rest, cluster: 'c', parts, stamp: () => 'TIME' });
-  const rows = text.split('\n').flatMap((line) => (/^ +TIME/.test(line) ? [line.split(/ {2,}/).slice(2)] : []));
+  const rows = text
+    .split('\n')
+    .flatMap((line) => (/^ +TIME/.test(line) ? [line.split(/ {2,}/).slice(2)] : []));
   const { notice, delay, fence, start } = statusOf(world, 1).lastFailover ?? {};
-  const [detection, fencing, starts] = [notice, Number(delay) + Number(fence), start].map(Number).map(durationText);
+  const [detection, fencing, starts] = [notice, Number(delay) + Number(fence), start]
+    .map(Number)
+    .map(durationText);
   const time = expect.stringMatching(/^[\d.]+ m?s$/);
   expect(rows, text).toEqual([
     ['node2', 'power', detection, fencing, time, starts, '1'],
@@ -37,7 +41,10 @@ test('each migration and failover is listed once, with the times that the status
 
 test('a BMC is not queried during a fence, or after it has failed a check', async () => {
   const { bmc, ports, requests } = await setUp();
-  Object.assign(bmc.tree[bmc.system] ?? {}, { Model: 'R750', Links: { ManagedBy: [{ '@odata.id': '/redfish/v1/Managers/1' }] } });
+  Object.assign(bmc.tree[bmc.system] ?? {}, {
+    Model: 'R750',
+    Links: { ManagedBy: [{ '@odata.id': '/redfish/v1/Managers/1' }] },
+  });
   bmc.tree['/redfish/v1/Managers/1'] = { Model: '15G', FirmwareVersion: '7.10.30', SerialNumber: 'SERIAL' };
   const attributes = Object.entries(bmc.builtIn().attributes).map(([name, value]) => `${name}="${value}"`);
   const nodes = [1, 2].map(

@@ -1,6 +1,6 @@
 /** The plans of `picket move`, `picket standby` and `picket rebalance`, and the execution of a rebalance. */
 import * as v from 'valibot';
-import { operatorName, result } from './commands.ts';
+import { type CommandResult, operatorName, result } from './commands.ts';
 import {
   described,
   type Fields,
@@ -57,6 +57,7 @@ export const movePlanParts = {
   moves: list(PlannedMove),
   stays: list(PlannedStay, 'The services that do not move although the command applies to them'),
   warnings: list(text(), 'Risks to show before asking for confirmation'),
+  prevented: optional(text('Which moves a rebalance omits because of a broken migration path, and why')),
 };
 
 export type MovePlan = Infer<typeof MovePlan>;
@@ -65,4 +66,11 @@ export const MovePlan = object({ ...result, ...movePlanParts });
 /** The moves of a rebalance plan, as the request that executes them. */
 export function confirmedMoves({ moves }: Pick<MovePlan, 'moves'>): RebalanceCommand['moves'] {
   return moves.flatMap(({ service, to }) => (to === null ? [] : { service, to }));
+}
+
+/** A rebalance that had to omit moves has failed, even if all planned moves succeeded. */
+export function withPrevented({ prevented }: MovePlan, outcome: CommandResult): CommandResult {
+  if (prevented === undefined) return outcome;
+  const code = outcome.code === 'SUCCESS' ? 'FAIL' : outcome.code;
+  return { ...outcome, code, message: `${outcome.message}. ${prevented}` };
 }

@@ -1,7 +1,7 @@
 /** `picket rebalance`, and `--dry-run` of `picket move` and `picket standby`. */
 import type { ControlClient } from '#src/api/client.ts';
 import { isForcedOff } from '#src/api/forced-off.ts';
-import { confirmedMoves, type MovePlan } from '#src/api/types/move-plans.ts';
+import { confirmedMoves, type MovePlan, withPrevented } from '#src/api/types/move-plans.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { movePlanText } from '#src/views/plans.ts';
 import { type AskOptions, askToContinue } from './node-commands.ts';
@@ -15,14 +15,15 @@ export interface RebalanceOptions extends AskOptions {
   readonly cancel?: boolean;
 }
 
-/** Returns exit code 0 if every planned guest has migrated, including if there is none. */
+/** Returns exit code 0 if every planned guest has migrated and no broken migration path has prevented a move. */
 export async function rebalanceCommand(
   client: ControlClient,
   { json = false, quiet = false, yes = false, dryRun = false, cancel = false }: RebalanceOptions,
 ): Promise<number> {
   if (cancel) return report(await client.cancelRebalance({ who: user() }), '', 'rebalance', json);
   const plan = await client.plans.rebalance();
-  if (dryRun || plan.code !== 'SUCCESS' || plan.moves.length === 0) return reportMovePlan(plan, json);
+  if (dryRun || plan.code !== 'SUCCESS' || plan.moves.length === 0)
+    return reportMovePlan({ ...plan, ...withPrevented(plan, plan) }, json);
   const isSilent = json || quiet;
   if (!yes) await askToContinue(movePlanText(plan), 'Migrate these guests?');
   else if (!isSilent) printError(movePlanText(plan));
@@ -33,7 +34,7 @@ export async function rebalanceCommand(
   const outcome = await withProgress(client, isSilent ? isForcedOff : concerns, () =>
     client.rebalance({ moves, who: user() }),
   );
-  return report({ ...plan, ...outcome }, '', 'rebalance', json);
+  return report({ ...plan, ...withPrevented(plan, outcome) }, '', 'rebalance', json);
 }
 
 /** Prints the plan, also if the command would fail in part. */

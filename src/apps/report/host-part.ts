@@ -51,7 +51,9 @@ export function textOf({ files }: HostPart, name: string): string | undefined {
 /** Omits lines that are not valid events. */
 export function eventsOf(part: HostPart): readonly ClusterEvent[] {
   const lines = textOf(part, 'events.jsonl')?.split('\n') ?? [];
-  return lines.map((line) => parseJson(line)).filter((event) => v.is(ClusterEvent, event));
+  return lines
+    .map((line) => parseJson(line))
+    .filter((event): event is ClusterEvent => v.is(ClusterEvent, event));
 }
 
 /** Parses a part from another node; undefined if it is malformed. Files with unsafe names are dropped. */

@@ -112,10 +112,11 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     directiveRecord: DirectiveRecord,
     stay: boolean,
   ): Promise<CommandResult> {
-    const { returning, staying } = returns.displaced(id);
+    const displaced = returns.displaced(id);
+    const { returning, staying } = displaced;
     const outlook = afterStandby(
       name,
-      stay ? { returning: [], staying: [...returning, ...staying] } : { returning, staying },
+      stay ? { returning: [], staying: [...returning, ...staying] } : displaced,
     );
     if (stay && !(await returns.cancel(id))) return viewChanged();
     if (rebooting.isGoing(id)) {

@@ -18,6 +18,7 @@ import { type BalanceInput, planBalance } from '#src/cluster/readiness/balance.t
 import { createSurvey } from '#src/cluster/readiness/survey.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -44,6 +45,7 @@ export interface PlannedMoves extends Pick<ClusterControl, 'plans' | 'rebalance'
   waits(): readonly Condition[];
 }
 
+const SHOWN = 5;
 const NOTHING = { moves: [], stays: [], warnings: [] };
 /** The plan also depends on the time, because the retry delays of placement expire. */
 const REUSE_MS: Millis = 60_000;
@@ -112,10 +114,12 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
 
   function planRebalance({ coordinator, migrationFault }: PlanContext): MovePlan {
     const faults = new Set<string>();
+    const affected = new Set<string>();
     function brokenPath(id: string, from: NodeId, to: NodeId): string | undefined {
       const fault = migrationFault(id, from, to);
       if (fault === undefined) return undefined;
       faults.add(fault);
+      affected.add(id);
       return `live migration from ${nodeName(from)} would fail`;
     }
     const planWith = (pathObstacle?: BalanceInput['obstacle']): ReturnType<typeof planBalance> =>
@@ -128,14 +132,21 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
             ?.objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message ??
           pathObstacle?.(id, from, to),
       });
-    const { moves, stays } = planWith(brokenPath);
+    const { moves, stays, misplaced } = planWith(brokenPath);
     const message = moves.length === 0 ? 'Nothing to migrate' : `Would migrate ${guestCount(moves.length)}`;
     const absent = config().nodes.filter((one) => !coordinator.view.members.some(({ id }) => id === one.id));
     const warnings = absent.map(({ name }) => `${name} is offline, so it gets no guests`);
     const causes = [...faults];
-    if (moves.length === 0 && causes.length > 0 && planWith().moves.length > 0)
+    // A broken path has no effect if another guest moves instead, or if the guest could not have moved anyway.
+    const blocked = misplaced.filter((id) => affected.has(id));
+    const isPrevented =
+      blocked.length > 0 && planWith().moves.some(({ service }) => blocked.includes(service));
+    if (isPrevented && moves.length === 0)
       return { ...result('FAIL', `Cannot rebalance: ${causes.join('. ')}`), moves, stays, warnings };
-    return { ...result('SUCCESS', message), moves, stays, warnings: [...warnings, ...causes] };
+    // The plan itself succeeds, so that a client executes the remaining moves.
+    const plan = { ...result('SUCCESS', message), moves, stays, warnings: [...warnings, ...causes] };
+    if (!isPrevented) return plan;
+    return { ...plan, prevented: `Cannot migrate ${firstOf(blocked, SHOWN)}: ${causes.join('. ')}` };
   }
 
   async function rebalance(request: RebalanceCommand): Promise<CommandResult> {

@@ -142,6 +142,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
   });
 
   const UNCHANGED = 'the active configuration is unchanged';
+  const RENUMBER = 'To apply the file as the next version, use picket config apply';
 
   /** Returns a reason to reject the version that this node can determine without asking other members. */
   function refusal(next: Configuration): ConfigPushResult | undefined {
@@ -150,13 +151,10 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
     const active = `version ${record.version} (${shortDigest(record.digest)}) is active`;
     if (version === record.version) {
       const other = `this file has the same version but different content (${shortDigest(next.digest)})`;
-      return result('INVAL', `${active}, and ${other}: increase config_version; ${UNCHANGED}`);
+      return result('INVAL', `${active}, and ${other}; ${UNCHANGED}. ${RENUMBER}`);
     }
     if (version < record.version)
-      return result(
-        'INVAL',
-        `config_version ${version} is too low: ${active}; use a higher version; ${UNCHANGED}`,
-      );
+      return result('INVAL', `config_version ${version} is too low: ${active}; ${UNCHANGED}. ${RENUMBER}`);
     const behind = localConfig.behind();
     return behind === undefined ? undefined : result('AGAIN', `${behind}; ${UNCHANGED}`);
   }

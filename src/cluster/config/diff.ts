@@ -38,7 +38,9 @@ export function diffConfig({ inUse, running, next, ledger, agents, outdated }: D
   const objections = [
     ...(config.version > from.version
       ? []
-      : [`config_version must be higher than the active version, ${from.version}`]),
+      : [
+          `config_version must be higher than the active version, ${from.version}; picket config apply increases it`,
+        ]),
     ...restartObjections(running, config, outdated),
     ...plan.objections.map(({ text }) => text),
   ];

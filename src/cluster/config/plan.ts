@@ -83,7 +83,7 @@ function objection(
   const { service, change } = delta;
   const isLeft = unfinished.get(service)?.what === 'removed' || (entry?.owner ?? 0) !== 0;
   if (change === 'added' && isLeft)
-    return advise`${service} is still being removed: wait until it is gone (${picket('status')}), then push again`;
+    return advise`${service} is still being removed: wait until it is gone (${picket('status')}), then try again`;
   if (entry === undefined || entry.owner === 0 || delta.leftAlone) return undefined;
   if (changeOf(delta) === undefined) return undefined;
   const effect = change === 'removed' ? 'would be removed' : 'its resources would change';
@@ -93,5 +93,5 @@ function objection(
   }
   if (!needsCleanup(entry)) return undefined;
   const disable = disableWhenClean(service, entry, nodes);
-  return advise`${service} ${inState(entry.state)} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then push again`;
+  return advise`${service} ${inState(entry.state)} (${entry.why}) and ${effect}: clean up manually, run ${disable}, then try again`;
 }

@@ -124,7 +124,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
     ownLinks: repairOwnLinks(input),
     resetSeconds: terms && Math.ceil(resetWithin(terms) / 1_000),
     remedies: [
-      ...(hasFailed && !isAlive ? correctDevice(fence, run, input) : []),
+      ...(hasFailed && !isAlive ? correctDevice(fence, run) : []),
       ...(hasFailed && run.refuted === true ? rejoinAfterReset(id, input) : []),
       ...manualSteps(id, run, input),
     ],
@@ -163,13 +163,9 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
 }
 
 /** The remedies for a misconfigured fence device. The password is mentioned only if it can be the cause. */
-export function correctDevice(
-  fence: NodeConfig['fence'],
-  run: FenceRecord | undefined,
-  input: Observation,
-): readonly Advice[] {
+export function correctDevice(fence: NodeConfig['fence'], run: FenceRecord | undefined): readonly Advice[] {
   const mayBePassword = run !== undefined && !isMute(run) && run.notPassword !== true;
-  return [...(mayBePassword ? correctPassword(fence) : []), correctFile(input)];
+  return [...(mayBePassword ? correctPassword(fence) : []), correctFile('the fence device')];
 }
 
 /** The operator's options: reconnect the nodes, or confirm that the lost node is off. */

@@ -63,7 +63,7 @@ export async function planGuest(
   const { current } = localConfig;
   if (file !== undefined && file.digest !== current.digest)
     return refused(
-      'cluster.xml on this node differs from the active version. Apply it first (picket config push), or replace it with the active version (picket config show)',
+      'cluster.xml on this node differs from the active version. Apply it first (picket config apply), or replace it with the active version (picket config show)',
     );
   const report = await deps.inspect();
   const { xmlfile, path } = command.attributes ?? {};

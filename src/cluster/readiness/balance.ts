@@ -89,6 +89,8 @@ export function whyAvoided(rank: NodeRank): string | undefined {
 export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
   readonly moves: readonly PlannedMove[];
   readonly stays: readonly PlannedStay[];
+  /** The services that stay although their move would still be an improvement. */
+  readonly misplaced: readonly string[];
 } {
   const { config, members } = survey;
   const name = (id: NodeId): string => nameOfNode(config.nodes, id);
@@ -180,7 +182,10 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
       (wanted && whyNot(wanted)) ?? unit.fixed ?? (members.length > 1 ? fine : 'no other node is online');
     return unit.group.map((one) => ({ service: one.id, node: name(survey.entry(one).owner), why }));
   });
-  return { moves, stays };
+  const misplaced = units.flatMap((unit) =>
+    unit.at === unit.from && improvements(unit).length > 0 ? unit.group.map(({ id }) => id) : [],
+  );
+  return { moves, stays, misplaced };
 }
 
 function compare(a: Improvement, b: Improvement): number {

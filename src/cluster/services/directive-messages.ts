@@ -37,8 +37,11 @@ export function remains({ moving, stays }: Left): string {
 }
 
 /** The sentences that follow the result of `picket online`. */
-export function afterStandby(name: string, { returning, staying }: Displaced): string {
-  const back = `. ${firstOf(returning, SHOWN)} will migrate back`;
+export function afterStandby(name: string, { returning, staying, rivals = [] }: Displaced): string {
+  const takes = rivals.length === 1 ? 'takes' : 'take';
+  const unless =
+    rivals.length === 0 ? '' : ` unless ${firstOf(rivals, SHOWN)} ${takes} ${name} first (yields_to)`;
+  const back = `. ${firstOf(returning, SHOWN)} will migrate back${unless}`;
   const rest = `. ${firstOf(staying, SHOWN)} will not return unless failback applies. To move a service, run: picket move SERVICE ${name}`;
   return (returning.length === 0 ? '' : back) + (staying.length === 0 ? '' : rest);
 }

@@ -5,6 +5,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
+import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -31,6 +32,8 @@ export interface ReturnsDeps extends Pick<NodeContext, 'clock' | 'config' | 'nod
 export interface Displaced {
   readonly returning: readonly string[];
   readonly staying: readonly string[];
+  /** The services that prevent one of the returns if they start on the node first, because of `yields_to`. */
+  readonly rivals?: readonly string[];
 }
 
 export interface Returns {
@@ -86,6 +89,21 @@ export function createReturns(deps: ReturnsDeps): Returns {
       const rank = rankOn(node, one.id);
       if (rank === undefined || rank.displaces.length > 0) return false;
       return rank.objections.every(({ kind, passing }) => passing || !PERMANENT.has(kind));
+    });
+  }
+
+  /** Placement cannot predict these conflicts, because it does not rank a node in standby by its services. */
+  function rivalsOf(returning: readonly string[], node: NodeId): readonly string[] {
+    const { index } = services;
+    const rivals = returning.flatMap((id) => [
+      ...index.yielders(id).map((one) => one.id),
+      ...index.important
+        .map((one) => one.id)
+        .filter((above) => index.yielders(above).some((one) => one.id === id)),
+    ]);
+    return [...new Set(rivals)].filter((id) => {
+      const [rival, entry] = [index.find(id), services.entry(id)];
+      return rival && entry && !needsEnable(entry) && mayRunOn(rival, deps.config(), node);
     });
   }
 
@@ -153,7 +171,7 @@ export function createReturns(deps: ReturnsDeps): Returns {
           service.id,
         );
       }
-      return { returning, staying };
+      return { returning, staying, rivals: rivalsOf(returning, node) };
     },
     check,
     stop() {

@@ -66,7 +66,7 @@ import { publishedByPeers } from './warnings.ts';
 export interface StatusInput
   extends StartUpInput,
     Pick<DrainEstimateInput, 'progress' | 'canMigrate'>,
-    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'configFile'> {
+    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'canMigrate'> {
   readonly version: string;
   readonly configDigest?: string;
   readonly leaving: boolean;

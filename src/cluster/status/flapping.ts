@@ -1,9 +1,12 @@
 /** The status of flapping services, which start and then fail repeatedly. */
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { currentFlapping, pausedUntil } from '#src/resources/flapping.ts';
@@ -54,22 +57,45 @@ export function flappingText(
   return { where: `on ${where}`, why: because, everywhere };
 }
 
+interface MoveInput {
+  readonly config: ClusterConfig;
+  readonly entry: (id: string) => ServiceEntry | undefined;
+  readonly canMigrate?: ((service: ServiceConfig) => boolean) | undefined;
+}
+
+/**
+ * Advice to try one of the `targets`. A guest is only offered a live migration, because it may have recovered by the
+ * time the operator runs the command, and a relocation would reboot it.
+ */
+export function flappingMove(
+  service: ServiceConfig,
+  targets: readonly NodeConfig[],
+  { config, entry, canMigrate }: MoveInput,
+): readonly Advice[] {
+  const { id } = service;
+  const isLive = canMigrate?.(service) === true;
+  const hasGuest = [...guestsOf(config).values()].some((guest) => guest.service === id);
+  if (targets.length === 0 || (isLive ? entry(id)?.state !== 'started' : hasGuest)) return [];
+  const verb = isLive ? 'migrate' : 'relocate';
+  // Naming the target keeps the command correct even if the service has already moved there automatically.
+  const [target] = targets.length === 1 ? targets : [];
+  const index = createServiceIndex(config.services, (one) => entry(one.id) ?? newEntry(one, 0));
+  const also = downtimeText(', which', moveEffects(index, [id], verb, target?.id ?? 0));
+  const command = picket(verb, id, ...(target === undefined ? [] : [target.name]));
+  return [advise`to move the ${isLive ? 'guest live' : 'service'}${also}, run: ${command}`];
+}
+
 /** The wait of a flapping service. */
 export function flappingWait(
-  { id }: ServiceConfig,
+  service: ServiceConfig,
   entry: ServiceEntry | undefined,
-  {
-    config: { nodes, services },
+  input: MoveInput & { readonly members: readonly number[]; readonly now: Millis },
+): readonly Condition[] {
+  const {
+    config: { nodes },
     members,
     now,
-    entry: entryOf,
-  }: {
-    readonly config: ClusterConfig;
-    readonly members: readonly number[];
-    readonly now: Millis;
-    readonly entry: (id: string) => ServiceEntry | undefined;
-  },
-): readonly Condition[] {
+  } = input;
   const series = entry === undefined ? undefined : currentFlapping(entry, now);
   if (entry === undefined || series === undefined) return [];
   // An operator has stopped the service, or must clean it up first.
@@ -81,14 +107,9 @@ export function flappingWait(
   // A service that is running has no deadline. Its start does not show that it has recovered, because it also started
   // before each earlier failure.
   const until = (entry.owner === 0 ? pausedUntil(entry, node, now) : null) ?? null;
-  // Naming the target keeps the command correct even if the service has already moved there automatically.
-  const untried = members.filter(
-    (one) => one !== node && !entry.failedOn.some((failure) => failure.node === one),
+  const untried = nodes.filter(
+    ({ id }) => members.includes(id) && id !== node && !entry.failedOn.some((failure) => failure.node === id),
   );
-  const target = untried.length === 1 ? untried.map(nodeName) : [];
-  const index = createServiceIndex(services, (one) => entryOf(one.id) ?? newEntry(one, now));
-  const [to = 0] = untried.length === 1 ? untried : [];
-  const also = downtimeText(', which', moveEffects(index, [id], 'relocate', to));
-  const facts = { service: id, also, cause: text.why, since, until, retries: until !== null };
-  return [condition('service.flapping', { ...facts, target: text.everywhere ? undefined : target })];
+  const facts = { service: service.id, cause: text.why, since, until, retries: until !== null };
+  return [condition('service.flapping', { ...facts, move: flappingMove(service, untried, input) })];
 }

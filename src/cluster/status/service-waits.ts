@@ -40,8 +40,7 @@ export interface ServiceWaitsInput {
   readonly stopWaits?: ((service: string) => string | undefined) | undefined;
   /** Whether the service is stopped because it yields, which is a state and not a wait. */
   readonly hasYielded?: ((service: ServiceConfig) => boolean) | undefined;
-  /** Path of cluster.xml on this node. */
-  readonly configFile?: string | undefined;
+  readonly canMigrate?: ((service: ServiceConfig) => boolean) | undefined;
 }
 
 export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
@@ -119,7 +118,6 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
       ...failed,
       service: service.id,
       next: undefined,
-      configFile: input.configFile,
     }),
   ];
 }
@@ -172,7 +170,6 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
     next: next?.node,
     until: next?.at,
     retries: next !== undefined,
-    configFile: input.configFile,
   };
   const failed = next && failedStarts(record, config);
   if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];

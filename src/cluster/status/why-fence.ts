@@ -66,7 +66,7 @@ export function fenceRemedies(node: NodeId, input: FenceInput): readonly Advice[
   const remedies = [
     ownLinks.text === '' ? ownLinks : advise`make sure that ${ownLinks}`,
     ...(run !== undefined && isMute(run) ? [restorePower(name)] : []),
-    ...correctDevice(methods, run, input),
+    ...correctDevice(methods, run),
     manual.text === '' || signOfPower(node, input) === undefined ? manual : advise`make sure that ${manual}`,
   ];
   return remedies.filter(({ text }) => text !== '');

@@ -116,7 +116,7 @@ export function whyNotOnPreferredNode(
 }
 
 /** The effects of a suggested move on other services, according to the ledger. */
-export function effectsOfMove(
+function effectsOfMove(
   { config, ledger }: Pick<WhyInput, 'config' | 'ledger'>,
   id: string,
   verb: 'migrate' | 'relocate',

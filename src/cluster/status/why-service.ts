@@ -22,7 +22,6 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { currentFlapping } from '#src/resources/flapping.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
-import { downtimeText } from '#src/resources/rules/move-effects.ts';
 import {
   causeOf,
   isPoweredOff,
@@ -33,10 +32,10 @@ import {
 } from '#src/resources/rules/service-record.ts';
 import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { Choice, Flapping, ServiceEntry } from '#src/resources/service-entry.ts';
-import { flappingText } from './flapping.ts';
+import { flappingMove, flappingText } from './flapping.ts';
 import { interruptedRollbacks, whyBackups } from './why-backups.ts';
 import { fenceFacts, fenceProgress, fenceRemedies, nameOf } from './why-fence.ts';
-import { effectsOfMove, summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
+import { summariesOf, whyNotOnPreferredNode, whyNotReturned } from './why-no-failback.ts';
 import { type Answer, type WhyInput, whyStateUnknown } from './why-node.ts';
 import { backFromStandby, below, operator, restrictions } from './why-restricted.ts';
 
@@ -134,18 +133,20 @@ function off({ service, entry, input }: Case, is: string, why: string): Answer {
   return { is, since: entry.since, because: [why, ...restricted.map((one) => one.why)], next };
 }
 
-function flapping({ service: { id }, entry, explained, input }: Case, series: Flapping): Answer {
+function flapping({ service, entry, explained, input }: Case, series: Flapping): Answer {
+  const { id } = service;
   const members = input.view?.members.map((member) => member.id) ?? [];
   const nodeName = (node: number): string => nameOf(node, input);
   const { where, why, everywhere } = flappingText(entry, series, nodeName, members);
   const others = everywhere
     ? []
     : (explained?.nodes.filter(({ eligible, owner }) => eligible && !owner) ?? []);
-  const target = others.length === 1 ? others.map(({ node }) => node) : [];
-  const node = input.config.nodes.find(({ name }) => name === target[0])?.id ?? 0;
-  const also = downtimeText(', which', effectsOfMove(input, id, 'relocate', node));
-  const move =
-    others.length > 0 ? [advise`to move it${also}, run: ${picket('relocate', id, ...target)}`] : [];
+  const targets = input.config.nodes.filter(({ name }) => others.some(({ node }) => node === name));
+  const move = flappingMove(service, targets, {
+    config: input.config,
+    entry: (one) => serviceEntry(input.ledger, one),
+    canMigrate: input.live,
+  });
   const fix = {
     text: 'correct the cause of the failures; the service then recovers automatically',
     steps: [],
@@ -241,7 +242,7 @@ function waiting(given: Case): Answer {
   });
   const failed =
     entry.failedOn.length > 0
-      ? [advise`correct the cause, then run: ${picket('enable', id)}`, correctFile(input, 'the service')]
+      ? [advise`correct the cause, then run: ${picket('enable', id)}`, correctFile('the service')]
       : [];
   const members = input.view?.members.map((member) => member.id) ?? [];
   const thaw = frozenYielders(config, service, (one) => serviceEntry(ledger, one), members).map(

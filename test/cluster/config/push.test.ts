@@ -136,7 +136,7 @@ describe('a push', () => {
       ok: false,
       code: 'INVAL',
       message: expect.stringMatching(
-        /the same version but different content \(\w{12}\): increase config_version/,
+        /the same version but different content \(\w{12}\); .* use picket config apply/,
       ),
     });
     expect(await push(world, 2, nextVersion(world.config, 0, [web, db]))).toMatchObject({

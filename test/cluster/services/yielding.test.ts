@@ -107,6 +107,18 @@ test('a guest returns after a standby before its yielder starts', async () => {
   expect(await why(world, TEST)).toContain('it is back after an earlier stop');
 });
 
+test('online does not promise a return that a yielder can prevent', async () => {
+  const world = await runningCluster(plan(2));
+  await restrict(world, 'standby', 'node1');
+  await command(world, 'freeze', PROD);
+  const { message } = await restrict(world, 'online', 'node1');
+  await world.run(30_000);
+  await command(world, 'thaw', PROD);
+  await world.run(30_000);
+  expect(places(world)).toBe('2 1');
+  expect(message).toContain(`${PROD} will migrate back unless ${TEST} takes node1 first (yields_to)`);
+});
+
 test('the yielder starts if the return fails', async () => {
   const world = await runningCluster(plan(2));
   await restrict(world, 'standby', 'node1');

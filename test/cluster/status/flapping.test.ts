@@ -9,6 +9,7 @@ import {
   simulation,
   statusOf,
 } from '#test/cluster/support/cluster.ts';
+import { guest } from '#test/cluster/support/guests.ts';
 
 const WEB = 'service:web';
 const PLAN = { nodes: 2, services: [{ name: 'web', domain: 'order' }], domains: [prefers('order', 1, 2)] };
@@ -42,6 +43,27 @@ test('failures on a previous node are no longer reported after the service has m
   await world.until('node 1 has heard', () => serviceOn(world, 1, WEB).owner === 'node2');
   expect([1, 2].map((node) => statusOf(world, node).waits)).toEqual([[], []]);
   expect(serviceOn(world, 1, WEB).unsteady).toBeUndefined();
+});
+
+test('the advice for a flapping guest migrates it instead of rebooting it', async () => {
+  const world = await runningCluster({ ...PLAN, services: [{ ...guest('web'), domain: 'order' }] });
+  const advised = async (): Promise<readonly (readonly string[])[]> => {
+    const { answers } = await asked(world, world.host(2).daemon?.why(WEB));
+    const lists = [statusOf(world, 2).waits, answers[0]?.next ?? []];
+    return lists.map((list) =>
+      list.flatMap(({ steps = [] }) => steps.map(({ command }) => command.join(' '))),
+    );
+  };
+  for (let crash = 0; crash < 3; crash += 1) {
+    world.services.crash(WEB, 1);
+    await world.until('that is noticed', () => serviceOn(world, 2, WEB).state !== 'started');
+    expect((await advised()).join()).not.toMatch(/relocate|migrate/);
+    await world.until('it runs', () => serviceOn(world, 2, WEB).state === 'started');
+  }
+  expect(await advised()).toEqual(Array(2).fill([`picket migrate ${WEB} node2`, `picket disable ${WEB}`]));
+  const starts = world.services.starts.length;
+  await asked(world, world.host(2).daemon?.service({ verb: 'migrate', service: WEB, node: 'node2' }));
+  expect([world.where(WEB), world.services.starts.length]).toEqual([[2], starts]);
 });
 
 test('relocate without a target moves the service, even to a node where it failed recently', async () => {
@@ -102,7 +124,7 @@ test('a service that failed on all eligible nodes shows when it is retried', asy
   const waits = [1, 2].flatMap((node) => statusOf(world, node).waits);
   const what = 'service:web failed to start: sim:web: simulated start failure (on node1 and node2)';
   const correct =
-    'if the settings for the service in /etc/picket/cluster.xml are wrong, correct them, increase config_version, and run: picket config push /etc/picket/cluster.xml';
+    'if the settings for the service in cluster.xml are wrong, correct them with: picket config edit';
   const remedies = `correct the cause, then retry immediately with: picket enable service:web; or, ${correct}; or, to stop retrying, run: picket disable service:web`;
   expect(waits).toMatchObject([
     {

@@ -41,7 +41,7 @@ test.each<[string, string, Failed, boolean]>([
   const fact = result.kind === 'failed' && result.notPassword && { notPassword: result.notPassword };
   const fence = [{ name: 'm', devices: [bmc] }];
   const record = { attempts: 1, lastError: 'x', ...fact } as FenceRecord;
-  const remedies = correctDevice(fence, record, {} as Parameters<typeof correctDevice>[2]);
+  const remedies = correctDevice(fence, record);
   expect(JSON.stringify(remedies).includes(ADVICE)).toBe(isAdvised);
 
   const base = clusterConfig({ nodes: 2, services: [] });

@@ -92,7 +92,7 @@ describe('a lost node that cannot be fenced', () => {
     const answer = await why(world, 1, 'node2');
     expect([answer.is, proposed(answer)]).toEqual([
       'is lost',
-      ['picket config push /etc/picket/cluster.xml', 'picket confirm-down node2'],
+      ['picket config edit', 'picket confirm-down node2'],
     ]);
     expect(causes(answer)).toContain(`${WEB} cannot fail over until node2 is fenced`);
     world.confirmOff(2);

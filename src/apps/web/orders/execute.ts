@@ -3,7 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
-import { confirmedMoves } from '#src/api/types/move-plans.ts';
+import { confirmedMoves, withPrevented } from '#src/api/types/move-plans.ts';
 import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
 import type { RichText } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
@@ -35,7 +35,9 @@ function send(client: ControlClient, order: ResolvedOrder, who: string): Promise
     case 'cancel-migration':
       return client.cancelMigration({ service: order.service, who });
     case 'rebalance':
-      return client.rebalance({ moves: confirmedMoves(order.plan), who });
+      return client
+        .rebalance({ moves: confirmedMoves(order.plan), who })
+        .then((outcome) => withPrevented(order.plan, outcome));
     case 'cancel-rebalance':
       return client.cancelRebalance({ who });
     case 'restrict':

@@ -100,7 +100,9 @@ export async function product(ports: AgentPorts, device: FenceDevice): Promise<s
     // The account may not be allowed to read the manager.
     const manager = path === undefined ? undefined : (await get(call, path)).body;
     const names = [label(system, 'Manufacturer'), label(system, 'Model'), label(manager, 'Model')];
-    return [...names, `firmware ${label(manager, 'FirmwareVersion') ?? 'unknown'}`].filter(Boolean).join(', ');
+    return [...names, `firmware ${label(manager, 'FirmwareVersion') ?? 'unknown'}`]
+      .filter(Boolean)
+      .join(', ');
   });
   return typeof found === 'string' ? found : undefined;
 }

@@ -40,7 +40,7 @@ export function untrusted(settings: RedfishSettings, { fingerprint, code }: Untr
   const { trust } = settings;
   const pin = `ssl_fingerprint="${fingerprint}"`;
   const remedy = (change: string): string =>
-    `The password was not sent. If the BMC shows the same fingerprint, ${change} in cluster.xml, increase config_version, and run \`picket config push /etc/picket/cluster.xml\` (on a node that is waiting alone at startup, \`picket restart-daemon\`)`;
+    `The password was not sent. If the BMC shows the same fingerprint, ${change} with \`picket config edit\` (on a node that is waiting alone at startup, edit cluster.xml, increase config_version, and run \`picket restart-daemon\`)`;
   const certificate = `the certificate of ${bmc(settings)}`;
   const refuse = (reason: string): Failed => ({ ...failed('login', reason), notPassword: true });
   if (trust.kind !== 'ca')
