@@ -86,7 +86,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   'apps/daemon/': [''],
   'apps/witness/': ['host/', 'config/', 'wire/', 'membership/witness/', 'apps/cli/version.ts'],
-  'apps/report/': [...BASE, 'agents/agent.ts', 'config/'],
+  'apps/report/': [
+    ...BASE,
+    'agents/agent.ts',
+    'api/types/',
+    'config/',
+    'fencing/agents/',
+    'fencing/drivers/',
+    'cluster/events/last-failover.ts',
+    'views/columns.ts',
+  ],
   'apps/setup/': [
     ...BASE,
     'agents/interfaces.ts',

@@ -4,6 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { type BmcStatus, bmcFile } from '#src/apps/report/bmc.ts';
 import { summary } from '#src/apps/report/summary.ts';
 import { durationText } from '#src/config/elapsed-time.ts';
+import { loadConfig } from '#src/config/load.ts';
 import { healthy, node } from '#test/api/sample-status.ts';
 import { asked, eventsOf, statusOf } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode } from '#test/cluster/support/guests.ts';
@@ -13,11 +14,16 @@ test('each migration and failover is listed once, with the times that the status
   const world = await guestOnEachNode();
   world.services.behave('service:a', 1, { migrate: 'fail' });
   await asked(world, world.host(1).daemon?.service({ verb: 'migrate', service: 'service:a', node: 'node2' }));
-  const ofLostNode = eventsOf(world, 2);
+  // A node that loses power has not stored its last events.
+  const ofLostNode = eventsOf(world, 2).slice(0, -2);
   world.host(2).powerOff();
   await world.until('the failover', () => typeof statusOf(world, 1).lastFailover?.start === 'number');
   const parts = [eventsOf(world, 1), ofLostNode].map((events, index) => {
-    const text = `${events.map((event) => JSON.stringify(event)).join('\n')}\n{"at":"damaged"}\n`;
+    // A detection is stored before its failover has an ID.
+    const stored = events.map((one) =>
+      one.name.startsWith('peer.') ? { ...one, failover: undefined } : one,
+    );
+    const text = `${stored.map((event) => JSON.stringify(event)).join('\n')}\n{"at":"damaged"}\n`;
     const files = [{ name: 'events.jsonl', what: '', text }];
     return { directory: '', part: { node: `node${index + 1}`, version: '0.1.0', at: 0, files, gaps: [] } };
   });
@@ -55,6 +61,9 @@ test('a BMC is not queried during a fence, or after it has failed a check', asyn
   const xml = `<cluster name="c" config_version="1"><heartbeat><link name="a"/></heartbeat>
     <clusternodes>${nodes.join('')}</clusternodes>
     <fencedevices><fencedevice name="bmc" agent="${bmc.builtIn().agent}" ${attributes.join(' ')}/></fencedevices></cluster>`;
+  expect(
+    loadConfig(xml, 'cluster.xml', agents).problems.filter(({ severity }) => severity === 'error'),
+  ).toEqual([]);
   const deps = { ...ports, agents, state: '', files: { read: async () => Buffer.from(xml) } };
   const query = async (why: string, fences: readonly object[] = []): Promise<string | undefined> => {
     const peer = { ...node(2), fencing: { armed: 'yes', why, proven: null } };

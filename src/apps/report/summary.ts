@@ -19,6 +19,8 @@ interface Row {
   readonly cells: readonly string[];
 }
 
+type NodeRow = Row & { readonly node: string };
+
 const MOST_ROWS = 100;
 const ENDS_MIGRATION = /^service\.(started|starting|stopped|stopping|recovering|failed|error|disabled)$/;
 
@@ -50,8 +52,12 @@ export function summary({ cluster, span, parts: placed, missing, stamp }: Conten
       ['Node', 'Method', 'Detection', 'Delay and fence', 'In the device', 'Start', 'Services'],
       failovers(recorded),
     ),
-    table('Live migrations', ['Guest', 'From', 'Duration', 'Pause', 'Result'], migrations(recorded)),
-    table('Drills', ['Result'], drills(recorded)),
+    table(
+      'Live migrations',
+      ['Guest', 'From', 'Duration', 'Pause', 'Result'],
+      mostComplete(recorded.map(migrations)),
+    ),
+    table('Drills', ['Result'], mostComplete(recorded.map(drills))),
   ];
   return `${sections.map((lines) => lines.join('\n')).join('\n\n')}\n`;
 }
@@ -81,40 +87,36 @@ function failovers(recorded: readonly Recorded[]): readonly Row[] {
   });
 }
 
-/** Every member records the same events. Those of the source are used, or else those of the first node. */
-function migrations(recorded: readonly Recorded[]): readonly Row[] {
-  const observer = (source: string): Recorded | undefined =>
-    recorded.find(({ node }) => node === source) ?? recorded[0];
-  return recorded.flatMap((own) => {
-    const begun = new Map<string, { readonly from: string; readonly at: Millis; readonly time: Millis }>();
-    let steps = 0;
-    return own.events.flatMap(({ name, service = '', node = '', at, clockStep = 0, data }) => {
-      steps += clockStep;
-      const time = at - steps;
-      if (name === 'service.migrating') begun.set(service, { from: node, at, time });
-      const start = begun.get(service);
-      if (start === undefined || !ENDS_MIGRATION.test(name)) return [];
-      begun.delete(service);
-      if (observer(start.from) !== own) return [];
-      const result = name === 'service.started' && node !== start.from ? `on ${node}` : 'not completed';
-      const times = [time - start.time, data?.['pauseMs']].map(measured);
-      return { at: start.at, cells: [service, start.from, ...times, result] };
-    });
+/** Every member records the same events, but a node that was down has missed some. The longest list is therefore used. */
+function mostComplete(byNode: readonly (readonly NodeRow[])[]): readonly Row[] {
+  return [...new Set(byNode.flat().map(({ node }) => node))].flatMap((subject) => {
+    const lists = byNode.map((rows) => rows.filter(({ node }) => node === subject));
+    return lists.toSorted((a, b) => b.length - a.length)[0] ?? [];
+  });
+}
+
+function migrations(own: Recorded): readonly NodeRow[] {
+  const begun = new Map<string, { readonly from: string; readonly at: Millis; readonly time: Millis }>();
+  let steps = 0;
+  return own.events.flatMap(({ name, service = '', node = '', at, clockStep = 0, data }) => {
+    steps += clockStep;
+    const time = at - steps;
+    // The node has missed the end of these migrations.
+    if (name === 'node.joined' && node === own.node) begun.clear();
+    if (name === 'service.migrating') begun.set(service, { from: node, at, time });
+    const start = begun.get(service);
+    if (start === undefined || !ENDS_MIGRATION.test(name)) return [];
+    begun.delete(service);
+    const result = name === 'service.started' && node !== start.from ? `on ${node}` : 'not completed';
+    const times = [time - start.time, data?.['pauseMs']].map(measured);
+    return { node: start.from, at: start.at, cells: [service, start.from, ...times, result] };
   });
 }
 
 /** The cause of a failure is omitted, because it may contain an address. */
-function drills(recorded: readonly Recorded[]): readonly Row[] {
-  const byNode = recorded.map(({ events }) => events.filter(({ name }) => name.startsWith('fence.drill-')));
-  const targets = new Set(byNode.flat().map(({ node }) => node));
-  return [...targets].flatMap((target) => {
-    // A node that was down has missed some events, so the longest list is used.
-    const [events = []] = byNode
-      .map((all) => all.filter(({ node }) => node === target))
-      .toSorted((a, b) => b.length - a.length);
-    return events.map(({ at, name, message }) => ({
-      at,
-      cells: [name === 'fence.drill-passed' ? message : `${target} failed the drill`],
-    }));
+function drills({ events }: Recorded): readonly NodeRow[] {
+  return events.flatMap(({ at, name, node = '', message }) => {
+    if (name === 'fence.drill-passed') return { node, at, cells: [message] };
+    return name === 'fence.drill-failed' ? { node, at, cells: [`${node} failed the drill`] } : [];
   });
 }

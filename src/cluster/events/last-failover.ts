@@ -96,12 +96,21 @@ export function observedFailovers(events: readonly ClusterEvent[]): readonly Obs
     const { name, node, failover: id } = fenced.event;
     if (name !== 'node.fenced' || node === undefined || id === undefined) return [];
     const lost = lossOf(node, id, all);
-    // The events do not show whether an operator requested the fence, so a late detection is never used.
-    const notice = (lost && silenceBefore(lost, true, all).ms) ?? null;
+    const notice = (lost && storedSilence(lost, all)) ?? null;
     const fence = lost === undefined ? null : fenced.time - lost.time;
     const { took: start, services } = startsAfter(fenced, id, all);
     return { id, node, at: (lost ?? fenced).event.at - (notice ?? 0), notice, fence, start, services };
   });
+}
+
+/** In the stored log, a detection has no failover ID, so it is found as the peer's last state before the loss. */
+function storedSilence(lost: Timed, all: readonly Timed[]): Millis | undefined {
+  const last = all
+    .slice(0, all.indexOf(lost))
+    .findLast(({ event }) => event.node === lost.event.node && event.name.startsWith('peer.'));
+  if (last === undefined) return undefined;
+  const { failover = '' } = lost.event;
+  return silenceBefore(lost, true, [{ ...last, event: { ...last.event, failover } }]).ms;
 }
 
 /** For a failover that this node did not observe: the services that were taken over and have not moved since. */
