@@ -9,6 +9,7 @@ import { healthy, node } from '#test/api/sample-status.ts';
 import { asked, eventsOf, statusOf } from '#test/cluster/support/cluster.ts';
 import { guestOnEachNode } from '#test/cluster/support/guests.ts';
 import { setUp } from '#test/fencing/agents/redfish/fixture.ts';
+import { xml as escaped } from './secrets.ts';
 
 test('each migration and failover is listed once, with the times that the status shows', async () => {
   const world = await guestOnEachNode();
@@ -52,7 +53,9 @@ test('a BMC is not queried during a fence, or after it has failed a check', asyn
     Links: { ManagedBy: [{ '@odata.id': '/redfish/v1/Managers/1' }] },
   });
   bmc.tree['/redfish/v1/Managers/1'] = { Model: '15G', FirmwareVersion: '7.10.30', SerialNumber: 'SERIAL' };
-  const attributes = Object.entries(bmc.builtIn().attributes).map(([name, value]) => `${name}="${value}"`);
+  const attributes = Object.entries(bmc.builtIn().attributes).map(
+    ([name, value]) => `${name}="${escaped(value)}"`,
+  );
   const nodes = [1, 2].map(
     (id) => `<clusternode name="node${id}" nodeid="${id}"><address link="a" ip="127.0.0.${id}"/>
       <fence><method name="m"><device name="bmc" systems_uri="${id === 2 ? bmc.system : '/other'}"/></method></fence>
