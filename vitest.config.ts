@@ -25,22 +25,25 @@ const PROGRAMS = [
   'test/storage/{images,import-disks,sector-sizes}.test.ts',
   'test/web/program.test.ts',
 ];
-/** Real daemons that need root or a Debian package. */
-const CLUSTERS = [
-  'test/integration/**/*.test.ts',
-  'test/daemon/{bundle,drbd,ledger,monitoring,released-state,signals,strangers,systemd}.test.ts',
+/** The basic tests of real daemons. They need neither root nor a Debian package. */
+const LOOPBACK = [
+  'test/daemon/{api,config-source,metrics-address,pair,small-heap,start,status-thread,write-times}.test.ts',
+  'test/demo/{power,printer}.test.ts',
 ];
-const LOOPBACK = ['test/{daemon,demo}/**/*.test.ts'];
-/** Searches that take minutes of CPU time, but no real time. */
-const EXHAUSTIVE = [
-  'test/sim/{sabotage-runs,seeds}.test.ts',
+/** All other tests of real daemons. */
+const CLUSTERS = ['test/{daemon,demo,integration}/**/*.test.ts'];
+/** Tests that take minutes of CPU time. They get only idle time (test/run.ts), so they must not depend on real time. */
+const SIMULATION = [
+  // The two exceptions use real sockets and processes.
+  'test/{cluster,whatif}/**/!(notifier|states).test.ts',
+  'test/sim/{blackout,determinism,one-fault,sabotage-runs,seeds,self-fencing,witness-speed}.test.ts',
   'test/resources/rules/service-machine-walk.test.ts',
-  'test/cluster/commands/commands-while-fencing.test.ts',
+  'test/storage/crashes.test.ts',
 ];
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing-(duel|methods)|guest-guard|guests-(migration|drbd-migration|drbd-cut)|sim\/scenarios|sabotage-runs)\.test/;
+  /(fencing-(duel|methods)|guest-guard|guests-(migration|drbd-migration|drbd-cut)|backup\/restore|sim\/scenarios|sabotage-runs)\.test/;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
@@ -75,18 +78,24 @@ export default defineConfig({
       {
         name: 'unit',
         include: ['test/**/*.test.ts'],
-        exclude: [...PROGRAMS, ...CLUSTERS, ...LOOPBACK, ...EXHAUSTIVE, 'test/{lab,vm}/**'],
+        exclude: [...PROGRAMS, ...CLUSTERS, ...SIMULATION, 'test/{lab,vm}/**'],
         ...COMPUTING,
       },
-      { name: 'loopback', include: LOOPBACK, exclude: CLUSTERS, ...REAL_TIME },
+      { name: 'loopback', include: LOOPBACK, ...REAL_TIME },
       { name: 'programs', include: PROGRAMS, ...REAL_TIME },
       {
         name: 'clusters',
         include: CLUSTERS,
-        exclude: LAB_ONLY_TESTS.map((name) => `test/integration/${name}.test.ts`),
+        exclude: [...LOOPBACK, ...LAB_ONLY_TESTS.map((name) => `test/integration/${name}.test.ts`)],
         ...REAL_TIME,
       },
-      { name: 'exhaustive', include: EXHAUSTIVE, ...COMPUTING, testTimeout: 1_800_000 },
+      {
+        name: 'simulation',
+        include: SIMULATION,
+        ...COMPUTING,
+        testTimeout: 1_800_000,
+        hookTimeout: 1_800_000,
+      },
     ].map((test) => ({ extends: true, test })),
     coverage: { provider: 'v8', include: ['src/**/*.ts'], reporter: ['text-summary', 'html'] },
   },

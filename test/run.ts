@@ -1,5 +1,5 @@
 /**
- * Runs a test suite. `quick` (`npm test`) is the linters, the type checker and all tests that need neither root nor Debian
+ * Runs a test suite. `quick` (`npm test`) is the linters, the type checker and the short tests that need neither root nor Debian
  * packages. `integration` (`npm run test:integration`) installs those packages and runs the rest.
  *
  * Further arguments are passed to vitest, and select from all projects. The last line is always `N passed, M failed`, where a
@@ -13,6 +13,7 @@ import { type Again, readAgain } from './again.ts';
 import { obtainComponents } from './components.ts';
 import { canRunOffline, OFFLINE } from './offline.ts';
 
+const WHEN_IDLE = join(import.meta.dirname, 'when-idle.sh');
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
 
 interface Step {
@@ -115,9 +116,12 @@ function sum(runs: readonly Counts[]): Counts {
   };
 }
 
+function vitestCommand(...args: readonly string[]): Step['command'] {
+  return isOffline ? [OFFLINE, 'vitest', 'run', ...args] : ['vitest', 'run', ...args];
+}
+
 async function vitest(...args: readonly string[]): Promise<Counts> {
-  const command = ['vitest', 'run', ...args] as const;
-  return countsOf(await run(isOffline ? [OFFLINE, ...command] : command, true));
+  return countsOf(await run(vitestCommand(...args), true));
 }
 
 async function runQuick(): Promise<Counts> {
@@ -128,8 +132,11 @@ async function runQuick(): Promise<Counts> {
   return sum([{ passed: 0, failed: failures.length, skipped: 0, again: [], failures }, tests]);
 }
 
-function runIntegration(): Promise<Counts> {
-  return vitest('--project', 'exhaustive', '--project', 'programs', '--project', 'clusters');
+/** The tests with real components often wait, so the simulations run in the idle time. */
+async function runIntegration(): Promise<Counts> {
+  const simulations = run([WHEN_IDLE, ...vitestCommand('--project', 'simulation')], true);
+  const real = await vitest('--project', 'programs', '--project', 'clusters');
+  return sum([real, countsOf(await simulations)]);
 }
 
 /** A busy machine does not explain more missed deadlines than this. */

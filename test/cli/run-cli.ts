@@ -1,7 +1,7 @@
 /** Runs the real executables in bin/ as a user would, against the socket of a test's own server. */
 import { spawn } from 'node:child_process';
-import { resolve } from 'node:path';
 import { missedDeadline } from '#test/deadline.ts';
+import { PICKET_HOME } from '#test/lab/install.ts';
 
 export interface Ran {
   readonly code: number | null;
@@ -22,7 +22,8 @@ export interface RunOptions {
   readonly enough?: (stdout: string) => boolean;
 }
 
-export const BIN = resolve('bin');
+/** The bundles if the test run has built them, and otherwise the sources. */
+export const BIN: string = `${PICKET_HOME}/bin`;
 const DEADLINE_MS = 30_000;
 
 export function runCli(command: string, args: readonly string[], options: RunOptions = {}): Promise<Ran> {

@@ -45,7 +45,8 @@ test.each([
   ['picket-witness', 'usage: picket-witness'],
   ['picket-web', 'usage: picket-web'],
 ])('%s supports --help and --version', async (program, usage) => {
-  const help = await runCli(program, ['--help']);
+  // The other tests of a whole suite start the bundles, so this one starts the sources.
+  const help = await runCli(`bin/${program}`, ['--help']);
   expect(help).toMatchObject({ stdout: expect.stringContaining(usage), stderr: '' });
   expect(await runCli(program, ['--version'])).toMatchObject({
     code: 0,

@@ -4,6 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import type { ReloadResult } from '#src/api/types/commands.ts';
+import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
@@ -56,7 +57,7 @@ test('rotates a key in three rounds: add it, move it to the top, and remove the 
     for (const daemon of daemons) expect(await reload(daemon)).toMatchObject({ ok: true });
   };
 
-  await run('bin/picket', ['keygen', '--add', keyOf('n1')]);
+  await run(`${BIN}/picket`, ['keygen', '--add', keyOf('n1')]);
   // This step is premature, because n2 could not authenticate messages from n1.
   await rewrite(keyOf('n1'), (lines) => lines.toReversed());
   expect(await reload(n1)).toMatchObject({
@@ -97,7 +98,7 @@ test('rotates a key in three rounds: add it, move it to the top, and remove the 
 
   // A restarted daemon can open a session and rejoin with only the new key.
   await takesItsOwn('n2');
-  await run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon']);
+  await run(`${BIN}/picket`, ['--socket', cluster.socket('n2'), 'restart-daemon']);
   await n1.event('view.active', {}, 20_000);
   await n1.statusWhere('both are members again', ({ view }) => (view?.epoch ?? 0) > (epoch ?? 0));
   expect(await cluster.powerCommands()).toEqual([]);

@@ -5,6 +5,7 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { generateKey } from '#src/config/key-file.ts';
 import { createRandom } from '#src/host/random.ts';
+import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { SERVICES, TOLERANT } from './settings.ts';
@@ -26,7 +27,7 @@ test.each(['n1', 'n2'])(
     const before = (await other.status()).view?.epoch ?? 0;
     const past = await daemon.client.events(0);
     const logged = daemon.log().length;
-    const { stdout } = await run('bin/picket', ['--socket', cluster.socket(node), 'restart-daemon']);
+    const { stdout } = await run(`${BIN}/picket`, ['--socket', cluster.socket(node), 'restart-daemon']);
     expect((await daemon.status()).view?.epoch).toBeGreaterThan(before);
     expect(stdout).toBe(
       `picketd on ${node} is restarting; services keep running\n${node} is a member of the cluster\n`,
@@ -50,7 +51,7 @@ test('picket restart-daemon is refused without the right key, and fails if the n
   const [n1] = await cluster.startPair();
   const key = await readFile(cluster.key);
   const restart = (): Promise<unknown> =>
-    run('bin/picket', ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
+    run(`${BIN}/picket`, ['--socket', cluster.socket('n2'), 'restart-daemon', '--timeout', '1s']);
   await unlink(cluster.key);
   await expect(restart()).rejects.toMatchObject({
     code: 1,

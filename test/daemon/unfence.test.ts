@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { BIN } from '#test/cli/run-cli.ts';
 import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
 import { SERVICES, type Settings, TOLERANT } from './settings.ts';
 
@@ -65,7 +66,7 @@ test('a node unfences itself once per boot, before it starts services', async ()
     .toMatchObject([{ name: 'unfence', state: 'ok' }]);
 
   const before = n1.log().length;
-  await run('bin/picket', ['--socket', cluster.socket('n1'), 'restart-daemon']);
+  await run(`${BIN}/picket`, ['--socket', cluster.socket('n1'), 'restart-daemon']);
   await n1.logged('picketd is ready', before);
   await bothAreMembers(n1, n2);
   const { waits } = await n1.status();

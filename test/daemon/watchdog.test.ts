@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { BIN } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
 import { bothAreMembers, createCluster, type TestCluster } from './harness.ts';
 import { type Settings, SOON_LATE, TOLERANT } from './settings.ts';
@@ -63,7 +64,7 @@ test('the watchdog stays armed during a daemon restart, and the new daemon feeds
   const [n1] = await cluster.startPair({}, { watchdog: cluster.device });
   await cluster.feedings(1);
   const logged = n1.log().length;
-  await run('bin/picket', ['--socket', cluster.socket('n1'), 'restart-daemon']);
+  await run(`${BIN}/picket`, ['--socket', cluster.socket('n1'), 'restart-daemon']);
   await n1.logged('picketd is ready', logged);
   await cluster.feedings(3);
   expect(await cluster.fed()).toMatch(/^\0+$/);

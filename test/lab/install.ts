@@ -7,8 +7,9 @@ export const ROOT: string = join(import.meta.dirname, '../..');
 /** The Picket that labs run: the sources, or the installation that `setup` has built for this test run. */
 export const PICKET_HOME: string = process.env['PICKET_TEST_HOME'] ?? ROOT;
 
-/** Runs before the tests with real clusters (vitest.config.ts), because installed daemons start in half the time. */
+/** Runs once before the tests with real programs (vitest.config.ts), because installed programs start in half the time. */
 export async function setup(): Promise<void> {
+  if (process.env['PICKET_TEST_HOME'] !== undefined) return;
   const directory = join(ROOT, 'node_modules/.cache/picket-installed');
   await installPicket(directory);
   process.env['PICKET_TEST_HOME'] = directory;

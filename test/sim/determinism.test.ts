@@ -36,4 +36,4 @@ test('two processes produce the same output, regardless of what they ran before'
   expect(one.slice(0, 2)).toEqual(other.slice(2));
   expect(one.slice(2)).toEqual(other.slice(0, 2));
   expect(Number(one[0])).toBeGreaterThan(10_000);
-}, 900_000);
+});

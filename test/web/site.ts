@@ -1,6 +1,6 @@
 /** A web server for an in-memory cluster, and helpers that send requests to it. */
 import { type IncomingHttpHeaders, request } from 'node:http';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { createControlClient } from '#src/api/client.ts';
 import { type Access, openAccess, type Right } from '#src/apps/web/access.ts';
@@ -59,7 +59,7 @@ export async function openPage(clock: Clock = createClock()): Promise<Site> {
     whatIf: createWhatIf({
       client,
       commands: createCommands(),
-      program: resolve('bin/picket'),
+      program: `${BIN}/picket`,
       socket: served.socketPath,
       path: process.env['PATH'] ?? '/usr/bin:/bin',
     }),

@@ -12,11 +12,12 @@ import { createDatagrams } from '#src/host/datagrams.ts';
 import { createRandom } from '#src/host/random.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import { deriveKeys } from '#src/wire/keys.ts';
+import { BIN } from '#test/cli/run-cli.ts';
 import { SILENT } from '../host/silent-log.ts';
 import { until } from '../host/until.ts';
 import { epoch, member } from '../membership/support/samples.ts';
 
-const PROGRAM = 'bin/picket-witness';
+const PROGRAM = `${BIN}/picket-witness`;
 const SECRET = '00112233445566778899aabbccddeeff';
 const run = promisify(execFile);
 

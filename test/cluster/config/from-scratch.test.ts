@@ -85,4 +85,4 @@ test('any sequence of versions converges on the last one, and no resource ever r
     ),
     { numRuns: 20, seed: 4, endOnFailure: false },
   );
-}, 120_000);
+});

@@ -204,5 +204,5 @@ describe('the rules between services', () => {
       ),
       { numRuns: 150 },
     );
-  }, 120_000);
+  });
 });
