@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DemoOutcome } from '#src/apps/cli/demo/outcome.ts';
+import { BIN } from '#test/cli/run-cli.ts';
 import { missedDeadline } from '#test/deadline.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
@@ -32,7 +33,7 @@ function leftovers(): readonly string[] {
 }
 
 function start(...args: readonly string[]): { readonly child: ChildProcess; readonly output: () => string } {
-  const child = spawn(process.execPath, [join(ROOT, 'src/apps/cli/picket.ts'), 'demo', ...args], {
+  const child = spawn(`${BIN}/picket`, ['demo', ...args], {
     env: { ...process.env, TMPDIR: temporary },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -109,7 +110,7 @@ test('--keep leaves the cluster running, and the commands it shows work', async 
   const { child, output } = start('--keep');
   const socket = await until('the hint', () => /PICKET_SOCKET=(\S+)/.exec(output())?.[1], 90_000, output);
   const picket = (...args: readonly string[]) =>
-    run([process.execPath, join(ROOT, 'src/apps/cli/picket.ts'), ...args], {
+    run([`${BIN}/picket`, ...args], {
       env: { PICKET_SOCKET: socket },
       timeout: 60_000,
     });

@@ -2,6 +2,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { getStatus } from './control.ts';
+import { PICKET_HOME } from './install.ts';
 import { createLab, type Lab } from './lab.ts';
 import { installLibvirt, type LibvirtHosts } from './libvirt.ts';
 import { DEADTIME, picketd, ROOT, SOCKET, supervised, writeCluster, writeKey } from './picket.ts';
@@ -49,7 +50,7 @@ export async function createBareHosts(
     await mkdir(directory, { recursive: true });
     const placed = script
       .replace('/var/lib/picket', lab.disk(node))
-      .replace('/usr/bin/picket', `${ROOT}/bin/picket`);
+      .replace('/usr/bin/picket', `${PICKET_HOME}/bin/picket`);
     if (hook) await writeFile(`${directory}/picket`, placed, { mode: 0o755 });
   }
   const status = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
@@ -57,7 +58,7 @@ export async function createBareHosts(
     lab,
     libvirt,
     picket: (node, ...args) =>
-      lab.exec(node, [`${ROOT}/bin/picket`, '--socket', SOCKET, ...args], { timeout: 60_000 }),
+      lab.exec(node, [`${PICKET_HOME}/bin/picket`, '--socket', SOCKET, ...args], { timeout: 60_000 }),
     async virsh(node, ...args) {
       const { code, stdout, stderr } = await libvirt.virsh(node, ...args);
       if (code !== 0) throw new Error(`${node}: virsh ${args.join(' ')}: ${stderr}`);
