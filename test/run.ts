@@ -70,14 +70,14 @@ function run([file, ...args]: Step['command'], show: boolean): Promise<Result> {
   });
 }
 
-/** Returns the names of the checks that failed. */
+/** Runs the checks concurrently, and returns the names of those that failed. */
 async function runChecks(): Promise<readonly string[]> {
   const failures: string[] = [];
-  for (const step of STEPS) {
-    const { ok, output } = await run(step.command, false);
-    console.log(`${ok ? 'ok    ' : 'FAILED'} ${step.name}`);
+  for (const { name, result } of STEPS.map((step) => ({ ...step, result: run(step.command, false) }))) {
+    const { ok, output } = await result;
+    console.log(`${ok ? 'ok    ' : 'FAILED'} ${name}`);
     if (ok) continue;
-    failures.push(step.name);
+    failures.push(name);
     process.stdout.write(output);
   }
   return failures;

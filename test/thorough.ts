@@ -57,6 +57,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guest-stalls',
   'guest-storage-hangs',
   'host-disks',
+  'interface-down',
   'guest-operations',
   'membership-3',
   'membership-5',
@@ -103,6 +104,9 @@ export const LAB_ONLY_TESTS: readonly string[] = [
 /** File name prefixes in test/integration. These tests need no virtual machines. */
 export const LONG_TESTS: readonly string[] = [
   'fencing-duel',
+  'fencing-power',
+  'guest-edit',
+  'pacemaker-takeover',
   'guests-migration',
   'guests-drbd-migration',
   'episodes/episodes',
@@ -114,8 +118,11 @@ export const LONG_TESTS: readonly string[] = [
 /** The files of `npm run test:lab`, as glob patterns. */
 export const LAB_FILES: readonly string[] = [
   'test/{lab,vm}/**/*.test.ts',
-  'test/sim/{sabotage-runs,seeds}.test.ts',
+  'test/sim/{blackout,sabotage-runs,seeds}.test.ts',
+  'test/backup/restic-store.test.ts',
+  'test/cluster/alerts/one-fault.test.ts',
   'test/cluster/commands/commands-while-fencing.test.ts',
+  'test/config/import/pacemaker/comparison/comparison.test.ts',
   'test/config/schema.test.ts',
   'test/resources/rules/service-machine-walk.test.ts',
   ...LONG_TESTS.map((name) => `test/integration/${name}.test.ts`),

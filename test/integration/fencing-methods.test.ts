@@ -85,7 +85,11 @@ test('one of two outlets stays on: the node keeps running, and no service starts
 }, async () => {
   const { hosts } = fixture;
   const { lab } = hosts;
-  const all = [await addStrip(lab, 0), await addStrip(lab, 1)];
+  // The timeout also limits how long the welded outlet is polled.
+  const all = [await addStrip(lab, 0), await addStrip(lab, 1)].map((strip) => ({
+    ...strip,
+    fence: { ...strip.fence, timeout: '8' },
+  }));
   await hosts.configure(1, { methods: (node) => [strips(node, all)], fenceDaemon });
   const { n1 } = await bootBoth(hosts);
   await lab.setBootDelay('n2', 'never');

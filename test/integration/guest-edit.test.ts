@@ -154,7 +154,7 @@ thoroughTest(
   },
 );
 
-labTest(
+thoroughTest(
   'a guest whose machine type the survivor has dropped runs again after an edit',
   async () => {
     const upgraded = `${hosts.lab.disk('n2')}/qemu`;

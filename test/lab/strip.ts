@@ -48,8 +48,7 @@ export async function addStrip(lab: Lab, index: number): Promise<Strip> {
     () => readFile(`${directory}/out`, 'utf8'),
   );
   return {
-    // The timeout also limits how long a welded outlet is polled.
-    fence: { agent, ip: address, ipport: String(PORT), password, timeout: '8' },
+    fence: { agent, ip: address, ipport: String(PORT), password },
     async orders() {
       const text = await readFile(`${directory}/log`, 'utf8').catch(() => '');
       const lines = text.split('\n').slice(0, -1);
