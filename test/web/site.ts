@@ -16,6 +16,7 @@ import type { Clock } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import type { Live } from '#src/views/web/model.ts';
 import { type Served, serve } from '#test/api/serve.ts';
+import { BIN } from '#test/cli/run-cli.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 export interface Answer {
