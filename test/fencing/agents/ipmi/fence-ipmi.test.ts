@@ -247,7 +247,8 @@ test('a closed port is treated as no response, and the next method follows witho
 
 test('the fence fails if the BMC acknowledges the command and does nothing', async () => {
   await bmc.setStuck(true);
-  const methods = [method('ipmi', bmc.ipmi({ power_timeout: '3' }))];
+  // The device timeout limits how long the power is polled.
+  const methods = [method('ipmi', bmc.ipmi({ power_timeout: '3' }, 8_000))];
   const { first, seen } = watchFence(request({ methods }), realPorts());
   expect((await first('attempt-failed')).reason).toBe('after the power-off command, status still reads on');
   await bmc.setStuck(false);
