@@ -4,6 +4,7 @@ import { callAgent } from '#src/fencing/agents/calls.ts';
 import type { AgentAction } from '#src/fencing/drivers/driver.ts';
 import { belongsTo } from '#src/fencing/drivers/identity.ts';
 import { inspectBmc, productOfBmc } from '#src/fencing/drivers/ipmi/inspect.ts';
+import { productOf } from '#src/fencing/drivers/ipmi/lan/inventory.ts';
 import { BMC_ONLOOKER } from '#test/fencing/support/bmc.ts';
 import { smallBmc } from '#test/fencing/support/small-bmc.ts';
 import { createTap, type Filter, LOSE, only, PASS } from '#test/fencing/support/tap.ts';
@@ -242,7 +243,15 @@ test.each([
 test('the product is the same with and without ipmitool, and undefined after a rejected login', async () => {
   const { bmc, tap } = await stage();
   const own = await productOfBmc(tap.ports, bmc.ipmi({}));
-  expect(own).toMatch(/^manufacturer 4753, product 0x0f02, firmware 9\.08/);
+  expect(own).toBe('manufacturer 0, product 0x0000, firmware 1.00');
   expect(await productOfBmc(realPorts(), bmc.ipmi({ ipmitool_path: '/usr/bin/ipmitool' }))).toBe(own);
   expect(await productOfBmc(tap.ports, bmc.ipmi({ password: 'wrong' }))).toBeUndefined();
+});
+
+test('Get Device ID is decoded without its flag and reserved bits', () => {
+  const data = Buffer.from('2081871002dfa202f00001001e0000', 'hex');
+  expect(productOf(data)).toBe(
+    'manufacturer 674, product 0x0100, firmware 7.10, auxiliary revision 001e0000',
+  );
+  expect(productOf(data.subarray(0, 10))).toBeUndefined();
 });
