@@ -16,5 +16,7 @@ export default defineConfig({
     // Some outcomes take minutes. Each wait within a test has its own timeout and reports what it was waiting for.
     testTimeout: 30 * 60_000,
     hookTimeout: 30 * 60_000,
+    // As in vitest.config.ts, which runs many of the same files.
+    expect: { poll: { timeout: 30_000 } },
   },
 });
