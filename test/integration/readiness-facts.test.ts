@@ -22,6 +22,7 @@ const RM = `<rm>
   <service name="job" domain="n1"><process name="job" command="/var/lib/job"/></service>
   <vm name="web" domain="n1" migrate_transport="tcp"/>
 </rm>`;
+const BRIDGE = 'ip link add br7 up type bridge';
 const CODES = ['service.requirement-missing', 'guest.host-unfit'];
 
 let hosts: SystemdHosts;
@@ -37,7 +38,7 @@ beforeAll(async () => {
     for (const name of ['shop', 'db'])
       await hosts.write(node, `/usr/lib/systemd/system/${name}.service`, UNIT);
     await hosts.write(node, '/var/lib/job', '#!/bin/sh\nexec sleep infinity\n', 0o755);
-    await hosts.shell(node, `truncate -s 1M ${ISO}; ip link add br7 type veth peer name br7-peer`);
+    await hosts.shell(node, `truncate -s 1M ${ISO}; ${BRIDGE}`);
   }
   const timing = { keepalive: '500ms', warntime: '5s', deadtime: LONG_DEADTIME, initdead: '60s' };
   await startPicket(hosts, { name: 'facts', timing, rm: RM });
@@ -91,7 +92,7 @@ test.skipIf(packages === undefined)(
     await hosts.shell(
       'n2',
       `${commands.join('\n')}
-       mv /var/lib/shop.service /usr/lib/systemd/system; truncate -s 1M ${ISO}; ip link add br7 type veth peer name br7-peer`,
+       mv /var/lib/shop.service /usr/lib/systemd/system; truncate -s 1M ${ISO}; ${BRIDGE}`,
     );
     await shown();
     // The guest's definition is unchanged this time, and its last check had no findings.

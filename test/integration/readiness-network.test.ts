@@ -104,15 +104,12 @@ describe.skipIf(await systemdMissing())('behind rules like those of the firewall
   test('node add fails with the cause, and can be finished after the fix', { timeout: 300_000 }, async () => {
     const { lab } = hosts;
     await setFirewall(lab, 'n3', 'tcp dport 694 reject');
-    const failed = await run(
-      'n1',
-      `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`,
-    );
+    const add = `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`;
+    const failed = await run('n1', add);
     expect(failed).toMatch(/n3 did not join.*n1 cannot connect to n3 on 694\/tcp .*refused.*exit 1/s);
     await follow(lab, failed);
-    expect(await run('n1', /run: (picket config push \S+)\nexit/.exec(failed)?.[1] ?? 'false')).toContain(
-      'exit 0',
-    );
+    expect(failed).toContain('run the same command again');
+    expect(await run('n1', add)).toContain('exit 0');
     for (const node of lab.nodes)
       await hosts.statusWhen(
         node,
