@@ -68,13 +68,14 @@ test('a BMC is not queried during a fence, or after it has failed a check', asyn
     loadConfig(xml, 'cluster.xml', agents).problems.filter(({ severity }) => severity === 'error'),
   ).toEqual([]);
   const deps = { ...ports, agents, state: '', files: { read: async () => Buffer.from(xml) } };
-  const query = async (why: string, fences: readonly object[] = []): Promise<string | undefined> => {
-    const peer = { ...node(2), fencing: { armed: 'yes', why, proven: null } };
+  const query = async (why: string, fences: readonly object[] = [], state = 'up'): Promise<string | undefined> => {
+    const peer = { ...node(2), peer: state, fencing: { armed: 'yes', why, proven: null } };
     const status = { ...healthy(), node: 'node1', nodes: [node(1), peer], fences } as BmcStatus;
     return (await bmcFile(deps, status))?.text;
   };
   expect(await query('the password was rejected')).toContain('not queried, because its fence devices');
   expect(await query('', [{ state: 'retrying' }])).toContain('not queried, because a fence');
+  expect(await query('', [], 'late')).toContain('not queried, because a node is late');
   expect(requests()).toEqual([]);
   expect(await query('')).toMatch(/^node2: R750, 15G, firmware 7\.10\.30 \(\w+\)\n$/);
 });
