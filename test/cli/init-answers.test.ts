@@ -189,3 +189,14 @@ test('the replication link can be specified, and must be one of the networks', a
     '--replication-link: unknown network cable. Choose from: eth0 eth1',
   );
 });
+
+test.for([{ yes: true }, { dryRun: true }])(
+  'with %o on a terminal, the defaults are prompted for, because no confirmation follows',
+  async (option) => {
+    const asker = dialog(['Router', '-'], ['Cluster name', 'shop']);
+    const deps: GatherDeps = { ...fakeDevices({ passwords: [] }, asker), open, readSecret: async () => '' };
+    const options = { node: ['10.0.0.2'], fencing: false, ...option };
+    const found = await gatherAnswers(options, await gatherHosts(options, OWN, deps), deps);
+    expect(found).toMatchObject({ name: 'shop', ping: undefined });
+  },
+);

@@ -121,7 +121,7 @@ async function askForBmc(
   let { ip, user, agent } = known;
   if (ip === '-') return undefined;
   for (let isFirst = true; ; isFirst = false) {
-    if (!isFirst || ip === undefined || user === undefined)
+    if (!isFirst || ip === undefined || user === undefined || readAddress(ip) !== ip)
       ip = await askFor(asker, `Address of ${node}'s BMC (- if it has none)`, ip, readAddress);
     if (ip === '-') return undefined;
     const earlier = isFirst && ip === known.ip ? known.detection : undefined;

@@ -114,7 +114,9 @@ export async function gatherAnswers(
   witness?: Witness,
   before?: ClusterAnswers,
 ): Promise<ClusterAnswers> {
-  const asker = before && deps.asker;
+  // With --yes or --dry-run, there is no confirmation at which the user could change the defaults.
+  const isFinal = before !== undefined || options.yes === true || options.dryRun === true;
+  const asker = isFinal ? deps.asker : undefined;
   const missing =
     deps.asker === undefined && options.yes !== true && options.dryRun !== true ? ['--yes'] : [];
   if (hosts.length < 2) missing.push('--node ADDRESS of the second host');
@@ -154,7 +156,7 @@ export async function gatherAnswers(
     ping,
     witness: witness?.address,
     watchdog: fencing.watchdog,
-    alertMail: await gatherAlertMail(options, asker),
+    alertMail: await gatherAlertMail(options, before && asker),
   };
 }
 
