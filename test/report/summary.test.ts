@@ -68,7 +68,11 @@ test('a BMC is not queried during a fence, or after it has failed a check', asyn
     loadConfig(xml, 'cluster.xml', agents).problems.filter(({ severity }) => severity === 'error'),
   ).toEqual([]);
   const deps = { ...ports, agents, state: '', files: { read: async () => Buffer.from(xml) } };
-  const query = async (why: string, fences: readonly object[] = [], state = 'up'): Promise<string | undefined> => {
+  const query = async (
+    why: string,
+    fences: readonly object[] = [],
+    state = 'up',
+  ): Promise<string | undefined> => {
     const peer = { ...node(2), peer: state, fencing: { armed: 'yes', why, proven: null } };
     const status = { ...healthy(), node: 'node1', nodes: [node(1), peer], fences } as BmcStatus;
     return (await bmcFile(deps, status))?.text;

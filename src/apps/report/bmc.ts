@@ -38,7 +38,8 @@ async function describe(deps: BmcDeps, status: BmcStatus, peer: BmcStatus['nodes
   // A report must not take a session that a fence needs, or lock the account with further failed logins.
   if (status.fences.some(({ state }) => state !== 'fenced' && state !== 'called-off'))
     return 'not queried, because a fence is in progress';
-  if (status.nodes.some((one) => one.peer === 'late')) return 'not queried, because a node is late and may be fenced';
+  if (status.nodes.some((one) => one.peer === 'late'))
+    return 'not queried, because a node is late and may be fenced';
   if (peer.fencing?.armed !== 'yes' || peer.fencing.why !== '')
     return 'not queried, because its fence devices have not passed their last check';
   const found: string[] = [];

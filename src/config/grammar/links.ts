@@ -67,8 +67,8 @@ export const HEARTBEAT = element(
     ),
     restart_hold: may(
       time(0, HOUR),
-      'How long to wait for a node whose daemon is restarting (`systemctl restart picket`) before declaring it dead. With `0`, the normal deadtime applies. Keep this below the `<watchdog>` timeout.',
-      '30s, or three quarters of the `<watchdog>` timeout if that is 30s or less',
+      'How long to wait for a node whose daemon is restarting (`systemctl restart picket`) before declaring it dead. With `0`, the normal deadtime applies. Keep this below the `<watchdog>` timeout plus lease.',
+      '30s, or three quarters of the `<watchdog>` timeout plus lease if that sum is 30s or less',
     ),
     fast_death: may(
       FLAG,
