@@ -148,6 +148,7 @@ test('without dpkg-deb and rpmbuild, builds the archive and names the missing to
   const bin = `${directory}/bin`;
   mkdirSync(bin);
   for (const program of ['tar', 'gzip', 'sh']) symlinkSync(`/bin/${program}`, `${bin}/${program}`);
+  symlinkSync('/usr/bin/sha256sum', `${bin}/sha256sum`);
   vi.stubEnv('PATH', bin);
   const small = `${directory}/small`;
   mkdirSync(`${small}/usr/lib/picket`, { recursive: true });

@@ -63,11 +63,8 @@ export function failuresWithBothUp(onlooker?: Onlooker): void {
     await pushed;
     // A wrong parameter is corrected in cluster.xml.
     const services = [...wrong, address('ip="10.77.0.80"')].join('\n');
-    await night.write('n2', 'cluster.xml', night.xml({ version: 3, services }));
-    await night.type(
-      wait[1].steps.find(({ command }) => command.includes('push')),
-      'n2',
-    );
+    expect(wait[1].steps.map(({ command }) => command.join(' '))).toContain('picket config edit');
+    await night.push({ version: 3, services });
     await night.well();
     await night.push({ version: 4 });
   });
