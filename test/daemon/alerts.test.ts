@@ -29,8 +29,11 @@ test('the survivor reports a node that it cannot fence, with the cause and the r
 
   await setFenceMode(cluster.directory, 'refuses');
   n1.signal('SIGKILL');
-  const alert = await until('an alert', () => alerts[0], 60_000);
-  expect(alert).toMatchObject({ sender: 'n2', phase: 'began', severity: 'critical' });
+  // A survivor that misses its slot in the fence race reports the delay first, and the failure a minute later.
+  const aboutFailure = () => alerts.find(({ title }) => !title.includes('fencing is delayed'));
+  const alert = await until('an alert', aboutFailure, 150_000);
+  expect(alerts[0]?.phase).toBe('began');
+  expect(alert).toMatchObject({ sender: 'n2', severity: 'critical' });
   expect(alert.title).toMatch(/^n1 is lost, and fencing failed: .*Login failed/);
   expect(alert.problems[0]?.remedies.join()).toContain('picket confirm-down n1');
 
@@ -38,4 +41,4 @@ test('the survivor reports a node that it cannot fence, with the cause and the r
   const stored = await until('the stored incident', () => readFile(path, 'utf8').catch(() => undefined));
   expect(stored).toContain(alert.incident);
   expect(stored).not.toContain('secret');
-}, 120_000);
+}, 240_000);
