@@ -92,7 +92,7 @@ test('the report lists the real hardware without its UUID, and the times of the 
   const script = 'picket report -o /run/r.tar.gz >&2 && tar -xzOf /run/r.tar.gz --wildcards "*/summary.txt"';
   const { stdout, stderr } = await lab.exec('n2', ['sh', '-c', script]);
   expect(stdout, stderr).toMatch(/n2, Picket .*\n +Server +QEMU, Standard PC/);
-  expect(stdout).toMatch(/Firmware +SeaBIOS, \S+, \d\d\/\d\d\/\d{4}\n/);
+  expect(stdout).toMatch(/Firmware +qboot, \S+, \d\d\/\d\d\/\d{4}\n/);
   expect(stdout).toMatch(/Adapter \S+ .*driver virtio_net/);
   expect(stdout).toMatch(/Fences and failovers\n(.+\n)*.* n1 +\w+ +\d/);
   expect(stdout).not.toMatch(/[0-9a-f]{8}-[0-9a-f]{4}-/i);
