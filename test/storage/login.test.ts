@@ -26,7 +26,8 @@ async function attempts(known: string, { hasKey = true, mayAsk = false, down = '
     tried.push(`${key} at ${address}`);
     if (address === 'alias') return;
     if (!args.includes('BatchMode=yes')) tried.push('prompt');
-    else if (key !== known) throw new HostError(SSH_FAILED, 'Host key verification failed.');
+    else if (key !== known && key !== 'stale')
+      throw new HostError(SSH_FAILED, 'Host key verification failed.');
     else if (!hasKey) throw new HostError(SSH_FAILED, 'Permission denied (publickey,password).');
   }).catch((error: Error) => tried.push(error.message));
   return tried;
@@ -58,6 +59,11 @@ test('the password is requested after the first refusal', async () => {
     '192.0.2.2 at 192.0.2.2',
     'prompt',
   ]);
+});
+
+test('the password is requested for an address from cluster.xml, and not for the stored destination', async () => {
+  const tried = await attempts('192.0.2.2', { stored: 'stale\n', hasKey: false, mayAsk: true });
+  expect(tried.slice(-3)).toEqual(['stale at stale', '192.0.2.2 at 192.0.2.2', 'prompt']);
 });
 
 test('the destination that the operator gave to picket init is tried before any prompt', async () => {

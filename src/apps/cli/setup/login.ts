@@ -72,7 +72,8 @@ export async function logIn<T>(
   open: (login: Login, mayAsk: boolean) => Promise<T>,
 ): Promise<T> {
   const failures: { readonly login: Login; readonly error: HostError }[] = [];
-  const refusal = () => failures.findLast(({ error }) => error.message.includes('Permission denied'));
+  // The first one, because the stored destination is verified only after the password has been sent.
+  const refusal = () => failures.find(({ error }) => error.message.includes('Permission denied'));
   const keyFailures = () => failures.filter(({ error }) => /host key/i.test(error.message));
   for (const login of logins) {
     // Another address would refuse the same credentials, and sshd penalizes repeated failures.
