@@ -74,8 +74,9 @@ test('a BMC is not queried during a fence, or after it has failed a check', asyn
     state = 'up',
   ): Promise<string | undefined> => {
     const peer = { ...node(2), peer: state, fencing: { armed: 'yes', why, proven: null } };
-    const status = { ...healthy(), node: 'node1', nodes: [node(1), peer], fences } as BmcStatus;
-    return (await bmcFile(deps, status))?.text;
+    const earlier = { ...healthy(), node: 'node1', nodes: [node(1), node(2)], fences: [] } as BmcStatus;
+    const current = { ...earlier, nodes: [node(1), peer], fences } as BmcStatus;
+    return (await bmcFile({ ...deps, currentStatus: async () => current }, earlier))?.text;
   };
   expect(await query('the password was rejected')).toContain('not queried, because its fence devices');
   expect(await query('', [{ state: 'retrying' }])).toContain('not queried, because a fence');

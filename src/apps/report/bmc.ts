@@ -16,6 +16,7 @@ export interface BmcDeps extends AgentPorts {
   readonly agents: AgentRegistry;
   /** The daemon's directory for persistent state. */
   readonly state: string;
+  currentStatus(): Promise<BmcStatus>;
 }
 
 export type BmcStatus = Pick<StatusDocument, 'node' | 'nodes' | 'fences' | 'configVersion' | 'configDigest'>;
@@ -27,27 +28,35 @@ export async function bmcFile(deps: BmcDeps, status: BmcStatus): Promise<ReportF
   const { node, nodes } = status;
   const peer = nodes[(nodes.findIndex(({ name }) => name === node) + 1) % nodes.length];
   if (peer === undefined || peer.name === node) return undefined;
-  const text = `${peer.name}: ${await describe(deps, status, peer)}\n`;
+  const text = `${peer.name}: ${await describe(deps, status, peer.name)}\n`;
   return { name: BMC_FILE, what: "model and firmware of another node's BMC", text };
 }
 
-async function describe(deps: BmcDeps, status: BmcStatus, peer: BmcStatus['nodes'][number]): Promise<string> {
-  const devices = await bmcsOf(deps, status, peer.name);
+async function describe(deps: BmcDeps, status: BmcStatus, peer: string): Promise<string> {
+  const devices = await bmcsOf(deps, status, peer);
   if (devices === undefined) return 'not queried, because the active cluster.xml cannot be read';
   if (devices.length === 0) return 'no IPMI or Redfish device in cluster.xml';
-  // A report must not take a session that a fence needs, or lock the account with further failed logins.
-  if (status.fences.some(({ state }) => state !== 'fenced' && state !== 'called-off'))
-    return 'not queried, because a fence is in progress';
-  if (status.nodes.some((one) => one.peer === 'late'))
-    return 'not queried, because a node is late and may be fenced';
-  if (peer.fencing?.armed !== 'yes' || peer.fencing.why !== '')
-    return 'not queried, because its fence devices have not passed their last check';
   const found: string[] = [];
   for (const device of devices) {
+    const obstacle = await deps.currentStatus().then(
+      (current) => obstacleTo(peer, current),
+      () => 'picketd does not respond',
+    );
+    if (obstacle !== undefined) return [...found, `not queried, because ${obstacle}`].join('; ');
     const product = await compatibleDriver(device.agent)?.product(deps, { ...device, timeout: QUERY_MS });
     found.push(`${product ?? 'the query failed'} (${device.agent})`);
   }
   return found.join('; ');
+}
+
+/** A report must not take a session that a fence needs, or lock the account with further failed logins. */
+function obstacleTo(peer: string, { fences, nodes }: BmcStatus): string | undefined {
+  if (fences.some(({ state }) => state !== 'fenced' && state !== 'called-off'))
+    return 'a fence is in progress';
+  if (nodes.some((one) => one.peer === 'late')) return 'a node is late and may be fenced';
+  const fencing = nodes.find(({ name }) => name === peer)?.fencing;
+  const isHealthy = fencing?.armed === 'yes' && fencing.why === '';
+  return isHealthy ? undefined : 'its fence devices have not passed their last check';
 }
 
 /** Reads the active version, because the daemon has not checked the credentials in an edited file. */

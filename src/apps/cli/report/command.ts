@@ -246,7 +246,8 @@ async function gatherHere(
         status = await client.status();
         return { document: status, text: statusText(status, { width: 130, palette: PLAIN }) };
       },
-      bmc: async () => status && bmcFile({ ...ports, agents, state }, status),
+      bmc: async () =>
+        status && bmcFile({ ...ports, agents, state, currentStatus: () => client.status() }, status),
     },
     span,
   );
