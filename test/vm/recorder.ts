@@ -1,10 +1,10 @@
 /** Stores the result of each file as soon as it ends, so that an interrupted run loses only its current file. */
 import type { Reporter, TestModule } from 'vitest/node';
 import { countTests } from '#test/reporter.ts';
-import { addResult, commitOf } from './results.ts';
+import { addResult, testedCommit } from './results.ts';
 
 export default class Recorder implements Reporter {
-  readonly #commit = commitOf('HEAD') ?? '';
+  readonly #commit = testedCommit();
 
   onTestModuleEnd(module: TestModule): void {
     const { duration, collectDuration } = module.diagnostic();

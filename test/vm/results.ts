@@ -28,6 +28,10 @@ const git = (...args: string[]): string | undefined => {
 export const commitOf = (revision: string): string | undefined =>
   git('rev-parse', '--verify', '--quiet', '--end-of-options', `${revision}^{commit}`);
 
+/** A result with uncommitted changes belongs to no commit. */
+export const testedCommit = (): string =>
+  `${commitOf('HEAD') ?? ''}${git('status', '--porcelain') === '' ? '' : '-dirty'}`;
+
 export function addResult(result: Result, path: string = RESULTS): void {
   mkdirSync(dirname(path), { recursive: true });
   appendFileSync(path, `${JSON.stringify(result)}\n`);
