@@ -161,6 +161,25 @@ test('prompts for the rest, repeats a prompt after an invalid answer, and tests 
   expect(asker.output.join('\n')).toContain('the BMC rejected the password');
 });
 
+test('prompts again for a BMC address that was entered for another node in the meantime', async () => {
+  const asker = dialog(
+    ['BMC user', ''],
+    ['BMC password', ''],
+    ["password of n1's BMC", 'bad'],
+    ['Keep these settings', ''],
+    ["Address of n1's BMC", '10.9.0.2'],
+    ['user', ''],
+    ['password', 'good'],
+    ["Address of n2's BMC", '10.9.0.1'],
+    ["password of n2's BMC", ''],
+  );
+  const options = { node: ['n2'], bmc: ['n1=10.9.0.1', 'n2=10.9.0.2'] };
+  const deps = { ...fakeDevices({ passwords: ['good'] }, asker), open, readSecret: async () => '' };
+  const { nodes } = await gatherAnswers(options, await gatherHosts(options, OWN, deps), deps);
+  expect(asker.left()).toEqual([]);
+  expect(nodes.map(({ bmc }) => bmc?.ip)).toEqual(['10.9.0.2', '10.9.0.1']);
+});
+
 test('prompts for the details of a host that SSH cannot reach', async () => {
   const asker = dialog(
     ['Host name', 'n 3'],
