@@ -1,5 +1,5 @@
 /** This host's network interfaces and their addresses, from `ip -json address`. See ip-address(8). */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { parseJson } from '#src/host/json.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';

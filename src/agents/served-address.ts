@@ -4,7 +4,7 @@
  * reports "not running", but the address returns with the interface, and then two hosts have it. The host's own
  * addresses are never assigned to a service or removed with one.
  */
-import { ADDRESS_AGENTS, canonicalIp } from '#src/config/address.ts';
+import { ADDRESS_AGENTS, canonicalIp } from '#src/config/addresses/address.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { Agent, MonitorResult, Operation, OperationResult } from './agent.ts';
 import { type Interface, type InterfaceAddress, readInterfaces, runIp } from './interfaces.ts';

@@ -2,8 +2,8 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
-import { checkAddresses } from './address-conflicts.ts';
-import { readAddressLists } from './address-lists.ts';
+import { checkAddresses } from './addresses/conflicts.ts';
+import { readAddressLists } from './addresses/lists.ts';
 import { readAlerts } from './alerts.ts';
 import { readAttributes } from './attributes.ts';
 import { readChildren, single, together } from './children.ts';

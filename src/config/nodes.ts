@@ -1,14 +1,14 @@
 /** `<clusternodes>`: the cluster's nodes, their addresses and their fence methods. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { type ListedAddress, reportUnknownNodes } from './address-lists.ts';
+import { type ListedAddress, reportUnknownNodes } from './addresses/lists.ts';
+import { checkUniqueAddresses, type NodeDraft, readAddresses, resolveAddresses } from './addresses/nodes.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
 import { type FenceContext, readFence, readUnfence } from './fencing/fence-methods.ts';
 import { reportMissingUnfence } from './fencing/storage-agents.ts';
 import { CLUSTERNODE, CLUSTERNODES } from './grammar/nodes.ts';
 import type { HeartbeatConfig, NodeConfig } from './model.ts';
-import { checkUniqueAddresses, type NodeDraft, readAddresses, resolveAddresses } from './node-addresses.ts';
 import type { Problems } from './problems.ts';
 
 /** The largest number of nodes that has been tested. */

@@ -4,7 +4,7 @@
  */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from './address.ts';
+import { canonicalIp, unusableIp } from './addresses/address.ts';
 import { readAttributes } from './attributes.ts';
 import { expectNoChildren } from './children.ts';
 import { PING } from './grammar/links.ts';

@@ -5,7 +5,7 @@ import { resourceNames } from '#src/config/grammar/resource-rules.ts';
 import { element as bareRule } from '#src/config/grammar/rules.ts';
 import { HEALTH, NETWORK_LOSSES, READ_AS, RM } from '#src/config/grammar/services.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from './address.ts';
+import { canonicalIp, unusableIp } from './addresses/address.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { expectNoChildren, readChildren, together } from './children.ts';
 import { RM_DEFAULTS, SERVICE_DEFAULTS } from './defaults.ts';

@@ -1,7 +1,7 @@
 /** `<witness>`: a program on a third host that gives its vote to one partition when the nodes lose contact. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { canonicalIp, unusableIp } from './address.ts';
+import { canonicalIp, unusableIp } from './addresses/address.ts';
 import { readAttributes } from './attributes.ts';
 import { expectNoChildren } from './children.ts';
 import { DEFAULT_PORT, WITNESS } from './grammar/links.ts';

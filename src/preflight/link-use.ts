@@ -1,5 +1,5 @@
 /** Detects what else uses the network of a host's address, in order to find the private link between the nodes. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { parseJson } from '#src/host/json.ts';
 
 export interface LinkUse {

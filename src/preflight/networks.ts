@@ -4,7 +4,7 @@ import { IP, ipOf } from '#src/agents/mapped/addresses.ts';
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { advise } from '#src/conditions/advise.ts';
-import { ipBits } from '#src/config/address.ts';
+import { ipBits } from '#src/config/addresses/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';

@@ -1,5 +1,5 @@
 /** Detects whether this host reaches an address over a network that guests or other machines use too. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { parseJson } from '#src/host/json.ts';
 import { type AskPorts, ask } from './ask-host.ts';
 import { LIST_ADDRESSES, LIST_ROUTES, parseLinkUses } from './link-use.ts';

@@ -8,7 +8,7 @@ import {
   departure,
   findGuest,
   requireSerialConsole,
-} from '#src/apps/cli/guest-console.ts';
+} from '#src/apps/cli/guest/console.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { readTree, type XmlNode } from '#src/config/xml/tree.ts';

@@ -7,7 +7,7 @@ import { healthy, node } from '#test/api/sample-status.ts';
 const NEW = { version: '0.2.0', commit: 'fe60613f' };
 const running = (...builds: object[]) => ({
   ...healthy(),
-  nodes: builds.map((build, index) => ({ ...node(index + 1), version: undefined, ...build })),
+  nodes: builds.map((build, index) => ({ ...node(index + 1), ...build })),
 });
 
 test('doctor notes different builds, and ignores a node that has not reported its own', () => {

@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { createControlClient } from '#src/api/client.ts';
-import { guestEditCommand } from '#src/apps/cli/guest-edit.ts';
+import { guestEditCommand } from '#src/apps/cli/guest/edit.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { dialog } from '#test/cli/dialog.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';

@@ -1,5 +1,5 @@
 /** The ip type: a floating address, managed by the OCF agent IPaddr2. */
-import { canonicalIp, ipv4Bits, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, ipv4Bits, unusableIp } from '#src/config/addresses/address.ts';
 import type { AttributeFinding } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { attribute, ignored, NFS_LOCK, passed, wrong } from './attribute-kinds.ts';

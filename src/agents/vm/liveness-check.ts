@@ -1,5 +1,5 @@
 /** The `alive` attribute: its syntax, and one attempt to reach the guest. */
-import { canonicalIp, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAgentUnresponsive } from '#src/libvirt/refusal.ts';
 import type { Answer } from '#src/libvirt/virsh.ts';

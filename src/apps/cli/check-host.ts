@@ -12,7 +12,7 @@ import { checkHost, selectRequirements } from '#src/preflight/check-host.ts';
 import { questionsOf, type ReadText } from '#src/preflight/questions.ts';
 import { parseJournal } from '#src/resources/node/journal-format.ts';
 import { readHostname } from './hostname.ts';
-import { RUN_DIRECTORY } from './test-run.ts';
+import { RUN_DIRECTORY } from './test/run.ts';
 
 export interface HostFindings {
   /** This host's node name, or undefined if the host is not in the file. */

@@ -7,7 +7,7 @@ import { declareBackup } from './backup/declare-backup.ts';
 import { declareConfig } from './config-commands.ts';
 import { declareDrbd } from './drbd-commands.ts';
 import type { EventsOptions } from './events-command.ts';
-import { declareGuest } from './guest-commands.ts';
+import { declareGuest } from './guest/commands.ts';
 import { organizeHelp } from './help-groups.ts';
 import { declareImport } from './import/declare.ts';
 import { declareMetrics } from './metrics-command.ts';
@@ -25,7 +25,7 @@ import type { StatusOptions } from './status/command.ts';
 import { declareStorage } from './storage/declare.ts';
 import { subcommand } from './subcommand.ts';
 import { print } from './terminal.ts';
-import { declareTest } from './test-command.ts';
+import { declareTest } from './test/command.ts';
 import { declareWeb } from './web/declare.ts';
 
 interface CommonOptions {

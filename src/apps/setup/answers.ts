@@ -1,5 +1,5 @@
 /** Parses the input of `picket init`, from a prompt or an option. */
-import { canonicalIp, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
 import { LONGEST_NAME, PATTERNS } from '#src/config/attribute-values.ts';
 
 /** The reason why an answer is invalid. */

@@ -1,7 +1,7 @@
 /** Inspects a host before the cluster exists, with one shell script that runs locally or over SSH. */
 
 import { type Interface, parseInterfaces } from '#src/agents/interfaces.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { LOCAL_BMCS } from '#src/fencing/drivers/select.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
 import { LIST_ADDRESSES, LIST_ROUTES, type LinkUses, parseLinkUses } from '#src/preflight/link-use.ts';

@@ -1,5 +1,5 @@
 /** Finds the networks that the hosts share, based on their interface addresses. */
-import { ipBits, unusableIp } from '#src/config/address.ts';
+import { ipBits, unusableIp } from '#src/config/addresses/address.ts';
 import { privateLink } from '#src/preflight/link-use.ts';
 import { isName } from './answers.ts';
 import type { HostInventory } from './inventory.ts';

@@ -3,7 +3,7 @@
  * address. It is valid only on this host, so it is not part of cluster.xml.
  */
 import { commandLine } from '#src/conditions/step.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { Files, Millis, Shell } from '#src/host/ports.ts';
 
 /** Each file is named after the host's first address in cluster.xml. */

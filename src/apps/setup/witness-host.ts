@@ -1,6 +1,6 @@
 /** Inspects, sets up and removes picket-witness on its host. The key travels only through the shell's standard input. */
 import { commandLine } from '#src/conditions/step.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { formatKeys, type Key, parseKeys } from '#src/config/key-file.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { KEY_FILE } from './cluster-files.ts';

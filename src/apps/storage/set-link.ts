@@ -6,7 +6,7 @@
  * kernel refuses such a disconnect between two Primaries.
  */
 import { listed } from '#src/conditions/format.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { withReplicationLink } from '#src/config/replication-role.ts';
 import { type DrbdResource, HostError } from '#src/host/ports.ts';
 import { isIncomplete } from './designs/design.ts';

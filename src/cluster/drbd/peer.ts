@@ -1,7 +1,7 @@
 /** Maps the peer that DRBD has lost to a node in cluster.xml, and to the resource's connection. */
 
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodesOfHost } from '#src/config/node-names.ts';
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';

@@ -5,8 +5,8 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
-import { canonicalIp } from '#src/config/address.ts';
-import { isLoopback } from '#src/config/address-conflicts.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
+import { isLoopback } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { firstReached } from '#src/fencing/isolation.ts';
 import type { Commands, Millis } from '#src/host/ports.ts';

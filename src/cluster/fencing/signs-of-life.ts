@@ -7,7 +7,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { inSequence, openingSteps } from '#src/conditions/firewall.ts';
 import { confirmDown, picket, startDaemon } from '#src/conditions/picket.ts';
 import type { Step } from '#src/conditions/step.ts';
-import { isOnThisHost } from '#src/config/address-conflicts.ts';
+import { isOnThisHost } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';

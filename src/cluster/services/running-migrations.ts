@@ -7,7 +7,7 @@ import type { MigrationProgress, MigrationTarget } from '#src/agents/agent.ts';
 import type { MigrationProgressStatus } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { migrationAddresses } from '#src/config/migration-addresses.ts';
+import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';

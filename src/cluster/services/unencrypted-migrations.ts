@@ -8,7 +8,7 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 

@@ -2,7 +2,7 @@
 
 import { type Doubt, findDoubts, mergeView, needsNewTimeout } from '#src/cluster/ledger/merge-view.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
-import { isOnThisHost } from '#src/config/address-conflicts.ts';
+import { isOnThisHost } from '#src/config/addresses/conflicts.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import { heardAs, isHeard } from '#src/membership/peer-machine.ts';

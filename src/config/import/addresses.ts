@@ -3,7 +3,7 @@
  * ucast lists addresses without their node. A wrong guess would swap the identities of two nodes, so the administrator
  * must provide the addresses.
  */
-import { canonicalIp, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
 import { isSameNode } from '#src/config/node-names.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import { type Findings, hinted } from './findings.ts';

@@ -1,6 +1,6 @@
 /** Reads ha.cf. Every directive is either imported, or reported with its line number and the reason. */
 
-import { canonicalIp, unusableIp } from '#src/config/address.ts';
+import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { COMMENT_HINT, type Findings, hinted, type Place } from './findings.ts';

@@ -2,7 +2,7 @@
  * Converts haresources entries to resources: scripts in /etc/ha.d/resource.d with their arguments, IP addresses, and
  * init scripts. The arguments of Heartbeat's own scripts follow the usage messages of those scripts.
  */
-import { canonicalIp, ipv4Bits } from '#src/config/address.ts';
+import { canonicalIp, ipv4Bits } from '#src/config/addresses/address.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 
 /** A resource before it gets its final name. */

@@ -3,7 +3,7 @@
  * resource. With DRBD 9, each connection may also have its own.
  */
 
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { descendants, find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 
 export interface DrbdDefinition {

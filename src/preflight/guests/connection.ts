@@ -6,7 +6,7 @@ import { plainStream } from '#src/agents/vm/plain-stream.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { run } from '#src/conditions/step.ts';
-import { migrationAddresses } from '#src/config/migration-addresses.ts';
+import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import type { PeerReach } from './guest-types.ts';

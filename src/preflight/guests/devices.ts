@@ -1,5 +1,5 @@
 /** Implements `guest-devices`, which reports the disks and addresses of a guest in the local libvirt. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';

@@ -1,5 +1,5 @@
 /** Checks what a stand-in must not take and what has no fixed path: USB devices, huge pages, swtpm and addresses. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { find, type XmlNode } from '#src/config/xml/tree.ts';
 import { readTextOrEmpty } from '#src/host/ports.ts';
 import { memoryOf } from '#src/libvirt/domain-xml.ts';

@@ -4,7 +4,7 @@ import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
 import { memoryText } from '#src/conditions/format.ts';
-import { ADDRESS_AGENTS } from '#src/config/address.ts';
+import { ADDRESS_AGENTS } from '#src/config/addresses/address.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';

@@ -15,8 +15,8 @@ import { columns } from '#src/views/columns.ts';
 import { CliError } from '../run.ts';
 import { socketPath } from '../socket-path.ts';
 import { print, printError, width } from '../terminal.ts';
-import { readTestFile } from '../test-file.ts';
-import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test-run.ts';
+import { readTestFile } from '../test/file.ts';
+import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test/run.ts';
 import { CONFIG_DIRECTORY } from './source.ts';
 
 const STATE_DIRECTORY = '/var/lib/picket';

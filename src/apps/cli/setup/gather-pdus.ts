@@ -8,7 +8,7 @@ import {
 } from '#src/apps/setup/answers.ts';
 import { readDeviceOption } from '#src/apps/setup/device-options.ts';
 import type { Outlet, PduAnswers } from '#src/apps/setup/node-fencing.ts';
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
 import { CliError } from '../run.ts';
 import { type Asker, agrees, askFor, valid } from './ask.ts';

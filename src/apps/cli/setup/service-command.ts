@@ -4,7 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import { problemsHere } from '#src/apps/cli/check-host.ts';
-import { guestAddCommand } from '#src/apps/cli/guest-add.ts';
+import { guestAddCommand } from '#src/apps/cli/guest/add.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
 import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { refusalText, runSteps } from '#src/apps/cli/rolling/steps.ts';

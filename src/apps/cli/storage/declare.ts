@@ -7,7 +7,7 @@ import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
 import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
-import { type GuestAddOptions, guestAttributes } from '../guest-add.ts';
+import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../run.ts';
 import { type End, subcommand } from '../subcommand.ts';
 import type { Access } from './access.ts';

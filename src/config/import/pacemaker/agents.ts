@@ -1,5 +1,5 @@
 /** Converts one primitive to a resource of cluster.xml. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { Leaf } from '../resource-tree.ts';
 import type { Conversion, Converted } from './conversion.ts';
 import { Refusal } from './document.ts';

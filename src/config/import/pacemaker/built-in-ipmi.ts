@@ -1,5 +1,5 @@
 /** Replaces the IPMI agents of fence-agents with the built-in client, which confirms a power-off sooner. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { ConvertedDevice } from '../stonith-plugins.ts';
 import type { Element, Report } from './document.ts';
 

@@ -1,5 +1,5 @@
 /** Converts the agents that publish a node's connectivity as an attribute to `<health>` checks. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { XmlText } from '../xml-text.ts';
 import type { Report } from './document.ts';
 import { isOcf, type Primitive } from './resources.ts';

@@ -1,5 +1,5 @@
 /** Converts the nodes, links and quorum device, from corosync.conf and the command line. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { RECOMMENDED, RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import { suggestion } from '#src/config/suggest.ts';

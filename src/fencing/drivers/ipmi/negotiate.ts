@@ -3,7 +3,7 @@
  * almost any status, so only a wrong password or key ends the search early.
  */
 
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import { type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { type LoginLimit, loginLimit } from '#src/fencing/drivers/login-limit.ts';
 import type { Millis } from '#src/host/ports.ts';

@@ -1,5 +1,5 @@
 /** Parses the settings of the built-in fence_ipmi, which accepts fence_ipmilan's old and new attribute names. */
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import {
   type AttributeReader,
   flag,

@@ -1,6 +1,6 @@
 /** Parses the settings of the built-in Redfish driver, which accepts the attribute names of fence_redfish. */
 
-import { canonicalIp } from '#src/config/address.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
 import {
   type AttributeReader,
   flag,

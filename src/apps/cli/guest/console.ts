@@ -9,8 +9,8 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
+import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
-import { migrationAddresses } from '#src/config/migration-addresses.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { runAttached } from '#src/host/attached-program.ts';
@@ -27,9 +27,9 @@ import {
   migrationRoutes,
   testConnection,
 } from '#src/preflight/guests/connection.ts';
-import { activeConfig } from './active-config.ts';
-import { CliError } from './run.ts';
-import { print } from './terminal.ts';
+import { activeConfig } from '../active-config.ts';
+import { CliError } from '../run.ts';
+import { print } from '../terminal.ts';
 
 export interface ConsoleOptions {
   readonly graphical?: boolean;

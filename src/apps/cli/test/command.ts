@@ -1,11 +1,11 @@
 /** Declares `picket test` and its subcommands, whose code is loaded on demand. */
 import { Argument, type Command } from 'commander';
 import { createControlClient } from '#src/api/client.ts';
-import { CliError, explain } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { print } from './terminal.ts';
-import type { TestOperation } from './test-noop.ts';
-import type { TestRunOptions } from './test-run.ts';
+import { CliError, explain } from '../run.ts';
+import { socketPath } from '../socket-path.ts';
+import { print } from '../terminal.ts';
+import type { TestOperation } from './noop.ts';
+import type { TestRunOptions } from './run.ts';
 
 const OPERATIONS: readonly TestOperation[] = ['start', 'stop', 'status'];
 const SUMMARIES: Readonly<Record<TestOperation, string>> = {
@@ -30,7 +30,7 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket test noop start ./cluster.xml service:web')
     .action(async (op: TestOperation, file: string, service: string, options: { json?: boolean }) => {
-      const { testNoop } = await import('./test-noop.ts');
+      const { testNoop } = await import('./noop.ts');
       ended(await withJsonErrors(options, () => testNoop(op, file, service, options)));
     });
 
@@ -40,7 +40,7 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket test delta /etc/picket/cluster.xml ./cluster.xml')
     .action(async (before: string, after: string, options: { json?: boolean }) => {
-      const { testDelta } = await import('./test-delta.ts');
+      const { testDelta } = await import('./delta.ts');
       ended(await withJsonErrors(options, () => testDelta(before, after, options)));
     });
 
@@ -66,7 +66,7 @@ export function declareTest(program: Command, ended: (code: number) => void): vo
           const [file, service] = second === undefined ? [undefined, first] : [first, second];
           if (service === undefined)
             throw new CliError(`specify a service: picket test ${op} [FILE] SERVICE`, 2);
-          const { testRun } = await import('./test-run.ts');
+          const { testRun } = await import('./run.ts');
           const { socket } = command.optsWithGlobals<{ readonly socket?: string }>();
           if (options.run !== undefined && !options.run.startsWith('/'))
             throw new CliError('--run requires an absolute path', 2);

@@ -8,9 +8,9 @@ import { formatProblems } from '#src/config/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { Files } from '#src/host/ports.ts';
-import { readConfig } from './given-file.ts';
-import { CliError } from './run.ts';
-import { printError } from './terminal.ts';
+import { readConfig } from '../given-file.ts';
+import { CliError } from '../run.ts';
+import { printError } from '../terminal.ts';
 
 /**
  * Prints errors to standard error, and leaves warnings to `picket check`. Throws CliError if the file is missing, is

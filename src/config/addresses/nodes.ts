@@ -2,15 +2,15 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Position } from '#src/config/xml/positions.ts';
+import { type Attributes, readAttributes } from '../attributes.ts';
+import { expectNoChildren } from '../children.ts';
+import { ADDRESS, ALTNAME } from '../grammar/nodes.ts';
+import type { HeartbeatConfig, NodeAddress } from '../model.ts';
+import { isSameNode } from '../node-names.ts';
+import type { Problems } from '../problems.ts';
+import { suggestion } from '../suggest.ts';
 import { canonicalIp, unusableIp } from './address.ts';
-import type { ListedAddress } from './address-lists.ts';
-import { type Attributes, readAttributes } from './attributes.ts';
-import { expectNoChildren } from './children.ts';
-import { ADDRESS, ALTNAME } from './grammar/nodes.ts';
-import type { HeartbeatConfig, NodeAddress } from './model.ts';
-import { isSameNode } from './node-names.ts';
-import type { Problems } from './problems.ts';
-import { suggestion } from './suggest.ts';
+import type { ListedAddress } from './lists.ts';
 
 interface AddressDraft {
   readonly at: Position;

@@ -2,12 +2,12 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { findingLines } from './guest-findings.ts';
-import { isConfirmed } from './node-commands.ts';
-import { previewLines } from './rolling/preview-text.ts';
-import { CliError, canceled } from './run.ts';
-import { palette, print, printError } from './terminal.ts';
-import { user } from './user.ts';
+import { isConfirmed } from '../node-commands.ts';
+import { previewLines } from '../rolling/preview-text.ts';
+import { CliError, canceled } from '../run.ts';
+import { palette, print, printError } from '../terminal.ts';
+import { user } from '../user.ts';
+import { findingLines } from './findings.ts';
 
 export interface GuestAddOptions {
   readonly json?: boolean;

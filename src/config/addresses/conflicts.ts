@@ -5,11 +5,11 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
+import { CONTROLLER } from '../fencing/fence-methods.ts';
+import type { DeviceUse } from '../fencing/fence-places.ts';
+import type { ClusterConfig, ResourceConfig } from '../model.ts';
+import type { Place, Problems } from '../problems.ts';
 import { ADDRESS_AGENTS, canonicalIp } from './address.ts';
-import { CONTROLLER } from './fencing/fence-methods.ts';
-import type { DeviceUse } from './fencing/fence-places.ts';
-import type { ClusterConfig, ResourceConfig } from './model.ts';
-import type { Place, Problems } from './problems.ts';
 
 export interface AddressInput {
   readonly cluster: XmlElement;

@@ -4,10 +4,10 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-commands.ts';
 import { parseFlag } from '#src/config/attribute-values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings } from './guest-add.ts';
-import { isConfirmed } from './node-commands.ts';
-import { CliError, canceled } from './run.ts';
-import { print, printError } from './terminal.ts';
+import { isConfirmed } from '../node-commands.ts';
+import { CliError, canceled } from '../run.ts';
+import { print, printError } from '../terminal.ts';
+import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings } from './add.ts';
 
 /** Without names, adds every guest that is not managed yet. Returns exit code 0 if all of them were added. */
 export async function addSeveralGuests(

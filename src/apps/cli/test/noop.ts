@@ -4,8 +4,8 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder, stopOrder } from '#src/config/order.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
-import { print } from './terminal.ts';
-import { findService, readTestFile } from './test-file.ts';
+import { print } from '../terminal.ts';
+import { findService, readTestFile } from './file.ts';
 
 export type TestOperation = 'start' | 'stop' | 'status';
 

@@ -18,11 +18,11 @@ import { errorMessage, type Files, type Log } from '#src/host/ports.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createResourceRunner } from '#src/resources/node/resource-runner.ts';
 import { monitorResource, startTree, stopTree } from '#src/resources/node/tree-runner.ts';
-import { readHostname } from './hostname.ts';
-import { CliError } from './run.ts';
-import { print, printError } from './terminal.ts';
-import { activeConfigFile, findService, readTestFile } from './test-file.ts';
-import type { TestOperation } from './test-noop.ts';
+import { readHostname } from '../hostname.ts';
+import { CliError } from '../run.ts';
+import { print, printError } from '../terminal.ts';
+import { activeConfigFile, findService, readTestFile } from './file.ts';
+import type { TestOperation } from './noop.ts';
 
 export interface TestRunOptions {
   readonly json?: boolean;

@@ -5,11 +5,11 @@ import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
-import { type GuestAddOptions, guestAddCommand } from './guest-add.ts';
-import { findingLines, linesOf } from './guest-findings.ts';
-import { CliError } from './run.ts';
-import { type End, subcommand } from './subcommand.ts';
-import { palette, print, printError, width } from './terminal.ts';
+import { CliError } from '../run.ts';
+import { type End, subcommand } from '../subcommand.ts';
+import { palette, print, printError, width } from '../terminal.ts';
+import { type GuestAddOptions, guestAddCommand } from './add.ts';
+import { findingLines, linesOf } from './findings.ts';
 
 export function declareGuest(program: Command, end: End): void {
   const guest = program
@@ -47,7 +47,7 @@ export function declareGuest(program: Command, end: End): void {
         command.error("error: missing required argument 'name'");
       if (name !== undefined && second === undefined)
         return end(command, (client) => guestAddCommand(client, name, options));
-      const { addSeveralGuests } = await import('./guest-add-several.ts');
+      const { addSeveralGuests } = await import('./add-several.ts');
       await end(command, (client) => addSeveralGuests(client, names, options));
     });
   subcommand(
@@ -56,7 +56,7 @@ export function declareGuest(program: Command, end: End): void {
     'print the libvirt XML that the cluster has stored for a guest',
     'guest show web0',
   ).action(async (name: string, _options: unknown, command: Command) => {
-    const { guestShowCommand } = await import('./guest-edit.ts');
+    const { guestShowCommand } = await import('./edit.ts');
     await end(command, (client) => guestShowCommand(client, name, command.opts()));
   });
   subcommand(guest, 'edit <name>', 'edit the libvirt XML of a guest, from any node', 'guest edit web0')
@@ -69,7 +69,7 @@ export function declareGuest(program: Command, end: End): void {
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (name: string, _options: unknown, command: Command) => {
-      const { guestEditCommand } = await import('./guest-edit.ts');
+      const { guestEditCommand } = await import('./edit.ts');
       await end(command, (client) => guestEditCommand(client, name, command.opts()));
     });
   guest
@@ -79,7 +79,7 @@ export function declareGuest(program: Command, end: End): void {
     .option('--force', 'disconnect another session that uses the console')
     .addHelpText('after', '\nExample:\n  picket guest console web0')
     .action(async (name: string, _options: unknown, command: Command) => {
-      const { guestConsoleCommand } = await import('./guest-console.ts');
+      const { guestConsoleCommand } = await import('./console.ts');
       await end(command, (client) => guestConsoleCommand(client, name, command.opts()));
     });
   subcommand(
@@ -103,13 +103,13 @@ export function declareGuest(program: Command, end: End): void {
     .option('--wait', 'retry while picketd does not respond')
     .action(
       (name: string, options: { readonly coming?: boolean; readonly wait?: boolean }, command: Command) =>
-        end(command, async (client) => (await import('./hook-commands.ts')).mayStart(client, name, options)),
+        end(command, async (client) => (await import('../hook-commands.ts')).mayStart(client, name, options)),
     );
   guest
     .command('claim-disks <name> <list>', { hidden: true })
     .description("exit with 0 if the guest's disks have no other user (used by the libvirt hook)")
     .action((name: string, list: string, _: object, command: Command) =>
-      end(command, async (client) => (await import('./hook-commands.ts')).claimDisks(client, name, list)),
+      end(command, async (client) => (await import('../hook-commands.ts')).claimDisks(client, name, list)),
     );
   subcommand(
     program,
@@ -117,7 +117,7 @@ export function declareGuest(program: Command, end: End): void {
     'check all nodes or specific guests, and suggest fixes',
     'doctor',
   ).action(async (names: readonly string[], options: { readonly json?: boolean }, command: Command) => {
-    const { doctorCommand } = await import('./doctor/command.ts');
+    const { doctorCommand } = await import('../doctor/command.ts');
     await end(command, (client) =>
       names.length === 0 ? doctorCommand(client, options) : doctor(client, names, options),
     );

@@ -1,5 +1,5 @@
 /** Orders the addresses of a node for a migration to it. */
-import type { ClusterConfig, NodeConfig } from './model.ts';
+import type { ClusterConfig, NodeConfig } from '../model.ts';
 
 /**
  * The replication link comes first, and the other links follow in file order. Links that are down come last, because a
