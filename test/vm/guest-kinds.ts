@@ -23,7 +23,9 @@ const QEMU: GuestKind = {
   console: (name) => `${name}.console`,
   definition: (name, disk) =>
     domainXml(name, { disk, console: `/shared/${name}.console`, isFile: !disk.startsWith('/dev/') }, {}),
-  disk: async (directory) => guestDisk(await readFile(await assembleGuest(directory)), {}),
+  // One tick per second. At its usual pace, the guest takes a third of an emulated host's CPU.
+  disk: async (directory) =>
+    guestDisk(await readFile(await assembleGuest(directory, undefined, ['PACE=18'])), {}),
 };
 
 const XEN: GuestKind = {

@@ -38,9 +38,10 @@ export interface GuestFiles {
 export async function assembleGuest(
   directory: string,
   source = join(import.meta.dirname, 'tick.S'),
+  symbols: readonly string[] = [],
 ): Promise<string> {
   const [object, sector] = [`${directory}/tick.o`, `${directory}/tick.bin`];
-  await must(['as', '--32', source, '-o', object]);
+  await must(['as', '--32', ...symbols.map((symbol) => `--defsym=${symbol}`), source, '-o', object]);
   const layout = ['-m', 'elf_i386', '-Ttext', '0x7c00', '--oformat', 'binary', '-e', 'start'];
   await must(['ld', ...layout, object, '-o', sector]);
   return sector;

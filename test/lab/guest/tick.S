@@ -17,7 +17,9 @@
 .set POWER_BUTTON, 0x100
 .set SLEEP_S5, 0x2000
 .set BIOS_TICKS, 0x46c          # 18.2 a second
+.ifndef PACE
 .set PACE, 4                    # of those
+.endif
 
 .set record, 0x8000             # sector 1 in memory
 .set record_count, record
