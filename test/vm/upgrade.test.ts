@@ -88,9 +88,14 @@ async function createReleasedCluster(): Promise<void> {
     systemctl enable --now picket`);
   await together(lab);
   await asOperator(lab, `picket disk init ${DEVICE} --yes`);
-  for (const guest of GUESTS) await asOperator(lab, guestCreate(guest, `--disk 8M --image ${IMAGE}`));
+  const create = (guest: string) => asOperator(lab, guestCreate(guest, `--disk 8M --image ${IMAGE}`));
+  await create('web0');
+  // With a guest on its emulated CPU, a host misses the timeouts of the next command's checks.
+  await shell(lab, 'n1', 'picket disable web0');
+  await create('web1');
   await shell(lab, 'n1', GUESTS.map(inSync).join('; '));
-  if (new Set(ownersOf(await settled())).size === 1) await shell(lab, 'n1', 'picket migrate web1');
+  const [, owner] = ownersOf(await statusWhen(lab, 'n1', 'web1', (status) => Boolean(ownersOf(status)[1])));
+  await shell(lab, 'n1', `picket enable web0 ${peerOf(owner ?? '')}`);
 }
 
 beforeAll(async () => {
@@ -110,7 +115,7 @@ test('the released package runs a guest on each host', async () => {
   before = await observe();
   expect.soft(await onBoth('picket --version')).toEqual(lab.nodes.map(() => `0.1.0 (commit ${RELEASE})\n`));
   expect.soft(before.owners.toSorted()).toEqual(lab.nodes);
-  expect(before).toMatchObject({ guestBoots: [1, 1], brokenCounts: [], fences: [] });
+  expect(before).toMatchObject({ guestBoots: [2, 1], brokenCounts: [], fences: [] });
 });
 
 test('the first host is upgraded, and status shows the mixed cluster', async () => {
