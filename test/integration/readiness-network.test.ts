@@ -109,7 +109,7 @@ describe.skipIf(await systemdMissing())('behind rules like those of the firewall
     expect(failed).toMatch(/n3 did not join.*n1 cannot connect to n3 on 694\/tcp .*refused.*exit 1/s);
     await follow(lab, failed);
     expect(failed).toContain('run the same command again');
-    expect(await run('n1', add)).toContain('exit 0');
+    expect(await run('n1', add)).toMatch(/exit 0|n3 is already a cluster node/);
     for (const node of lab.nodes)
       await hosts.statusWhen(
         node,

@@ -313,7 +313,7 @@ async function awaitJoin({ name, shell }: DaemonHost, names: readonly string[]):
     const status = parseJson<StatusDocument | null>(stdout);
     return status?.nodes === undefined ? undefined : status;
   });
-  const next = `${name} joins as soon as the cause is fixed. To finish adding it, then run the same command again`;
+  const next = `${name} joins as soon as the cause is fixed. Then run the same command again. It finishes the change, or reports that ${name} is already a cluster node`;
   if (causes !== undefined)
     throw new CliError([`${name} did not join the cluster.`, ...causes, next].join('\n'));
 }
