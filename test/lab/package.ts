@@ -1,4 +1,4 @@
-/** Builds Picket's packages from the current checkout. They are uncompressed because they are installed immediately. */
+/** Builds Picket's packages from the current checkout. By default they are uncompressed, because they are installed immediately. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { BUILDERS } from '../../tools/package/builders.ts';
 import { layOutTree } from '../../tools/package/tree.ts';
@@ -8,12 +8,13 @@ import { PICKET_HOME, ROOT } from './install.ts';
 export async function buildPackages(
   directory: string,
   wanted: Readonly<Partial<Record<'.deb' | '.rpm' | '.tar.gz', readonly string[]>>>,
+  { quick = true } = {},
 ): Promise<readonly string[]> {
   const work = await mkdtemp(`${directory}/package-`);
   try {
     const tree = `${work}/tree`;
     layOutTree(tree, { version: '', epoch: 0 }, PICKET_HOME === ROOT ? undefined : `${PICKET_HOME}/dist`);
-    const order = { tree, epoch: 0, output: directory, quick: true };
+    const order = { tree, epoch: 0, output: directory, quick };
     return BUILDERS.flatMap(({ kind, build }) =>
       (wanted[kind] ?? []).map((version) => build({ ...order, version })),
     );

@@ -158,6 +158,15 @@ export async function wipeHosts(lab: VmLab): Promise<void> {
   await shell(lab, 'n1', 'ssh-keyscan -T 60 n2 >/root/.ssh/known_hosts');
 }
 
+/** Migrates the guest to the other host. A busy emulated target can miss the timeout of libvirt's connection. */
+export async function migrate(lab: VmLab, guest: string, attempts = 3): Promise<void> {
+  await shell(lab, 'n1', `picket migrate ${guest}`).catch((error: Error) => {
+    if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
+    console.log(error.message);
+    return migrate(lab, guest, attempts - 1);
+  });
+}
+
 /** The guest's power button requires the i440FX chipset, and its console is written to the shared directory. */
 export function guestCreate(name: string, options = `--disk 32M --image ${IMAGE}`): string {
   return `picket guest create ${name} --memory 32M --vcpus 1 ${options} --yes -- --machine pc --serial file,path=/shared/${name}.console --xml ./devices/serial/source/@append=on`;

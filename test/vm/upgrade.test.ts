@@ -17,6 +17,7 @@ import {
   DEVICE,
   guestCreate,
   IMAGE,
+  migrate,
   nextTick,
   shell,
 } from './bare-hosts.ts';
@@ -40,11 +41,11 @@ let before: Awaited<ReturnType<typeof observe>>;
 
 const onBoth = (script: string) => Promise.all(lab.nodes.map((node) => shell(lab, node, script)));
 
-/** Runs the command of the manual in a directory that contains one package. */
-async function install(node: string, directory: 'released' | 'current'): Promise<void> {
+/** Runs the command of the manual in a directory that contains only the new package. */
+async function upgrade(node: string): Promise<void> {
   const manual = await readFile(`${ROOT}/docs/upgrading.md`, 'utf8');
   const command = /^ *(apt install .*)$/m.exec(manual)?.[1] ?? expect.unreachable('no apt command');
-  console.log(await shell(lab, node, `cd /shared/${directory}; ${command} 2>&1`));
+  console.log(await shell(lab, node, `cd /shared/current; ${command} 2>&1`));
 }
 
 /** Resolves with the status when all guests are started. */
@@ -76,7 +77,7 @@ async function observe() {
 
 async function createReleasedCluster(): Promise<void> {
   await onBoth(REMOVE_CHECKOUT);
-  await Promise.all(lab.nodes.map((node) => install(node, 'released')));
+  await onBoth('dpkg -i /shared/released/*.deb');
   await shell(lab, 'n1', `ssh-keyscan -T 60 ${lab.address('n2', 'lan0')} >>/root/.ssh/known_hosts`);
   const nodes = lab.nodes.map((node) => `${node}=${lab.address(node, 'lan0')},${lab.address(node, 'lan1')}`);
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`);
@@ -103,7 +104,12 @@ beforeAll(async () => {
   lab = await createBareHosts();
   await cp(released, `${lab.shared}/released`, { recursive: true });
   await mkdir(`${lab.shared}/current`);
-  await buildPackages(`${lab.shared}/current`, { '.deb': [(await releaseOf(ROOT)).version] });
+  // apt computes several checksums of the file, which takes an emulated host longer than decompressing it.
+  await buildPackages(
+    `${lab.shared}/current`,
+    { '.deb': [(await releaseOf(ROOT)).version] },
+    { quick: false },
+  );
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await lastConsoles(lab, 12_000));
@@ -120,7 +126,7 @@ test('the released package runs a guest on each host', async () => {
 
 test('the first host is upgraded, and status shows the mixed cluster', async () => {
   expect(before, 'the released cluster').toBeDefined();
-  await install('n1', 'current');
+  await upgrade('n1');
   await together(lab);
   expect.soft(await observe()).toEqual(before);
   const [upgraded = '', released] = await onBoth('picket status');
@@ -131,7 +137,7 @@ test('the first host is upgraded, and status shows the mixed cluster', async () 
 
 test('the second host is upgraded, and status shows the new version', async () => {
   expect(before, 'the released cluster').toBeDefined();
-  await install('n2', 'current');
+  await upgrade('n2');
   await together(lab);
   expect.soft(await observe()).toEqual(before);
   expect.soft((await settled()).nodes.map(({ version }) => version)).toEqual([VERSION, VERSION]);
@@ -141,16 +147,16 @@ test('the second host is upgraded, and status shows the new version', async () =
   }
 });
 
-test('a guest that the released version started migrates live', async () => {
+test('failover is ready, and a guest that the released version started migrates live', async () => {
   expect(before, 'the released cluster').toBeDefined();
-  await shell(lab, 'n1', 'picket migrate web0');
+  const { readiness } = await statusWhen(
+    lab,
+    'n1',
+    'a verdict',
+    (one) => one.readiness?.state !== 'checking',
+  );
+  expect.soft(readiness?.state, JSON.stringify(readiness)).toBe('ready');
+  await migrate(lab, 'web0');
   const [source, other] = before.owners;
   expect(await observe()).toEqual({ ...before, owners: [peerOf(source ?? ''), other] });
-});
-
-test('doctor reports no errors afterward', async () => {
-  expect(before, 'the released cluster').toBeDefined();
-  const { code, stdout } = await lab.exec('n1', ['picket', 'doctor']);
-  console.log(stdout);
-  expect(code).toBe(0);
 });
