@@ -13,6 +13,8 @@ export default defineConfig({
     setupFiles: ['./test/each-file.ts'],
     globalSetup: 'test/lab/install.ts',
     fileParallelism: false,
+    // More clusters at a time starve each other on two CPUs.
+    maxConcurrency: 3,
     // Some outcomes take minutes. Each wait within a test has its own timeout and reports what it was waiting for.
     testTimeout: 30 * 60_000,
     hookTimeout: 30 * 60_000,

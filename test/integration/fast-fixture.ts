@@ -1,6 +1,7 @@
 /** Shared by the tests of fast_failover: a cluster as `picket init` configures it, and the assertions for a failover. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect } from 'vitest';
+import { createQueue } from '#src/host/queue.ts';
 import { followEvents, getStatus } from '#test/lab/control.ts';
 import { bmcsFor, bootScript, type Initialized, initialize } from '#test/lab/initialized.ts';
 import { clusterFile, SOCKET } from '#test/lab/picket.ts';
@@ -17,9 +18,11 @@ export interface FastCluster extends Omit<Initialized, 'services'> {
 /** This deadtime exceeds the timeouts of the tests, so only evidence can explain a failover. */
 export const ONLY_EVIDENCE: FastCluster = { heartbeat: 'deadtime="300s" initdead="600s"' };
 
-/** Runs the test on a new cluster with one service on each node, so that n1 has the higher fencing priority. */
-export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Promise<void>): Promise<void> {
-  const duel = await startDuel(bmcsFor(cluster), async (lab, services) => {
+/** Several clusters that start together starve their BMCs, and a daemon then withdraws its timer for five minutes. */
+const oneAtATime = createQueue();
+
+function start(cluster: FastCluster): Promise<Duel> {
+  return startDuel(bmcsFor(cluster), async (lab, services) => {
     await initialize(lab, { ...cluster, services });
     for (const node of lab.nodes) await lab.install(node, bootScript(lab, node));
     if (cluster.released === undefined) return;
@@ -33,6 +36,11 @@ export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Pro
     );
     await lab.install(node, bootScript(lab, node, home));
   });
+}
+
+/** Runs the test on a new cluster with one service on each node, so that n1 has the higher fencing priority. */
+export async function withCluster(cluster: FastCluster, run: (duel: Duel) => Promise<void>): Promise<void> {
+  const duel = await oneAtATime(() => start(cluster));
   try {
     await duel.place({ a: 'n1', b: 'n2' });
     if (cluster.bmcWatchdog === true && cluster.released === undefined) await timersAnnounced(duel);

@@ -57,8 +57,8 @@ test.skipIf(missing !== undefined)(
   async () => {
     expect(await run(`ssh -o BatchMode=yes ${hosts.lab.address('n2', 'lan0')} true`)).toContain('exit 255');
     expect(await run('picket init')).toContain('n2: all files are already present');
-    // The command inspects the hosts only after it has logged in to all of them.
-    expect(await run('picket disk init /dev/none --dry-run')).toMatch(/\/dev\/none|lvm/i);
+    // The command inspects the hosts only after it has logged in to all of them. These hosts run no libvirt.
+    expect(await run('picket disk init /dev/none --dry-run')).toContain('virsh list failed');
   },
 );
 

@@ -162,44 +162,39 @@ test.for([
   },
 );
 
-test(
-  'with a lease, brief faults reset nothing, and a dead daemon resets its host in time',
-  LONG,
-  async (context) => {
-    const hosts = await withWatchdogs(context, LEASE);
-    const { lab } = hosts;
-    const boot = await readFile(lab.bootIdFile('n2'), 'utf8');
-    const run = async (script: string): Promise<void> =>
-      context
-        .expect(await lab.exec('n2', ['sh', '-ec', script], { timeout: WITHIN }))
-        .toMatchObject({ code: 0 });
-    const daemon = '$(cat /run/picketd.pid)';
-    const replaceFeeder = (signal: string): string =>
-      `old=$(pgrep -x picket-feeder); kill -${signal} $old; until pgrep -x picket-feeder | grep -qvx $old; do sleep 0.1; done`;
-
-    await run(`kill -STOP ${daemon}; sleep 8; kill -CONT ${daemon}`);
-    await areProtected(hosts);
-    await lab.cutLinks('n2');
-    await run('sleep 8');
-    await lab.heal('n2');
-    await areProtected(hosts);
-    for (const script of [`kill -KILL ${daemon}`, replaceFeeder('KILL'), replaceFeeder('STOP')]) {
-      await run(script);
-      await areProtected(hosts);
-    }
+test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', // On a busy machine, the faults would last longer than the deadtime.
+{ ...LONG, concurrent: false }, async (context) => {
+  const hosts = await withWatchdogs(context, LEASE);
+  const { lab } = hosts;
+  const boot = await readFile(lab.bootIdFile('n2'), 'utf8');
+  const run = async (script: string): Promise<void> =>
     context
-      .expect([await readFile(lab.bootIdFile('n2'), 'utf8'), await lab.orders('n2')])
-      .toEqual([boot, []]);
+      .expect(await lab.exec('n2', ['sh', '-ec', script], { timeout: WITHIN }))
+      .toMatchObject({ code: 0 });
+  const daemon = '$(cat /run/picketd.pid)';
+  const replaceFeeder = (signal: string): string =>
+    `old=$(pgrep -x picket-feeder); kill -${signal} $old; until pgrep -x picket-feeder | grep -qvx $old; do sleep 0.1; done`;
 
-    // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
-    await lab.setReach('n2', 'silent');
-    await lab.setBootDelay('n2', 'never');
-    const since = Date.now();
-    await run(`touch /run/held; kill -KILL ${daemon}`);
-    await failsOver(context, hosts, 'n2', since);
-    await hosts.statusShows('n1', /Last fence: .*, self;/);
-  },
-);
+  await run(`kill -STOP ${daemon}; sleep 8; kill -CONT ${daemon}`);
+  await areProtected(hosts);
+  await lab.cutLinks('n2');
+  await run('sleep 8');
+  await lab.heal('n2');
+  await areProtected(hosts);
+  for (const script of [`kill -KILL ${daemon}`, replaceFeeder('KILL'), replaceFeeder('STOP')]) {
+    await run(script);
+    await areProtected(hosts);
+  }
+  context.expect([await readFile(lab.bootIdFile('n2'), 'utf8'), await lab.orders('n2')]).toEqual([boot, []]);
+
+  // Without its BMC, only the watchdog can end the service. The host must not rejoin after the reset.
+  await lab.setReach('n2', 'silent');
+  await lab.setBootDelay('n2', 'never');
+  const since = Date.now();
+  await run(`touch /run/held; kill -KILL ${daemon}`);
+  await failsOver(context, hosts, 'n2', since);
+  await hosts.statusShows('n1', /Last fence: .*, self;/);
+});
 
 /** Pulls the cords of n2 in a cluster that has only BMCs, and waits until status gives its advice. */
 async function withoutRemedy(context: TestContext): Promise<Hosts> {
