@@ -4,16 +4,21 @@ import { expect, test } from 'vitest';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { run } from '#test/lab/run.ts';
 import { installReleased } from '#test/released/install.ts';
+import { thorough } from '#test/thorough.ts';
 import { bothAreMembers, createCluster, type Daemon } from './harness.ts';
 import { SERVICES } from './settings.ts';
 
 const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({ owner }) => owner);
 
-test.each([
-  ['coordinator', 'eb1dfd59', 'n1'],
+const OTHER_ROLES = [
   ['member', 'eb1dfd59', 'n2'],
   ['coordinator', 'd5b010b7', 'n1'],
+] as const;
+
+test.each([
+  ['coordinator', 'eb1dfd59', 'n1'],
   ['member', 'd5b010b7', 'n2'],
+  ...(thorough ? OTHER_ROLES : []),
 ] as const)('the %s runs release %s', async (_, release, old) => {
   const cluster = await createCluster();
   const failing = `${cluster.directory}/failing`;

@@ -2,14 +2,12 @@
 import { expect, test } from 'vitest';
 import { bmcFence } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
-import { thorough } from '#test/thorough.ts';
 import { fenceOf, IPMI, IPMILAN, PATIENT, powerOrders, takenOver } from './fence-fixture.ts';
 import { bootBoth, freshHosts } from './hosts.ts';
 
 const fixture = freshHosts();
 
-// In CI, failover.test.ts covers fence_ipmilan.
-test.each(thorough ? [IPMILAN, IPMI] : [IPMI])(
+test.each([IPMILAN, IPMI])(
   'reboot with $agent: the node is powered off, confirmed off and powered on, and it rejoins',
   {
     timeout: 120_000,

@@ -11,7 +11,6 @@ import { type Guest, libvirtMissing } from '#test/lab/libvirt.ts';
 import { lastOutput, picketd, SOCKET, supervised } from '#test/lab/picket.ts';
 import type { RunResult } from '#test/lab/run.ts';
 import { installReleased } from '#test/released/install.ts';
-import { ifThorough } from '#test/thorough.ts';
 import {
   bootAgain,
   crash,
@@ -25,7 +24,6 @@ import {
 
 const missing = await libvirtMissing();
 const labTest = test.skipIf(missing);
-const thoroughTest = ifThorough(labTest);
 const QEMU = '/usr/bin/qemu-system-x86_64';
 const OLD_MACHINE = 'pc-i440fx-6.2';
 
@@ -130,31 +128,26 @@ labTest('an edit that would prevent the next start causes a warning for each nod
   expect(await warningsOf(/<on_crash>destroy/, '<on_crash>restart')).toEqual([]);
 });
 
-thoroughTest(
-  'the editor reopens with the draft, into which a concurrent virsh change is merged',
-  async () => {
-    const { lab } = hosts;
-    // The first run makes a mistake, and the second one corrects it.
-    vi.stubEnv(
-      'VISUAL',
-      "sed -i -e 's/<on_crash>wrong/<on_crash>restart/;t' -e 's/<on_crash>destroy/<on_crash>wrong/'",
-    );
-    vi.stubEnv('XDG_STATE_HOME', `${lab.directory}/drafts`);
-    onTestFinished(() => void vi.unstubAllEnvs());
-    const answers = dialog(['Reopen the editor', ''], ['Apply this change', 'y']);
-    const ask: typeof answers.ask = async (question, proposal) => {
-      if (question.startsWith('Reopen')) await hosts.virsh('n1', 'desc', 'web0', '--config', 'concurrent');
-      return answers.ask(question, proposal);
-    };
-    expect(await guestEditCommand(await clientOf('n2'), 'web0', {}, { ...answers, ask })).toBe(0);
-    expect(answers.output.join()).toMatch(/line \d+: libvirt on n1 rejects/);
-    expect(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0')).toMatch(
-      /concurrent.*<on_crash>restart/s,
-    );
-  },
-);
+labTest('the editor reopens with the draft, into which a concurrent virsh change is merged', async () => {
+  const { lab } = hosts;
+  // The first run makes a mistake, and the second one corrects it.
+  vi.stubEnv(
+    'VISUAL',
+    "sed -i -e 's/<on_crash>wrong/<on_crash>restart/;t' -e 's/<on_crash>destroy/<on_crash>wrong/'",
+  );
+  vi.stubEnv('XDG_STATE_HOME', `${lab.directory}/drafts`);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const answers = dialog(['Reopen the editor', ''], ['Apply this change', 'y']);
+  const ask: typeof answers.ask = async (question, proposal) => {
+    if (question.startsWith('Reopen')) await hosts.virsh('n1', 'desc', 'web0', '--config', 'concurrent');
+    return answers.ask(question, proposal);
+  };
+  expect(await guestEditCommand(await clientOf('n2'), 'web0', {}, { ...answers, ask })).toBe(0);
+  expect(answers.output.join()).toMatch(/line \d+: libvirt on n1 rejects/);
+  expect(await hosts.virsh('n1', 'dumpxml', '--inactive', 'web0')).toMatch(/concurrent.*<on_crash>restart/s);
+});
 
-thoroughTest(
+labTest(
   'a guest whose machine type the survivor has dropped runs again after an edit',
   async () => {
     const upgraded = `${hosts.lab.disk('n2')}/qemu`;
@@ -190,7 +183,7 @@ thoroughTest(
   180_000,
 );
 
-thoroughTest('a disk returns to an earlier image only while the guest is disabled', async () => {
+labTest('a disk returns to an earlier image only while the guest is disabled', async () => {
   const before = await stored('n2');
   await snapshot(hosts, 'n2', 'web0', 'backup');
   const client = await clientOf('n1');
@@ -200,7 +193,7 @@ thoroughTest('a disk returns to an earlier image only while the guest is disable
   expect(await revert()).toMatchObject({ ok: true, problems: [expect.stringContaining('earlier image')] });
 });
 
-thoroughTest(
+labTest(
   'a former owner that returns with an earlier release adopts the edit',
   async () => {
     const { lab } = hosts;

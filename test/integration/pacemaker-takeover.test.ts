@@ -5,7 +5,6 @@ import { PASSWORD } from '#test/lab/picket.ts';
 import { must, run } from '#test/lab/run.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
-import { ifThorough } from '#test/thorough.ts';
 import {
   everywhere,
   importEverywhere,
@@ -112,7 +111,7 @@ describe.skipIf(missing)('a running Pacemaker cluster', { timeout: 240_000 }, ()
     expect(before).toMatch(/ActiveState=active\n.*n1\nn1\nMount count: +2\n/s);
   });
 
-  ifThorough(test)('survives a host crash under Picket, with the imported fence device', async () => {
+  test('survives a host crash under Picket, with the imported fence device', async () => {
     await takeOver();
     expect(await fingerprint('n1')).toBe(before);
     await hosts.lab.setBootDelay('n1', 'never');

@@ -4,7 +4,6 @@ import { DEADTIME } from '#test/lab/picket.ts';
 import { mailbox, obtainPostfix, startPostfix } from '#test/lab/postfix.ts';
 import { createSystemdHosts, startPicket, systemdMissing } from '#test/lab/systemd-hosts.ts';
 import { until } from '#test/lab/until.ts';
-import { thorough } from '#test/thorough.ts';
 
 const missing = await systemdMissing();
 const TIMING = { keepalive: '500ms', warntime: '3s', deadtime: DEADTIME, initdead: '40s' };
@@ -48,7 +47,6 @@ test.skipIf(missing)('mail reports a missing sendmail, a test, and a dead node',
   expect(received).toContain('\n\nThis is a test');
 
   // An alert about a completed failover is due after more than 30 s.
-  if (!thorough) return;
   await lab.setBootDelay('n1', 'never');
   await lab.powerOff('n1');
   const alert = await mail('n2', /^Subject: \[shop\] (?:CRITICAL|WARNING): .*n1/m);
