@@ -75,7 +75,8 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   ];
   return [
     ...['qemu-system-x86_64', '-name', node, '-accel', `tcg,thread=multi,tb-size=${TRANSLATIONS_MIB}`],
-    ...['-machine', 'pc', '-smp', '1'],
+    // Often only one host is busy, and it can then use both CPUs of the test machine.
+    ...['-machine', 'pc', '-smp', hardware.xen ? '1' : '2'],
     ...(hardware.xen ? xenBoot(image, kernel, memory) : plainBoot(image, kernel, memory)),
     ...['-nodefaults', '-no-user-config', '-display', 'none'],
     ...['-chardev', `file,id=console,path=${own(place, 'console')},append=on`, '-serial', 'chardev:console'],
