@@ -25,6 +25,8 @@ export interface Machine {
 export interface Hardware {
   /** MiB; a host with guests needs twice the default. Default 512. */
   readonly memory?: number;
+  /** Default 1. A second CPU makes no command faster, but shortens the response times of a busy host. */
+  readonly cpus?: number;
   /** Sizes of /dev/vdc, /dev/vdd ..., which belong to DRBD, MiB. Default one of 64. */
   readonly disks?: readonly number[];
   /** The size in MiB of a further disk, whose zeros take no space on the test machine. Its serial number is `sparse`. */
@@ -75,8 +77,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   ];
   return [
     ...['qemu-system-x86_64', '-name', node, '-accel', `tcg,thread=multi,tb-size=${TRANSLATIONS_MIB}`],
-    // Often only one host is busy, and it can then use both CPUs of the test machine.
-    ...['-machine', 'pc', '-smp', hardware.xen ? '1' : '2'],
+    ...['-machine', 'pc', '-smp', String(hardware.cpus ?? 1)],
     ...(hardware.xen ? xenBoot(image, kernel, memory) : plainBoot(image, kernel, memory)),
     ...['-nodefaults', '-no-user-config', '-display', 'none'],
     ...['-chardev', `file,id=console,path=${own(place, 'console')},append=on`, '-serial', 'chardev:console'],

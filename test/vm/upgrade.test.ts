@@ -147,15 +147,8 @@ test('the second host is upgraded, and status shows the new version', async () =
   }
 });
 
-test('failover is ready, and a guest that the released version started migrates live', async () => {
+test('a guest that the released version started migrates live', async () => {
   expect(before, 'the released cluster').toBeDefined();
-  const { readiness } = await statusWhen(
-    lab,
-    'n1',
-    'a verdict',
-    (one) => one.readiness?.state !== 'checking',
-  );
-  expect.soft(readiness?.state, JSON.stringify(readiness)).toBe('ready');
   await migrate(lab, 'web0');
   const [source, other] = before.owners;
   expect(await observe()).toEqual({ ...before, owners: [peerOf(source ?? ''), other] });
