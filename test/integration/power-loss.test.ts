@@ -162,8 +162,11 @@ test.for([
   },
 );
 
-test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', // On a busy machine, the faults would last longer than the deadtime.
-{ ...LONG, concurrent: false }, async (context) => {
+// This test runs alone, because on a busy machine the faults would last longer than the deadtime.
+test('with a lease, brief faults reset nothing, and a dead daemon resets its host in time', {
+  ...LONG,
+  concurrent: false,
+}, async (context) => {
   const hosts = await withWatchdogs(context, LEASE);
   const { lab } = hosts;
   const boot = await readFile(lab.bootIdFile('n2'), 'utf8');

@@ -53,7 +53,7 @@ export async function createBackedUpGuest(): Promise<BackedUpGuest> {
   for (let cluster = 0; cluster < CLUSTERS; cluster++) data.writeUInt32LE(0, countAt(cluster));
   const system = Buffer.from(data);
   const source = `${import.meta.dirname}/../integration/backup/two-disks.S`;
-  (await readFile(await assembleGuest(lab.shared, source))).copy(system);
+  (await readFile(await assembleGuest(lab.shared, source, ['PACE=9']))).copy(system);
   const devices = `<disk type='file'><source file='${IMAGES}/data'/><target dev='vdb' bus='virtio'/><boot order='2'/></disk>
     <interface type='bridge'><mac address='${MAC}'/><source bridge='br0'/><model type='virtio'/></interface>`;
   // The BIOS provides only the disks that have a boot order.

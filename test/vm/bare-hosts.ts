@@ -87,15 +87,22 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
   return lab;
 }
 
+/** Repeats a command that failed because libvirt missed Picket's timeout, as happens on a busy emulated host. */
+function run(lab: VmLab, node: string, command: readonly string[], attempts = 3): Promise<string> {
+  return lab.must(node, command, { timeout: WAIT_MS }).catch((error: Error) => {
+    if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
+    console.log(error.message);
+    return run(lab, node, command, attempts - 1);
+  });
+}
+
 export function shell(lab: VmLab, node: string, script: string): Promise<string> {
-  return lab.must(node, ['bash', '-ec', script], { timeout: WAIT_MS });
+  return run(lab, node, ['bash', '-ec', script]);
 }
 
 /** Runs a command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. */
 export function asOperator(lab: VmLab, command: string): Promise<string> {
-  return lab.must('n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`], {
-    timeout: WAIT_MS,
-  });
+  return run(lab, 'n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`]);
 }
 
 function init(lab: VmLab, options: string): Promise<string> {
@@ -157,15 +164,6 @@ export async function wipeHosts(lab: VmLab): Promise<void> {
   const settings = `printf %s '${FILES['drbd.d/global_common.conf']}' >/disk/drbd.d/global_common.conf`;
   await Promise.all(lab.nodes.map((node) => shell(lab, node, settings)));
   await shell(lab, 'n1', 'ssh-keyscan -T 60 n2 >/root/.ssh/known_hosts');
-}
-
-/** Migrates the guest to the other host. A busy emulated target can miss the timeout of libvirt's connection. */
-export async function migrate(lab: VmLab, guest: string, attempts = 3): Promise<void> {
-  await shell(lab, 'n1', `picket migrate ${guest}`).catch((error: Error) => {
-    if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
-    console.log(error.message);
-    return migrate(lab, guest, attempts - 1);
-  });
 }
 
 /** The guest's power button requires the i440FX chipset, and its console is written to the shared directory. */

@@ -30,6 +30,8 @@ export interface VmCluster extends Hardware {
   readonly rm: string;
   /** An emulated host may stall for seconds, and must not be fenced for that. Default 20 s. */
   readonly deadtime?: string;
+  /** How long a host waits for a peer whose daemon restarts. Picket's default is too short here. */
+  readonly restartHold?: string;
   /** Whether evidence from the BMC may shorten the deadtime. */
   readonly fastFailover?: boolean;
   /** How long a host waits for its peer after a power outage. Default 1200 s. */
@@ -51,6 +53,7 @@ export async function createVmCluster({
   rm,
   deadtime = '20s',
   initdead = '1200s',
+  restartHold,
   fastFailover = false,
   more = '',
   files = {},
@@ -68,6 +71,7 @@ export async function createVmCluster({
       warntime: '8s',
       deadtime,
       initdead,
+      ...(restartHold !== undefined && { restart_hold: restartHold }),
       ...(fastFailover && { fast_failover: 'yes' }),
     },
     // The delay must be longer than a fence takes here. The host with the higher fencing priority fences immediately,

@@ -26,7 +26,14 @@ let boots: Record<string, string>;
 
 beforeAll(async () => {
   const more = `<watchdog timeout="${TIMEOUT_S}s"/>`;
-  lab = await createVmCluster({ rm: PREFER_N2, more, agent: 'fence_ipmi', bmcWatchdog: true, later: true });
+  lab = await createVmCluster({
+    rm: PREFER_N2,
+    more,
+    agent: 'fence_ipmi',
+    bmcWatchdog: true,
+    later: true,
+    restartHold: `${TIMEOUT_S - 5}s`,
+  });
   boots = { ...(await boot(lab)) };
   for (const node of lab.nodes) await lab.must(node, ['sh', '-ec', LOAD_DRIVER]);
   await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));

@@ -10,7 +10,6 @@ import {
   DEVICE,
   guestCreate,
   initSlowCluster,
-  migrate as migrateGuest,
   nextTick,
   reinstall,
   shell,
@@ -91,7 +90,7 @@ export function defineStorageScenarios(
   async function migrate(): Promise<void> {
     await inSync();
     const source = await ownerOf('web0');
-    await migrateGuest(lab, 'web0');
+    await run('picket migrate web0');
     await nextTick(lab, 'web0');
     expect(await ownerOf('web0')).toBe(peerOf(source));
   }

@@ -17,7 +17,6 @@ import {
   DEVICE,
   guestCreate,
   IMAGE,
-  migrate,
   nextTick,
   shell,
 } from './bare-hosts.ts';
@@ -149,7 +148,7 @@ test('the second host is upgraded, and status shows the new version', async () =
 
 test('a guest that the released version started migrates live', async () => {
   expect(before, 'the released cluster').toBeDefined();
-  await migrate(lab, 'web0');
+  await shell(lab, 'n1', 'picket migrate web0');
   const [source, other] = before.owners;
   expect(await observe()).toEqual({ ...before, owners: [peerOf(source ?? ''), other] });
 });

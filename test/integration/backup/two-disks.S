@@ -6,6 +6,10 @@
 .set CLUSTERS, 256
 .set record, 0x8000
 
+.ifndef PACE
+.set PACE, 1                    # timer interrupts per count
+.endif
+
 .code16
 .globl start
 start:
@@ -19,7 +23,10 @@ start:
         movl    $0, record
         mov     $text_up, %si
         call    print
-next:   hlt
+next:
+.rept PACE
+        hlt
+.endr
         incl    record
         mov     record, %eax
         and     $CLUSTERS - 1, %eax
