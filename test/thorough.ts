@@ -13,6 +13,7 @@ export function ifThorough<Define>(define: Define): Define | (() => void) {
 export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'backup/interruptions': 'the disks in a backup are from different points in time',
   'backup/restore': 'a rollback loses writes, or the UEFI and TPM state',
+  'guests-migration': 'a migration leaves a guest running on two hosts',
   'guests-torn-migration': 'a torn migration leaves two writers',
   'guest-migration': 'an incomplete copy is mistaken for the guest',
   'guest-snapshots': 'a guest starts from the image below its snapshot',
@@ -66,7 +67,6 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'guest-transports',
   'guests-behind',
   'guests-drain',
-  'guests-migration',
   'guests-migration-links',
   'guests-rebalance',
   'guests-reboot',

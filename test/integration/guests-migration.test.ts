@@ -6,6 +6,7 @@ import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
+import { thorough } from '#test/thorough.ts';
 
 const missing = await libvirtMissing();
 let hosts: GuestHosts;
@@ -42,7 +43,7 @@ async function neverInterrupted(name: string): Promise<void> {
 test.skipIf(missing)('a guest migrates back and forth repeatedly', { timeout: 240_000 }, async () => {
   await hosts.guest('g1').ticks();
   const places = ['n1'];
-  const rounds = 20;
+  const rounds = thorough ? 20 : 2;
   for (let round = 0; round < rounds; round++) {
     const to = round % 2 === 0 ? 'n2' : 'n1';
     expect(await migrate('g1', to)).toMatchObject({ code: 'SUCCESS', owner: to });
