@@ -47,8 +47,8 @@ const readManifest = async (path: string): Promise<Manifest> =>
 /** Omits the dependencies that the bundle does not need, to avoid unpacking half a gigabyte while other tests run. */
 async function slim(path: string): Promise<void> {
   const manifest = await readManifest(path);
-  const { esbuild } = manifest.devDependencies;
-  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: { esbuild } }));
+  const { esbuild, koffi, preact } = manifest.devDependencies;
+  await writeFile(path, JSON.stringify({ ...manifest, devDependencies: { esbuild, koffi, preact } }));
 }
 
 /** Runs npm as from a shell, without the settings that `npm test` passes down. */
