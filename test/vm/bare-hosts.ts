@@ -87,22 +87,21 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
   return lab;
 }
 
-/** Repeats a command that failed because libvirt missed Picket's timeout, as happens on a busy emulated host. */
-function run(lab: VmLab, node: string, command: readonly string[], attempts = 3): Promise<string> {
-  return lab.must(node, command, { timeout: WAIT_MS }).catch((error: Error) => {
+export function shell(lab: VmLab, node: string, script: string): Promise<string> {
+  return lab.must(node, ['bash', '-ec', script], { timeout: WAIT_MS });
+}
+
+/**
+ * Runs a single command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. The operator repeats
+ * it if libvirt missed Picket's timeout, as happens on a busy emulated host.
+ */
+export function asOperator(lab: VmLab, command: string, attempts = 3): Promise<string> {
+  const argv = ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`];
+  return lab.must('n1', argv, { timeout: WAIT_MS }).catch((error: Error) => {
     if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
     console.log(error.message);
-    return run(lab, node, command, attempts - 1);
+    return asOperator(lab, command, attempts - 1);
   });
-}
-
-export function shell(lab: VmLab, node: string, script: string): Promise<string> {
-  return run(lab, node, ['bash', '-ec', script]);
-}
-
-/** Runs a command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. */
-export function asOperator(lab: VmLab, command: string): Promise<string> {
-  return run(lab, 'n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`]);
 }
 
 function init(lab: VmLab, options: string): Promise<string> {
