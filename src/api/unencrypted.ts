@@ -15,7 +15,7 @@ export async function withUnencrypted(
   try {
     const result = await command();
     if (services.size === 0 || !hasMessage(result)) return result;
-    const warning = `the migration of ${firstOf([...services], 3)} was not encrypted; see picket events`;
+    const warning = `the migration of ${firstOf([...services], 3)} was started without encryption; see picket events`;
     return { ...result, message: `${result.message}. Warning: ${warning}` };
   } finally {
     unsubscribe();

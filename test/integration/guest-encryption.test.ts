@@ -91,7 +91,7 @@ test.skipIf(missing)(
     const { output, ...result } = await migrate();
     expect(result).toEqual({ moved: true, carriedBy: [LAN], readableOn: [LAN] });
     expect(output).toContain(`Migrating vm:g1 from n1 to n2 ${WARNING}`);
-    expect(output).toContain('Warning: the migration of vm:g1 was not encrypted');
+    expect(output).toContain('Warning: the migration of vm:g1 was started without encryption');
     for (const node of hosts.lab.nodes) {
       const events = hosts.events(node).seen.filter(({ name }) => name === 'service.unencrypted');
       expect(events).toMatchObject([{ service: 'vm:g1', node: 'n1' }]);
