@@ -67,7 +67,12 @@ test('a drill powers off the Primary, and the guest returns there without a rest
   await guest.returned('n1');
   await guest.settled('n2');
   const before = await ordersOf(lab);
-  await lab.must('n1', ['picket', 'drill', 'n2', '--yes'], { timeout: WAIT_MS });
+  // A drill is refused until the cluster has recorded the resync of the host that has just returned.
+  const drill = ['picket', 'drill', 'n2'];
+  await expect
+    .poll(() => lab.exec('n1', [...drill, '--dry-run']), { timeout: 300_000, interval: 10_000 })
+    .toMatchObject({ code: 0 });
+  await lab.must('n1', [...drill, '--yes'], { timeout: WAIT_MS });
   await guest.returned('n2');
   await guest.runsOn('n2');
   await guest.settled('n2');

@@ -43,6 +43,12 @@ export interface DrbdGuest {
   runsOn(node: string): Promise<void>;
   /** Requests a migration on the host `by`. */
   order(to: string, by: string): Promise<CommandResult>;
+  /** Requests a migration until `hasBegun` holds, because a busy host may refuse it. `ended` settles with the request. */
+  beginMigration(
+    to: string,
+    by: string,
+    hasBegun: () => Promise<boolean>,
+  ): Promise<{ readonly ended: Promise<unknown> }>;
   /** Migrates the guest, and retries if a loaded machine made libvirt or DRBD time out. */
   migrate(to: string): Promise<void>;
   /** Resolves when the disk is up to date on both hosts and Primary only where required, and DRBD enforces that. */
@@ -164,6 +170,26 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
     },
     order: (to, by) =>
       createControlClient(lab.socket(by)).service({ verb: 'migrate', service: `service:${NAME}`, node: to }),
+    async beginMigration(to, by, hasBegun) {
+      for (let attempt = 1; ; attempt++) {
+        let result: CommandResult | Error | undefined;
+        const keep = (outcome: CommandResult | Error): void => {
+          result = outcome;
+        };
+        const ended = guest.order(to, by).then(keep, keep);
+        const outcome = await until(
+          `the migration to ${to}`,
+          async () => result ?? ((await hasBegun()) || undefined),
+          WAIT_MS,
+          () => guest.findings(),
+          200,
+        );
+        if (outcome === true) return { ended };
+        if (attempt === 3 || outcome instanceof Error || outcome.code === 'SUCCESS')
+          throw new Error(`the migration to ${to} was never seen in progress: ${outcome.message}`);
+        globalThis.console.log(outcome.message);
+      }
+    },
     async migrate(to) {
       const refusals: string[] = [];
       await until(

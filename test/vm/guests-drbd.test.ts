@@ -46,20 +46,13 @@ test('it migrates back and forth, and only one Primary is allowed after each mig
 
 test('a daemon is killed during a migration: one copy runs, and no node is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
-  const moving = guest.order(peerOf(host), peerOf(host)).catch(String);
-  await until(
-    'a copy that waits for its memory',
-    async () =>
-      (await lab.exec(peerOf(host), ['virsh', 'domstate', 'web0'])).stdout.startsWith('paused')
-        ? true
-        : undefined,
-    WAIT_MS,
-    () => guest.findings(),
-    200,
-  );
   const killed = (await shell(host, 'systemctl show -P MainPID picket')).trim();
+  const peer = peerOf(host);
+  const waitsForMemory = async () =>
+    (await lab.exec(peer, ['virsh', 'domstate', 'web0'])).stdout.startsWith('paused');
+  const { ended } = await guest.beginMigration(peer, peer, waitsForMemory);
   await shell(host, `kill -KILL ${killed}`);
-  await moving;
+  await ended;
   await until(
     'another daemon',
     async () => {

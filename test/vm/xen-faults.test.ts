@@ -4,7 +4,7 @@ import { WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
 import { defineScenarios, ordersOf, peerOf } from './scenarios.ts';
-import { arrives } from './xen-guest.ts';
+import { beginMigration } from './xen-guest.ts';
 
 let guest: DrbdGuest;
 let lab: VmLab;
@@ -20,10 +20,9 @@ const shell = (node: string, script: string): Promise<string> =>
 test('all daemons die during a migration: it keeps running on one host, and no node is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
   const peer = peerOf(host);
-  const moving = guest.order(peer, peer).catch(String);
-  await arrives(guest, peer);
+  const { ended } = await beginMigration(guest, peer);
   await Promise.all(lab.nodes.map((node) => shell(node, 'systemctl kill -s KILL picket')));
-  await moving;
+  await ended;
   // A target without its daemon refuses it.
   const place = await guest.place();
   await guest.runsOn(place);
@@ -37,10 +36,9 @@ test.each(['source', 'target'])(
   async (which) => {
     const [host, reached] = [await guest.place(), await guest.ticks()];
     const victim = which === 'source' ? host : peerOf(host);
-    const moving = guest.order(peerOf(host), peerOf(victim)).catch(String);
-    await arrives(guest, peerOf(host));
+    const { ended } = await beginMigration(guest, peerOf(host), peerOf(victim));
     await lab.kill(victim);
-    await moving;
+    await ended;
     await guest.runsOn(peerOf(victim));
     expect(await guest.ticks()).toBeGreaterThan(reached);
     await guest.returned(victim);

@@ -9,11 +9,14 @@ export function goneFrom(guest: DrbdGuest, node: string): Promise<true> {
   return until(`no guest on ${node}`, isGone, WAIT_MS, () => guest.findings(), 500);
 }
 
-/** Resolves when the guest is migrating to that host. */
-export function arrives(guest: DrbdGuest, node: string): Promise<true> {
-  const hasJob = async (): Promise<true | undefined> => {
-    const { stdout } = await guest.lab.exec(node, ['virsh', '-c', 'xen:///', 'domjobinfo', 'web0']);
-    return stdout.includes('Unbounded') || undefined;
-  };
-  return until(`the migration to ${node}`, hasJob, WAIT_MS, () => guest.findings(), 200);
+/** Requests a migration on the host `by`, and resolves when it is in progress on the target. */
+export function beginMigration(
+  guest: DrbdGuest,
+  to: string,
+  by = to,
+): ReturnType<DrbdGuest['beginMigration']> {
+  return guest.beginMigration(to, by, async () => {
+    const { stdout } = await guest.lab.exec(to, ['virsh', '-c', 'xen:///', 'domjobinfo', 'web0']);
+    return stdout.includes('Unbounded');
+  });
 }

@@ -4,7 +4,7 @@ import { WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import type { VmLab } from './lab.ts';
 import { defineScenarios, peerOf } from './scenarios.ts';
-import { arrives, goneFrom } from './xen-guest.ts';
+import { beginMigration, goneFrom } from './xen-guest.ts';
 
 let guest: DrbdGuest;
 let lab: VmLab;
@@ -20,10 +20,9 @@ const shell = (node: string, script: string): Promise<string> =>
 test('a stop waits for the migration, and leaves the guest off on both hosts', async () => {
   const [host, starts] = [await guest.place(), await guest.starts()];
   const peer = peerOf(host);
-  const moving = guest.order(peer, peer).catch(String);
-  await arrives(guest, peer);
+  const { ended } = await beginMigration(guest, peer);
   await shell(host, 'picket disable web0');
-  await moving;
+  await ended;
   await Promise.all(lab.nodes.map((node) => goneFrom(guest, node)));
   await shell(host, 'picket enable web0');
   const place = await guest.place();
