@@ -25,8 +25,11 @@ async function attempts(known: string, { hasKey = true, mayAsk = false, down = '
     const key = /HostKeyAlias=(\S+)/.exec(args.join(' '))?.[1] ?? address;
     tried.push(`${key} at ${address}`);
     if (address === 'alias') return;
-    if (!args.includes('BatchMode=yes')) tried.push('prompt');
-    else if (key !== known && key !== 'stale')
+    if (!args.includes('BatchMode=yes')) {
+      tried.push('prompt');
+      if (stored === 'locked\n' && address !== 'locked')
+        throw new HostError(SSH_FAILED, 'Permission denied (publickey).');
+    } else if (key !== known && key !== stored.trim())
       throw new HostError(SSH_FAILED, 'Host key verification failed.');
     else if (!hasKey) throw new HostError(SSH_FAILED, 'Permission denied (publickey,password).');
   }).catch((error: Error) => tried.push(error.message));
@@ -64,6 +67,11 @@ test('the password is requested after the first refusal', async () => {
 test('the password is requested for an address from cluster.xml, and not for the stored destination', async () => {
   const tried = await attempts('192.0.2.2', { stored: 'stale\n', hasKey: false, mayAsk: true });
   expect(tried.slice(-3)).toEqual(['stale at stale', '192.0.2.2 at 192.0.2.2', 'prompt']);
+});
+
+test('the stored destination prompts if its key has a passphrase, and the other addresses do not use that key', async () => {
+  const tried = await attempts('192.0.2.2', { stored: 'locked\n', hasKey: false, mayAsk: true });
+  expect(tried.slice(-4)).toEqual(['192.0.2.2 at 192.0.2.2', 'prompt', 'locked at locked', 'prompt']);
 });
 
 test('the destination that the operator gave to picket init is tried before any prompt', async () => {

@@ -65,6 +65,10 @@ export async function loginsTo(
   ];
 }
 
+function isSshFailure(error: unknown): error is HostError {
+  return error instanceof HostError && error.code === SSH_FAILED;
+}
+
 /** Tries the logins in turn. ssh may prompt only after all of them have failed, and only if `mayAsk` is set. */
 export async function logIn<T>(
   logins: readonly Login[],
@@ -72,24 +76,28 @@ export async function logIn<T>(
   open: (login: Login, mayAsk: boolean) => Promise<T>,
 ): Promise<T> {
   const failures: { readonly login: Login; readonly error: HostError }[] = [];
-  // The first one, because the stored destination is verified only after the password has been sent.
-  const refusal = () => failures.find(({ error }) => error.message.includes('Permission denied'));
+  const refusals = () => failures.filter(({ error }) => error.message.includes('Permission denied'));
   const keyFailures = () => failures.filter(({ error }) => /host key/i.test(error.message));
   for (const login of logins) {
     // Another address would refuse the same credentials, and sshd penalizes repeated failures.
-    if (refusal() !== undefined && login.expects === undefined) continue;
+    if (refusals().length > 0 && login.expects === undefined) continue;
     if (login.keyName !== undefined && !keyFailures().some((one) => one.login.address === login.address))
       continue;
     try {
       return await open(login, false);
     } catch (error) {
-      if (!(error instanceof HostError) || error.code !== SSH_FAILED) throw error;
+      if (!isSshFailure(error)) throw error;
       failures.push({ login, error });
     }
   }
-  const remediable = refusal() ?? keyFailures()[0];
-  if (remediable !== undefined && mayAsk) return open(remediable.login, true);
-  throw (remediable ?? failures[0])?.error ?? new HostError(SSH_FAILED, 'the node has no address');
+  // The stored destination comes last, because it is verified only after the password has been sent.
+  const [remediable = keyFailures()[0], stored] = refusals();
+  if (remediable === undefined || !mayAsk)
+    throw (remediable ?? failures[0])?.error ?? new HostError(SSH_FAILED, 'the node has no address');
+  return open(remediable.login, true).catch((error: unknown) => {
+    if (stored === undefined || !isSshFailure(error)) throw error;
+    return open(stored.login, true);
+  });
 }
 
 /** Returns a root shell on this host, on `node`, or on the host at `reach`. It logs in when the first script runs. */
