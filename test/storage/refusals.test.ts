@@ -344,3 +344,12 @@ describe('drbd resolve', () => {
     ['a snapshot that does not fit', drbdResolve('web', 'node2'), NO_SPACE, splitBrain, fullGroup],
   ]);
 });
+
+test('disk init names a remedy if sshd does not listen on the cluster addresses', async () => {
+  const world = bareWorld();
+  file('/etc/ssh/sshd_config.d/port.conf', 'Port 2222')(world);
+  const { message } = await run(world, diskInit('drbd'));
+  expect(message).toMatch(
+    /ssh-keyscan failed on node2.*port 22 of 192.0.2.2 and 198.51.100.2.*--no-ssh-keys/,
+  );
+});

@@ -1,4 +1,6 @@
 /** Lets root log in from each node to the others without a prompt, as live migration requires. */
+import { listed } from '#src/conditions/format.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import { addLine, fail, type Node } from './node.ts';
 import type { Step } from './plan.ts';
 
@@ -38,10 +40,15 @@ async function trust(from: Node, to: Node): Promise<void> {
   for (const node of [from, to]) await node.run(['mkdir', '-p', '-m', '700', DIRECTORY]);
   await addLine(to, `${DIRECTORY}/authorized_keys`, await publicKey(from));
   const ips = to.addresses.map(({ ip }) => ip);
+  const explain = (error: unknown): never =>
+    fail(
+      `${errorMessage(error)}. Live migration requires SSH as root to port 22 of ${listed(ips)}. Allow it, or set up the login manually and specify --no-ssh-keys`,
+    );
   // The node scans its own addresses, so its keys arrive over the authenticated connection.
-  for (const line of (await to.run(['ssh-keyscan', '-T', '30', ...ips])).match(/^[^#\n].*/gm) ?? [])
+  const hostKeys = await to.run(['ssh-keyscan', '-T', '30', ...ips]).catch(explain);
+  for (const line of hostKeys.match(/^[^#\n].*/gm) ?? [])
     await addLine(from, `${DIRECTORY}/known_hosts`, line);
-  await from.run(login(ips[0] ?? ''));
+  await from.run(login(ips[0] ?? '')).catch(explain);
 }
 
 /** Returns a default key of root that has no passphrase, and generates one if necessary. */

@@ -85,8 +85,8 @@ export const SYSTEM_QUERIES: Programs = {
   },
   'systemctl is-enabled': ({ host, last }) => (host.enabledUnits.includes(last) ? 'enabled\n' : refuse('')),
   'ssh-keygen -y': (call) => fileAt(call, call.value('-f')).content,
-  'ssh-keyscan': ({ operands }) =>
-    operands
+  'ssh-keyscan': ({ host, operands }) =>
+    (host.files.has('/etc/ssh/sshd_config.d/port.conf') ? refuse('Connection refused') : operands)
       .filter((one) => one.includes('.'))
       .map((ip) => `${ip} host-key\n`)
       .join(''),
