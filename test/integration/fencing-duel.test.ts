@@ -79,7 +79,8 @@ async function runRounds(duel: Duel, rounds: number, late: number): Promise<void
 async function fenceDeadPeer(duel: Duel, n2: Events): Promise<readonly string[]> {
   await duel.place({ a: 'n1', b: 'n1' });
   const killed = await duel.lab.kill('n1');
-  await n2.wait('the fence', ({ name, at }) => name === 'fence.succeeded' && at >= killed);
+  // If n2 stalls and misses its turn, the next one begins about 30 s later.
+  await n2.wait('the fence', ({ name, at }) => name === 'fence.succeeded' && at >= killed, 90_000);
   await duel.together();
   const names = n2.seen.map(({ name }) => name).filter((name) => name.startsWith('fence.'));
   return names.slice(names.lastIndexOf('fence.started')).slice(0, 4);

@@ -9,7 +9,7 @@ import {
   type FenceControllerDeps,
 } from '#src/cluster/fencing/controller.ts';
 import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
-import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
+import { delayKeptEvent, postponedEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
@@ -128,6 +128,10 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
       delayKept(why) {
         if (!deps.isStopped())
           deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
+      },
+      postponed(wait) {
+        if (!deps.isStopped())
+          deps.emit(postponedEvent(nodeName(peer), fenceId(view.epoch.number, peer), wait));
       },
       feedBeforeFence: deps.quorum.bmcTimer.feedBeforeFence,
       stalledUntil: deps.quorum.bmcTimer.stalledUntil,

@@ -25,6 +25,11 @@ export function delayKeptEvent(node: string, failover: string, why: string): Eve
   return { name: 'fence.delay-kept', node, failover, message };
 }
 
+export function postponedEvent(node: string, failover: string, wait: Millis): EventFields {
+  const message = `waiting ${inSeconds(wait)} before fencing ${node}: it is not this node's turn in the fence race, and the peer may be fencing now if it is alive`;
+  return { name: 'fence.waiting', node, failover, message };
+}
+
 /** Returns the event for a step of the job, or undefined if the step is not reported. */
 export function fenceEvent(
   progress: FenceProgress,
@@ -44,10 +49,7 @@ export function fenceEvent(
         `waiting ${inSeconds(progress.until - now)} before fencing ${node}: ${progress.why}`,
       );
     case 'postponed':
-      return event(
-        'fence.waiting',
-        `waiting ${inSeconds(progress.until - now)} before fencing ${node}: it is not this node's turn in the fence race, and the peer may be fencing now if it is alive`,
-      );
+      return postponedEvent(node, failover, progress.until - now);
     case 'delay-skipped':
       return event(
         'fence.delay-skipped',

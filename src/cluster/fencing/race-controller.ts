@@ -47,6 +47,8 @@ export interface RaceControllerDeps
   readonly readPeerTimer: PeerWatchdogDeps['read'];
   /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
   readonly delayKept: (why: string) => void;
+  /** Called when this node must wait beyond its delay, for example because it has stalled and missed its turn. */
+  readonly postponed: (wait: Millis) => void;
   /** See OwnTimer. */
   readonly feedBeforeFence: () => Promise<void>;
   readonly stalledUntil: () => Millis;
@@ -269,8 +271,10 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
         await deps.feedBeforeFence();
         return isUnopposed() ? 0 : Math.max(delayAfterStall(), left(place));
       };
-      for (let ms = await wait(); ms > 0 && !cancel.aborted; ms = await wait())
+      for (let ms = await wait(); ms > 0 && !cancel.aborted; ms = await wait()) {
+        if (ms > MARGIN) deps.postponed(ms);
         await pause(clock, Math.max(ms, 1), cancel);
+      }
       permittedAt = elapsed(place);
       const isKnown = isFresh && place === 'first';
       isFresh = false;
