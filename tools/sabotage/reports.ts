@@ -24,7 +24,7 @@ export const REPORTS: readonly Sabotage[] = [
       },
     ],
     seeds: 20,
-    scenario: 'view-changes-during-a-start',
+    scenario: 'better-node-joins-during-a-start',
   },
   {
     name: 'may-run-is-stopped',
