@@ -91,6 +91,8 @@ interface Unfed {
 
 /** Limits the readings of the peer's BMC, which allows few sessions. The power-off command needs one of them. */
 const MAX_READINGS = 8;
+/** A conclusive reading is repeated if this node could not use it, because the BMC or this node was briefly slow. */
+const MAX_ATTEMPTS = 4;
 
 export function createRaceController(deps: RaceControllerDeps): RaceController {
   const { config, clock, ledger } = deps;
@@ -163,10 +165,12 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
     // See peerSilence for the keepalive.
     const landsInTime = peerElapsed() + timing().keepalive + pace().offMs <= 0;
     if (earlyEvidence('off') !== undefined && delayAfterStall() === 0 && landsInTime) return true;
-    const earlyCommand = peerMayActEarly() ? stepOf(pace()) : 0;
-    return (
-      clock.now() <= unopposedAt + MARGIN + allowance && deps.stalledUntil() + earlyCommand <= unopposedAt
-    );
+    return clock.now() <= unopposedAt + MARGIN + allowance && readingsValidFrom() <= unopposedAt;
+  }
+
+  /** The time before which a reading of the peer's timer proves nothing, because of a gap in this node's own feedings. */
+  function readingsValidFrom(): Millis {
+    return deps.stalledUntil() + (peerMayActEarly() ? stepOf(pace()) : 0);
   }
 
   /** Whether a command takes effect before the peer can send one, given the last heartbeat that the peer acknowledged. */
@@ -216,12 +220,15 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       // The shorter limit applies only to a peer that fell silent in the shared view.
       return known && deps.evidence?.() === undefined ? { ...known, unfedLimit: undefined } : known;
     };
-    const found = await findUnfed({ read: deps.readPeerTimer, silence, timing, clock }, cancel);
-    unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
-    if (typeof found === 'object' && isUnopposed())
-      return `it has not fed its BMC watchdog for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
-    if (found !== undefined) deps.delayKept(typeof found === 'string' ? found : TOO_OLD);
-    return undefined;
+    for (let attempt = 1; ; attempt += 1) {
+      const found = await findUnfed({ read: deps.readPeerTimer, silence, timing, clock }, cancel);
+      unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
+      if (typeof found === 'object' && isUnopposed())
+        return `it has not fed its BMC watchdog for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
+      if (found !== undefined && attempt === 1) deps.delayKept(typeof found === 'string' ? found : TOO_OLD);
+      if (typeof found !== 'object' || attempt === MAX_ATTEMPTS) return undefined;
+      await pause(clock, Math.ceil(Math.max(timing().keepalive, readingsValidFrom() - clock.now())), cancel);
+    }
   }
 
   function whyWait({ place, why }: Turn, delay: Millis): string {
