@@ -70,7 +70,7 @@ function checkDrbdFences(
   }
 }
 
-function isSharedDrbd({ type, attributes }: ResourceConfig): boolean {
+export function isSharedDrbd({ type, attributes }: ResourceConfig): boolean {
   return type === 'drbd' && parseFlag(attributes['shared'] ?? '') === true;
 }
 

@@ -33,9 +33,9 @@ export interface Containment {
   contain(by: NodeId): void;
   /** Whether the service is contained. See Operation.isOutdated. */
   covers(service: string): boolean;
-  /** Whether a service that another node can take over may be running here. */
+  /** Whether any service may be running here. That includes instances, whose shared storage is outdated after a false proof. */
   mayRunServices(): boolean;
-  /** Whether such a service was found running at startup, and is still running. */
+  /** Whether a service was found running at startup, and is still running. */
   runsInheritedServices(): boolean;
   /** Reports the services that were started before `before` (monotonic ms) instead of halting them. */
   report(by: NodeId, before: Millis): void;
@@ -142,9 +142,11 @@ export function createContainment(deps: ContainmentDeps): Containment {
       deps.emit({ name: 'fence.recorded-off', node: node.self.name, message: warning(note).text });
     },
     covers: (service) => note !== undefined && movable().some(({ id }) => id === service),
-    mayRunServices: () => movable().some(({ id }) => mayRun(id)),
+    mayRunServices: () => config().services.some(({ id }) => mayRun(id)),
     runsInheritedServices: () =>
-      movable().some(({ id }) => local.localState(id) === 'running' && local.startedAt(id) === -Infinity),
+      config().services.some(
+        ({ id }) => local.localState(id) === 'running' && local.startedAt(id) === -Infinity,
+      ),
     report(by, before) {
       if (note !== undefined || reported?.before === before) return;
       reported = {

@@ -7,6 +7,8 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
+import { startOrder } from '#src/config/order.ts';
+import { isSharedDrbd } from '#src/config/shared-storage.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation, sameMember } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
@@ -55,14 +57,15 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     return standing === 'left' || incarnation?.boot !== self.incarnation.boot;
   }
 
-  /** Whether this node may have started a service since the peer was recorded as off. */
+  /** Whether this node may have started a service, or written to shared DRBD, since the peer was recorded as off. */
   function hasTakenOver(peer: NodeId): boolean {
     const { standing, since } = nodeRecord(ledger(), peer);
     // A peer that is lost again no longer has the time of the false proof in its record.
     const from = standing === 'fenced' ? since : -Infinity;
-    return config().services.some(({ id }) => {
-      const entry = serviceEntry(ledger(), id);
-      return entry !== undefined && entry.since >= from && (entry.owner || entry.lastOwner) === self.id;
+    return config().services.some((service) => {
+      const entry = serviceEntry(ledger(), service.id);
+      if (entry === undefined || (entry.owner || entry.lastOwner) !== self.id) return false;
+      return entry.since >= from || (entry.owner === self.id && startOrder(service).some(isSharedDrbd));
     });
   }
 
