@@ -60,7 +60,7 @@ export const EVIDENCE: readonly Sabotage[] = [
     what: "A node that has just stalled acts on its peer's unfed watchdog, although the peer may already have fenced it.",
     rules: ['L2'],
     patches: [
-      { file: RACE, find: 'peerMayActEarly() ? stepOf(pace()) : 0;', replace: '0;' },
+      { file: RACE, find: ' + (peerMayActEarly() ? stepOf(pace()) : 0);', replace: ';' },
     ],
     seeds: 0,
     scenario: 'fast-failover-fencer-pauses',
