@@ -9,7 +9,7 @@ import {
   type FenceControllerDeps,
 } from '#src/cluster/fencing/controller.ts';
 import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
-import { delayKeptEvent, postponedEvent } from '#src/cluster/fencing/messages.ts';
+import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
@@ -19,6 +19,7 @@ import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
+import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 export interface ViewFencesDeps
@@ -129,10 +130,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
         if (!deps.isStopped())
           deps.emit(delayKeptEvent(nodeName(peer), fenceId(view.epoch.number, peer), why));
       },
-      postponed(wait) {
-        if (!deps.isStopped())
-          deps.emit(postponedEvent(nodeName(peer), fenceId(view.epoch.number, peer), wait));
-      },
+      postponed: (wait) => fences.awaitingTurn(peer, wait),
       feedBeforeFence: deps.quorum.bmcTimer.feedBeforeFence,
       stalledUntil: deps.quorum.bmcTimer.stalledUntil,
       grace: () => grace(peer).delay,
@@ -142,7 +140,7 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
   }
 
   const race = raceOfTwo();
-  const fences = createFenceController({
+  const fences: FenceController = createFenceController({
     ...deps,
     epoch: view.epoch,
     forbidden: quorate ? undefined : reason,
@@ -153,6 +151,10 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
     helpers: view.members.map(({ id }) => id).filter((id) => id !== self),
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
     returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
+    isContained(node) {
+      const peer = deps.membership.peer(node);
+      return heardAs(peer) !== undefined && peer?.heartbeat?.contained === true;
+    },
     asked: deps.fenceAsked,
     silentFor,
   });

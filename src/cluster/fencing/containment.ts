@@ -33,7 +33,10 @@ export interface Containment {
   contain(by: NodeId): void;
   /** Whether the service is contained. See Operation.isOutdated. */
   covers(service: string): boolean;
-  /** Whether any service may be running here. That includes instances, whose shared storage is outdated after a false proof. */
+  /**
+   * Whether any service may be running here. Every instance counts, because even a script may use shared storage, which is
+   * outdated after a false proof.
+   */
   mayRunServices(): boolean;
   /** Whether a service was found running at startup, and is still running. */
   runsInheritedServices(): boolean;

@@ -36,7 +36,7 @@ import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Epoch, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { type AskToFence, createHelp } from './fencing-by-others.ts';
-import { evidenceText, fenceEvent, fromWhom, lettingIn } from './messages.ts';
+import { evidenceText, fenceEvent, fromWhom, lettingIn, NO_TURN } from './messages.ts';
 import { createPowerRestorer, type RestoringDeps } from './power-restore.ts';
 
 export type Delay = Pick<FenceRequest, 'delay' | 'shortcut'> & { readonly why: string };
@@ -65,6 +65,8 @@ export interface FenceControllerDeps
   readonly delay: (node: NodeId) => Delay;
   /** See PowerUp.bootTimeLeft. */
   readonly bootTimeLeft?: (node: NodeId) => Millis;
+  /** Whether the node is sending heartbeats that announce its containment. It is then not booting. */
+  readonly isContained?: (node: NodeId) => boolean;
   /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
   readonly turns?: Turns;
@@ -107,6 +109,8 @@ export interface FenceController {
   fencedByTimeout(node: NodeId, evidence: string): Promise<boolean>;
   /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceRecord for `unanswered`. */
   awaitingTimeout(node: NodeId, why: string, until: Millis | null, unanswered: boolean): void;
+  /** Reports that the permit for the node's fence waits for the next turn in the fence race. */
+  awaitingTurn(node: NodeId, wait: Millis): void;
   reloaded(): void;
   /** Cancels all fences because the view has ended. Resolves when all agents have exited. */
   stop(): Promise<void>;
@@ -272,13 +276,16 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   function waitBeforeFence(node: NodeId, record: FenceRecord): Delay & Pick<FenceRequest, 'precheck'> {
     if (deps.asked(node) !== undefined) return { delay: 0, why: '', precheck: 'none' };
     const usual = deps.delay(node);
-    const boot = record.mayBeBooting === true && !record.asked ? (deps.bootTimeLeft?.(node) ?? 0) : 0;
+    const mayBeBooting = record.mayBeBooting === true && !record.asked && !deps.isContained?.(node);
+    const boot = mayBeBooting ? (deps.bootTimeLeft?.(node) ?? 0) : 0;
     if (boot <= usual.delay)
       return { ...usual, precheck: record.lookFirst ? 'first' : usual.delay > 0 ? 'during-delay' : 'none' };
     const shortcut = async (cancel: AbortSignal): Promise<string | undefined> => {
-      while (deps.asked(node) === undefined && !cancel.aborted)
-        await pause(deps.clock, deps.config().heartbeat.keepalive, cancel);
-      return cancel.aborted ? undefined : 'an operator requested fencing';
+      for (; !cancel.aborted; await pause(deps.clock, deps.config().heartbeat.keepalive, cancel)) {
+        if (deps.asked(node) !== undefined) return 'an operator requested fencing';
+        if (deps.isContained?.(node)) return 'it is running, and cannot rejoin until it reboots';
+      }
+      return undefined;
     };
     return { delay: boot, why: 'it may still be booting', shortcut, precheck: 'during-boot' };
   }
@@ -364,6 +371,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       case 'postponed':
         // The wait is not part of the power-off time.
         run.orderedAt = undefined;
+        if (run.record.state === 'waiting') void update(run, { retryAt: progress.until, lastError: NO_TURN });
         break;
       case 'attempt-failed': {
         const { method, device, reason, unreachable, notPassword = false, retryAt } = progress;
@@ -523,6 +531,10 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       // While fence devices are being tried, status shows their progress instead.
       if (run.job !== undefined) return void (unanswered && update(run, change));
       void update(run, { state: 'waiting', method: 'self', retryAt: until, lastError: why, ...change });
+    },
+    awaitingTurn(node, wait) {
+      const run = runs.get(node);
+      if (run !== undefined) void observe(node, run, { type: 'postponed', until: deps.clock.wall() + wait });
     },
     reloaded() {
       for (const [node, run] of runs) {

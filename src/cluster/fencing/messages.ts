@@ -25,10 +25,8 @@ export function delayKeptEvent(node: string, failover: string, why: string): Eve
   return { name: 'fence.delay-kept', node, failover, message };
 }
 
-export function postponedEvent(node: string, failover: string, wait: Millis): EventFields {
-  const message = `waiting ${inSeconds(wait)} before fencing ${node}: it is not this node's turn in the fence race, and the peer may be fencing now if it is alive`;
-  return { name: 'fence.waiting', node, failover, message };
-}
+export const NO_TURN =
+  "it is not this node's turn in the fence race, and the peer may be fencing now if it is alive";
 
 /** Returns the event for a step of the job, or undefined if the step is not reported. */
 export function fenceEvent(
@@ -44,12 +42,13 @@ export function fenceEvent(
   });
   switch (progress.type) {
     case 'waiting':
+    case 'postponed': {
+      const why = progress.type === 'waiting' ? progress.why : NO_TURN;
       return event(
         'fence.waiting',
-        `waiting ${inSeconds(progress.until - now)} before fencing ${node}: ${progress.why}`,
+        `waiting ${inSeconds(progress.until - now)} before fencing ${node}: ${why}`,
       );
-    case 'postponed':
-      return postponedEvent(node, failover, progress.until - now);
+    }
     case 'delay-skipped':
       return event(
         'fence.delay-skipped',
