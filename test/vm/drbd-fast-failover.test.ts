@@ -58,7 +58,10 @@ test('the Secondary loses power: DRBD detects that after the fence, and needs no
     await guest.drbd.when('n2', 'the loss of its peer', /cs:WFConnection ro:Primary/);
     await guest.ticks();
   });
-  expect(named(events, 'fence.succeeded', 'drbd.lost')).toEqual(['fence.succeeded', 'drbd.lost']);
+  // If the handler takes seconds to start, the daemon detects the loss first, and both report it.
+  expect(named(events, 'fence.succeeded', 'drbd.lost').join(' ')).toMatch(
+    /^fence\.succeeded( drbd\.lost){1,2}$/,
+  );
   expect(await guest.starts()).toBe(2);
 });
 
