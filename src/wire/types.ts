@@ -64,7 +64,10 @@ export interface NodeRecord {
   readonly byTime?: true;
   /** Held because its state disk refuses writes. */
   readonly unwritable?: true;
-  /** For a member that has returned after being lost: its previous state, and the view that recorded that state. */
+  /**
+   * For a member that has returned after being lost: its previous state, and the view that recorded that state. A lost
+   * node has it if a startup has distrusted the proof that this boot of the node was off.
+   */
   readonly before?: {
     readonly standing: 'lost' | 'fenced';
     /** Wall-clock ms. */
@@ -192,7 +195,7 @@ export interface Echo {
   /** A bit mask of the links on which the sender receives that node's heartbeats. Absent in older versions. */
   readonly heardOn?: number;
   /**
-   * The cluster has recorded that incarnation as off, or another one in the same boot. `earlier` is like `incarnation`,
+   * The cluster has recorded that incarnation as off, or another one in the same boot. `earlier` covers both,
    * but the sender has rebooted or left since it took over, so its record may be outdated. Absent in older versions.
    */
   readonly off?: 'incarnation' | 'boot' | 'earlier';

@@ -32,6 +32,11 @@ export function createFenceTimes(
   let knewPast = false;
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
   const first = new Map<NodeId, Millis>();
+  // A peer's heartbeats can ask for this before the first view.
+  for (const { id } of nodes()) {
+    const { standing, before } = nodeRecord(inherited, id);
+    if ((standing === 'lost' ? before?.standing : standing) === 'fenced') first.set(id, began);
+  }
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();

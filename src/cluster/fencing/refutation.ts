@@ -4,7 +4,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import { startOrder } from '#src/config/order.ts';
@@ -50,6 +50,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   const ledger = (): Ledger => committedLedger(membership().agreement);
   const isPair = (): boolean => votesIn(config(), ledger(), self.incarnation.boot).twoNode;
   const mayFence = (): boolean => membership().agreement.isCoordinator && deps.mayAct();
+  let isProbed = false;
 
   /** Whether this node has rebooted or left since its last view. */
   function wasAbsent(): boolean {
@@ -59,9 +60,9 @@ export function createRefutation(deps: RefutationDeps): Refutation {
 
   /** Whether this node may have started a service, or written to shared DRBD, since the peer was recorded as off. */
   function hasTakenOver(peer: NodeId): boolean {
-    const { standing, since } = nodeRecord(ledger(), peer);
-    // A peer that is lost again no longer has the time of the false proof in its record.
-    const from = standing === 'fenced' ? since : -Infinity;
+    const { standing, since, before } = nodeRecord(ledger(), peer);
+    // A peer that is fenced again no longer has the time of the false proof in its record.
+    const from = standing === 'fenced' ? since : (before?.since ?? -Infinity);
     return config().services.some((service) => {
       const entry = serviceEntry(ledger(), service.id);
       if (entry === undefined || (entry.owner || entry.lastOwner) !== self.id) return false;
@@ -73,11 +74,21 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   function shouldBeOff(id: NodeId): boolean {
     const { standing, byTime } = nodeRecord(ledger(), id);
     if (standing !== 'fenced' || byTime === true) return false;
-    const node = config().nodes.find((one) => one.id === id);
     // A repeated fence is not the proof until it has succeeded.
-    const used = fenceRecords(ledger()).findLast(
-      ({ record }) => record.node === id && (record.state === 'fenced' || record.repeats === undefined),
-    )?.record.method;
+    return cutsPower(id, ({ state, repeats }) => state === 'fenced' || repeats === undefined);
+  }
+
+  /** Whether the node was recorded as off until a startup distrusted that record. It is lost now. */
+  function wasOffUntilStartup(id: NodeId): boolean {
+    const { standing, before } = nodeRecord(ledger(), id);
+    return standing === 'lost' && before !== undefined && cutsPower(id, ({ state }) => state === 'fenced');
+  }
+
+  /** Whether the last such fence of the node was meant to power it off. */
+  function cutsPower(id: NodeId, isProof: (record: FenceRecord) => boolean): boolean {
+    const node = config().nodes.find((one) => one.id === id);
+    const used = fenceRecords(ledger()).findLast(({ record }) => record.node === id && isProof(record))
+      ?.record.method;
     return node?.fence.some((method) => method.name === used && isStorageMethod(node, method)) === false;
   }
 
@@ -85,19 +96,22 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * Whether the cluster cannot have continued without this node. An outdated ledger would halt the only copy of a
    * service. One of two nodes needs no view for this, because its peer must power it off in order to continue.
    */
-  function isLedgerCurrent(): boolean {
+  function isRecordCurrent(peer: NodeId): boolean {
+    if (wasOffUntilStartup(peer)) return false;
     if (isPair()) return !wasAbsent();
     return mayFence() && membership().stallCheck.since === undefined;
   }
 
   function recordedOff(peer: Member): Echo['off'] {
-    const isOff = shouldBeOff(peer.id) || currentFence(ledger(), peer.id)?.refuted === true;
+    const isOff =
+      shouldBeOff(peer.id) ||
+      wasOffUntilStartup(peer.id) ||
+      currentFence(ledger(), peer.id)?.refuted === true;
     if (!isOff || membership().isContained) return undefined;
     const { incarnation } = nodeRecord(ledger(), peer.id);
-    const isSame = sameIncarnation(incarnation, peer.incarnation);
-    if (!isLedgerCurrent()) return isSame && isPair() && hasTakenOver(peer.id) ? 'earlier' : undefined;
-    if (isSame) return 'incarnation';
-    return incarnation?.boot === peer.incarnation.boot ? 'boot' : undefined;
+    if (incarnation?.boot !== peer.incarnation.boot) return undefined;
+    if (!isRecordCurrent(peer.id)) return isPair() && hasTakenOver(peer.id) ? 'earlier' : undefined;
+    return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
   }
 
   function isRefuted(id: NodeId): boolean {
@@ -117,6 +131,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * only current data, and halting it would let the peer start from an older copy.
    */
   function followEarlier(peer: Member): void {
+    // Until the probe has ended, every service may be running.
+    if (!isProbed) return;
     if (membership().agreement.view?.members.some((member) => sameMember(member, peer))) return;
     // A peer that had to be fenced again has yielded to this node, which was reported at that time.
     if (lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
@@ -138,7 +154,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
       return;
     }
     // If two nodes have recorded each other as off, the one with the lower ID continues.
-    if (isPair() && self.id < id && isLedgerCurrent() && recordedOff(peer) !== undefined) return;
+    if (isPair() && self.id < id && isRecordCurrent(id) && recordedOff(peer) !== undefined) return;
     // A new daemon may rejoin if no service has survived. Once it has, the notice is outdated.
     const hasRejoined = membership().agreement.view?.members.some((member) => member.id === id) === true;
     if (off === 'incarnation' || (!hasRejoined && containment.runsInheritedServices()))
@@ -156,6 +172,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
       return isConfirmedOff(stored, peer) || isFencedAgain(stored, peer);
     },
     probed() {
+      isProbed = true;
       for (const { id } of config().nodes) follow(id);
     },
     heard({ sender, echoes }) {

@@ -327,7 +327,10 @@ function nodeChanges(input: Merge, context: MergeContext, base: Ledger): Readonl
       context.heard(id) ?? latest(known.filter((member) => member.id === id)) ?? before.incarnation;
     const cause = standing === 'held' ? whyHeld(id, context) : { why: whyLost(id, input, context, base) };
     const { predecessors } = before;
-    changes.set(id, { standing, incarnation, since, ...cause, ...(predecessors && { predecessors }) });
+    const wasOff = before.standing === 'fenced' && before.byTime !== true;
+    const isDistrusted = input.startUp && wasOff && incarnation?.boot === before.incarnation?.boot;
+    const past = { ...(predecessors && { predecessors }), ...(isDistrusted && goneBefore(id, base)) };
+    changes.set(id, { standing, incarnation, since, ...cause, ...past });
   }
   return changes;
 }
