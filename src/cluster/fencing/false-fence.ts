@@ -22,6 +22,13 @@ export function isConfirmedOff(ledger: Ledger, { id, incarnation }: Member): boo
   return record.standing === 'fenced' && sameIncarnation(record.incarnation, incarnation);
 }
 
+/** When the node was recorded as fenced, even if a startup has distrusted that record since. */
+export function fencedSince(ledger: Ledger, id: NodeId): Millis | undefined {
+  const record = nodeRecord(ledger, id);
+  const last = record.standing === 'lost' ? record.before : record;
+  return last?.standing === 'fenced' ? last.since : undefined;
+}
+
 /** Whether this exact incarnation is lost because it responded after it had been confirmed off. */
 export function isFencedAgain(ledger: Ledger, { id, incarnation }: Member): boolean {
   return (

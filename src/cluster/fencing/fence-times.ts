@@ -3,6 +3,7 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { fencedSince } from './false-fence.ts';
 
 export interface FenceTimes {
   /** Must be called after each ledger change. */
@@ -12,7 +13,7 @@ export interface FenceTimes {
    * that an earlier daemon stored is dated to -Infinity, because the node may have booted and connected its disks since.
    */
   of(node: NodeId): Millis | undefined;
-  /** When this daemon first learned of a fence of the node since they were last in a view together. */
+  /** When this daemon first learned of any kind of fence of the node since they were last in a view together. */
   firstOf(node: NodeId): Millis | undefined;
   /** The time since this daemon learned of the fence. */
   offFor(node: NodeId): Millis | undefined;
@@ -33,10 +34,7 @@ export function createFenceTimes(
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
   const first = new Map<NodeId, Millis>();
   // A peer's heartbeats can ask for this before the first view.
-  for (const { id } of nodes()) {
-    const { standing, before } = nodeRecord(inherited, id);
-    if ((standing === 'lost' ? before?.standing : standing) === 'fenced') first.set(id, began);
-  }
+  for (const { id } of nodes()) if (fencedSince(inherited, id) !== undefined) first.set(id, began);
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();

@@ -17,7 +17,7 @@ import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { currentFence } from './being-fenced.ts';
 import type { Containment } from './containment.ts';
-import { isConfirmedOff, isFencedAgain } from './false-fence.ts';
+import { fencedSince, isConfirmedOff, isFencedAgain } from './false-fence.ts';
 import type { FenceTimes } from './fence-times.ts';
 
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
@@ -60,9 +60,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
 
   /** Whether this node may have started a service, or written to shared DRBD, since the peer was recorded as off. */
   function hasTakenOver(peer: NodeId): boolean {
-    const { standing, since, before } = nodeRecord(ledger(), peer);
     // A peer that is fenced again no longer has the time of the false proof in its record.
-    const from = standing === 'fenced' ? since : (before?.since ?? -Infinity);
+    const from = fencedSince(ledger(), peer) ?? -Infinity;
     return config().services.some((service) => {
       const entry = serviceEntry(ledger(), service.id);
       if (entry === undefined || (entry.owner || entry.lastOwner) !== self.id) return false;
@@ -78,10 +77,11 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     return cutsPower(id, ({ state, repeats }) => state === 'fenced' || repeats === undefined);
   }
 
-  /** Whether the node was recorded as off until a startup distrusted that record. It is lost now. */
+  /** Whether the node is lost only because a startup distrusted the record that it was off. */
   function wasOffUntilStartup(id: NodeId): boolean {
-    const { standing, before } = nodeRecord(ledger(), id);
-    return standing === 'lost' && before !== undefined && cutsPower(id, ({ state }) => state === 'fenced');
+    const { standing } = nodeRecord(ledger(), id);
+    if (standing !== 'lost' || currentFence(ledger(), id)?.refuted === true) return false;
+    return fencedSince(ledger(), id) !== undefined && cutsPower(id, ({ state }) => state === 'fenced');
   }
 
   /** Whether the last such fence of the node was meant to power it off. */

@@ -20,6 +20,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { heardAs } from '#src/membership/peer-machine.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { NO_TURN } from './messages.ts';
 import {
   manualConfirmation,
   type Observation,
@@ -139,7 +140,8 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
       cause,
       helper: nameOfNode(config.nodes, helper),
     });
-  if (attempts === 0 && state === 'waiting' && run.mayBeBooting === true && retryAt !== null && !isAlive) {
+  const awaitsBoot = run.mayBeBooting === true && state === 'waiting' && cause !== NO_TURN && !isAlive;
+  if (attempts === 0 && awaitsBoot && retryAt !== null) {
     const remedies = [resetHung(name), manualConfirmation(id, input)];
     return condition('fence.booting', { ...facts, remedies, until: retryAt });
   }
