@@ -107,6 +107,8 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'readiness-verdict',
   'replace-host',
   'simulate',
+  'systemd-package',
+  'ten-minutes',
   'ups',
   'witness-add',
   'wrong-password',
