@@ -22,11 +22,11 @@ export function isConfirmedOff(ledger: Ledger, { id, incarnation }: Member): boo
   return record.standing === 'fenced' && sameIncarnation(record.incarnation, incarnation);
 }
 
-/** When the node was recorded as fenced, even if a startup has distrusted that record since. */
-export function fencedSince(ledger: Ledger, id: NodeId): Millis | undefined {
+/** Whether the node was recorded as fenced, even if a startup has distrusted that record since. */
+export function wasFenced(ledger: Ledger, id: NodeId): boolean {
   const record = nodeRecord(ledger, id);
   const last = record.standing === 'lost' ? record.before : record;
-  return last?.standing === 'fenced' ? last.since : undefined;
+  return last?.standing === 'fenced';
 }
 
 /** Whether this exact incarnation is lost because it responded after it had been confirmed off. */

@@ -3,7 +3,7 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { fencedSince } from './false-fence.ts';
+import { wasFenced } from './false-fence.ts';
 
 export interface FenceTimes {
   /** Must be called after each ledger change. */
@@ -34,7 +34,7 @@ export function createFenceTimes(
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
   const first = new Map<NodeId, Millis>();
   // A peer's heartbeats can ask for this before the first view.
-  for (const { id } of nodes()) if (fencedSince(inherited, id) !== undefined) first.set(id, began);
+  for (const { id } of nodes()) if (wasFenced(inherited, id)) first.set(id, began);
 
   function follow(): void {
     const { activeView, knowsPast } = agreement();

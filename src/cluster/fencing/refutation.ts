@@ -17,7 +17,7 @@ import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { currentFence } from './being-fenced.ts';
 import type { Containment } from './containment.ts';
-import { fencedSince, isConfirmedOff, isFencedAgain } from './false-fence.ts';
+import { isConfirmedOff, isFencedAgain, wasFenced } from './false-fence.ts';
 import type { FenceTimes } from './fence-times.ts';
 
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
@@ -49,6 +49,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   const { self, config, membership, containment } = deps;
   const ledger = (): Ledger => committedLedger(membership().agreement);
   const isPair = (): boolean => votesIn(config(), ledger(), self.incarnation.boot).twoNode;
+  /** Unlike `isPair`, this includes two nodes that depend on a witness. */
+  const hasOnePeer = (): boolean => config().nodes.length === 2;
   const mayFence = (): boolean => membership().agreement.isCoordinator && deps.mayAct();
   let isProbed = false;
 
@@ -58,14 +60,15 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     return standing === 'left' || incarnation?.boot !== self.incarnation.boot;
   }
 
-  /** Whether this node may have started a service, or written to shared DRBD, since the peer was recorded as off. */
+  /** Whether another node may have started a service, or written to shared DRBD, since the peer was recorded as off. */
   function hasTakenOver(peer: NodeId): boolean {
-    // A peer that is fenced again no longer has the time of the false proof in its record.
-    const from = fencedSince(ledger(), peer) ?? -Infinity;
+    const { standing, since, before } = nodeRecord(ledger(), peer);
+    // A peer that has been lost again may no longer have the time of the first false proof in its record.
+    const from = standing === 'fenced' && before === undefined ? since : -Infinity;
     return config().services.some((service) => {
       const entry = serviceEntry(ledger(), service.id);
-      if (entry === undefined || (entry.owner || entry.lastOwner) !== self.id) return false;
-      return entry.since >= from || (entry.owner === self.id && startOrder(service).some(isSharedDrbd));
+      if (entry === undefined || [0, peer].includes(entry.owner || entry.lastOwner)) return false;
+      return entry.since >= from || (entry.owner !== 0 && startOrder(service).some(isSharedDrbd));
     });
   }
 
@@ -81,7 +84,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   function wasOffUntilStartup(id: NodeId): boolean {
     const { standing } = nodeRecord(ledger(), id);
     if (standing !== 'lost' || currentFence(ledger(), id)?.refuted === true) return false;
-    return fencedSince(ledger(), id) !== undefined && cutsPower(id, ({ state }) => state === 'fenced');
+    return wasFenced(ledger(), id) && cutsPower(id, ({ state }) => state === 'fenced');
   }
 
   /** Whether the last such fence of the node was meant to power it off. */
@@ -96,11 +99,12 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * Whether the cluster cannot have continued without this node. An outdated ledger would halt the only copy of a
    * service. One of two nodes needs no view for this, because its peer must power it off in order to continue.
    */
-  function isRecordCurrent(peer: NodeId): boolean {
-    if (wasOffUntilStartup(peer)) return false;
+  function isLedgerCurrent(): boolean {
     if (isPair()) return !wasAbsent();
     return mayFence() && membership().stallCheck.since === undefined;
   }
+
+  const isRecordCurrent = (peer: NodeId): boolean => isLedgerCurrent() && !wasOffUntilStartup(peer);
 
   function recordedOff(peer: Member): Echo['off'] {
     const isOff =
@@ -110,8 +114,10 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (!isOff || membership().isContained) return undefined;
     const { incarnation } = nodeRecord(ledger(), peer.id);
     if (incarnation?.boot !== peer.incarnation.boot) return undefined;
-    if (!isRecordCurrent(peer.id)) return isPair() && hasTakenOver(peer.id) ? 'earlier' : undefined;
-    return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
+    if (isRecordCurrent(peer.id))
+      return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
+    // In a larger cluster, the peer may have rejoined the other nodes since an outdated ledger was written.
+    return (hasOnePeer() || isLedgerCurrent()) && hasTakenOver(peer.id) ? 'earlier' : undefined;
   }
 
   function isRefuted(id: NodeId): boolean {
@@ -135,7 +141,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (!isProbed) return;
     if (membership().agreement.view?.members.some((member) => sameMember(member, peer))) return;
     // A peer that had to be fenced again has yielded to this node, which was reported at that time.
-    if (lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
+    const isOut = ['lost', 'fenced'].includes(nodeRecord(ledger(), peer.id).standing);
+    if (isOut && lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
     const fencedAt = deps.firstFenceOf(peer.id);
     if (fencedAt !== undefined) containment.report(peer.id, fencedAt);
     else if (containment.mayRunServices()) containment.contain(peer.id);
@@ -167,7 +174,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     bars(peer) {
       if (membership().peer(peer.id)?.heartbeat?.contained === true) return true;
       // This node runs nothing yet. It would otherwise form a view alone, and fence the peer that runs everything.
-      if (isPair() && wasAbsent()) return false;
+      if (hasOnePeer() && wasAbsent()) return false;
       const stored = membership().agreement.ledger;
       return isConfirmedOff(stored, peer) || isFencedAgain(stored, peer);
     },
