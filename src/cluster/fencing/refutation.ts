@@ -99,12 +99,11 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * Whether the cluster cannot have continued without this node. An outdated ledger would halt the only copy of a
    * service. One of two nodes needs no view for this, because its peer must power it off in order to continue.
    */
-  function isLedgerCurrent(): boolean {
+  function isRecordCurrent(peer: NodeId): boolean {
+    if (wasOffUntilStartup(peer)) return false;
     if (isPair()) return !wasAbsent();
     return mayFence() && membership().stallCheck.since === undefined;
   }
-
-  const isRecordCurrent = (peer: NodeId): boolean => isLedgerCurrent() && !wasOffUntilStartup(peer);
 
   function recordedOff(peer: Member): Echo['off'] {
     const isOff =
@@ -114,10 +113,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (!isOff || membership().isContained) return undefined;
     const { incarnation } = nodeRecord(ledger(), peer.id);
     if (incarnation?.boot !== peer.incarnation.boot) return undefined;
-    if (isRecordCurrent(peer.id))
-      return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
-    // In a larger cluster, the peer may have rejoined the other nodes since an outdated ledger was written.
-    return (hasOnePeer() || isLedgerCurrent()) && hasTakenOver(peer.id) ? 'earlier' : undefined;
+    if (!isRecordCurrent(peer.id)) return hasTakenOver(peer.id) ? 'earlier' : undefined;
+    return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
   }
 
   function isRefuted(id: NodeId): boolean {
@@ -140,8 +137,11 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     // Until the probe has ended, every service may be running.
     if (!isProbed) return;
     if (membership().agreement.view?.members.some((member) => sameMember(member, peer))) return;
+    const { standing } = nodeRecord(ledger(), peer.id);
+    // This node may have rejoined since the peer left. Otherwise a member of its last view sends the same notice.
+    if (standing === 'left' && !hasOnePeer()) return;
     // A peer that had to be fenced again has yielded to this node, which was reported at that time.
-    const isOut = ['lost', 'fenced'].includes(nodeRecord(ledger(), peer.id).standing);
+    const isOut = standing === 'lost' || standing === 'fenced';
     if (isOut && lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
     const fencedAt = deps.firstFenceOf(peer.id);
     if (fencedAt !== undefined) containment.report(peer.id, fencedAt);
