@@ -169,6 +169,28 @@ export async function together(lab: VmLab): Promise<void> {
   }
 }
 
+/**
+ * Resolves with the host's new boot id once it has rejoined. A host that was reset may be fenced while it boots, and then
+ * boots again.
+ */
+export async function rejoined(lab: VmLab, node: string, before: string | undefined): Promise<string> {
+  let bootId = await lab.reach(node, before);
+  await until(
+    `a view on ${node}`,
+    async () => {
+      if ((await statusOf(lab, node))?.view?.members.length === lab.nodes.length) return true;
+      const { stdout } = await lab.exec(node, ['cat', '/proc/sys/kernel/random/boot_id']);
+      if (stdout.trim() !== bootId) bootId = await lab.reach(node);
+      return undefined;
+    },
+    WAIT_MS,
+    () => lastConsoles(lab),
+    3_000,
+  );
+  await together(lab);
+  return bootId;
+}
+
 /** Powers both on and resolves with their boot ids when both are members of one view. */
 export async function bootTogether(lab: VmLab): Promise<Readonly<Record<string, string>>> {
   const ids = await boot(lab);

@@ -15,6 +15,7 @@ import {
   lastConsoles,
   ownerOf,
   POLL_MS,
+  rejoined,
   startPicket,
   statusOf,
   statusWhen,
@@ -226,8 +227,7 @@ function assemble(lab: VmLab, design: Design, console: string, boots: Record<str
       }
     },
     async returned(node) {
-      boots[node] = await lab.reach(node, boots[node]);
-      await together(lab);
+      boots[node] = await rejoined(lab, node, boots[node]);
       await drbd.when(node, 'its disk up to date', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
     },
     async findings() {
