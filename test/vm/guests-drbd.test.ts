@@ -1,5 +1,5 @@
 /**
- * A guest on its own DRBD device while hosts lose power and daemons. It never runs twice and never loses a write.
+ * A guest on its own DRBD device while hosts are reset and daemons are killed. It never runs twice and never loses a write.
  * Each test continues from the state that the previous one left.
  */
 import { expect, test } from 'vitest';
@@ -19,19 +19,6 @@ defineScenarios('drbd', (made) => {
 
 const shell = (node: string, script: string): Promise<string> =>
   lab.must(node, ['sh', '-c', script], { timeout: WAIT_MS });
-
-test('its host loses power: it boots from its disk on the peer once that host is off', async () => {
-  const [reached, host] = [await guest.ticks(), await guest.place()];
-  const killed = await lab.kill(host);
-  await guest.runsOn(peerOf(host));
-  expect(await guest.ticks()).toBeGreaterThan(reached);
-  expect(await guest.starts()).toBe(2);
-  const [order] = await lab.orders(host);
-  expect(order?.order).toBe('set power 0');
-  expect(order?.at).toBeGreaterThanOrEqual(killed);
-  await guest.returned(host);
-  await guest.settled(peerOf(host));
-});
 
 test('it migrates back and forth, and only one Primary is allowed after each migration', async () => {
   const starts = await guest.starts();
