@@ -2,7 +2,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, onTestFinished } from 'vitest';
 import { assembleGuest, domainXml } from '#test/lab/guest/guest.ts';
-import { asOperator, createBareHosts, DEVICE, initSlowCluster, nextTick, shell } from './bare-hosts.ts';
+import { asOperator, createBareHosts, DEVICE, initCluster, nextTick, shell } from './bare-hosts.ts';
 import { lastConsoles } from './cluster.ts';
 import type { VmLab } from './lab.ts';
 
@@ -37,7 +37,7 @@ export function newestCount(disk: Buffer, initial: Buffer): number {
 }
 
 export async function setUpCluster(lab: VmLab): Promise<void> {
-  await initSlowCluster(lab);
+  await initCluster(lab);
   await asOperator(lab, `picket disk init ${DEVICE} --yes`);
 }
 

@@ -104,24 +104,18 @@ export function asOperator(lab: VmLab, command: string, attempts = 3): Promise<s
   });
 }
 
-function init(lab: VmLab, options: string): Promise<string> {
+/** An emulated host also meets this deadtime on a busy machine. */
+const SLOW_TIMING = 'keepalive="2s" warntime="15s" deadtime="45s" initdead="600s"';
+
+/** Runs `picket init`, and starts the cluster with the given attributes of `<heartbeat>` and longer watchdog times. */
+export async function initCluster(lab: VmLab, timing = SLOW_TIMING, options = ''): Promise<void> {
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
-  return asOperator(
+  await asOperator(
     lab,
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --yes`,
+    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --no-start --yes`,
   );
-}
-
-export async function initCluster(lab: VmLab, options = ''): Promise<void> {
-  await init(lab, `${options} --start`);
-  await together(lab);
-}
-
-/** Like `initCluster`, with a deadtime that an emulated host also meets on a busy machine. */
-export async function initSlowCluster(lab: VmLab): Promise<void> {
-  await init(lab, '--no-start');
-  const timing = 'keepalive="2s" warntime="15s" deadtime="45s" initdead="600s"';
-  const script = `sed -Ei '/<heartbeat/ { s/ (keepalive|warntime|deadtime|initdead)="[^"]*"//g; s/<heartbeat/& ${timing}/ }' /etc/picket/cluster.xml
+  const script = `sed -Ei '/<heartbeat/ { s/ (keepalive|warntime|deadtime|initdead)="[^"]*"//g; s/<heartbeat/& ${timing}/ }
+      /<watchdog/ { s/ (timeout|lease)="[^"]*"//g; s/<watchdog/& timeout="15s" lease="20s"/ }' /etc/picket/cluster.xml
     systemctl enable --now picket`;
   await Promise.all(lab.nodes.map((node) => shell(lab, node, script)));
   await together(lab);

@@ -9,7 +9,7 @@ import {
   createBareHosts,
   DEVICE,
   guestCreate,
-  initSlowCluster,
+  initCluster,
   nextTick,
   reinstall,
   shell,
@@ -127,7 +127,7 @@ export function defineStorageScenarios(
   }
 
   test('three commands take two bare hosts to a running guest', async () => {
-    await initSlowCluster(lab);
+    await initCluster(lab);
     await asOperator(lab, `picket disk init ${DEVICE} --design ${design} --yes`);
     await execute(lab, guestCreate('web0'));
     await nextTick(lab, 'web0');

@@ -18,6 +18,9 @@ export interface VirtualPair extends Pair {
   readonly lab: VmLab;
 }
 
+/** While a nested guest boots, its host can stall for longer than the default deadtime. */
+const TIMING = 'keepalive="500ms" deadtime="25s"';
+
 /** The options after `--` boot the kernel directly instead of the image, and omit the devices that the guest does not use. */
 function guestCreate(name: string): string {
   const hardware = [
@@ -62,10 +65,9 @@ export async function createVirtualPair(
       for (const host of HOSTS) await shell(lab, host, 'renice -n -10 -p "$(pgrep -x kipmi0)"');
     await installGuest(lab.shared);
     // By default, init sets up self-fencing only on physical hosts.
-    await initCluster(
-      lab,
-      recommended ? `--witness ${lab.address(WITNESS, 'lan0')} --watchdog-fallback` : '',
-    );
+    if (recommended)
+      await initCluster(lab, TIMING, `--witness ${lab.address(WITNESS, 'lan0')} --watchdog-fallback`);
+    else await initCluster(lab, `${TIMING} restart_hold="120s"`);
     step('picket init');
     await asOperator(lab, `picket disk init ${DEVICE} --yes`);
     step('picket disk init');

@@ -11,7 +11,7 @@ import type { VirtualPair } from './virtual-pair.ts';
 
 /** The host stays in the panic instead of rebooting. The delay lets the SSH command return first. */
 const PANIC = 'echo 0 >/proc/sys/kernel/panic; (sleep 1; echo c >/proc/sysrq-trigger) >/dev/null 2>&1 &';
-const FENCE_MS = 120_000;
+const FENCE_MS = 180_000;
 const SLOW_BMC_MS = 300_000;
 
 /** Runs `fault`, which resolves when it has taken effect. Resolves with the peer's events until it has fenced the host. */
