@@ -87,21 +87,22 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
   return lab;
 }
 
-export function shell(lab: VmLab, node: string, script: string): Promise<string> {
-  return lab.must(node, ['bash', '-ec', script], { timeout: WAIT_MS });
-}
-
-/**
- * Runs a single command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. The operator repeats
- * it if libvirt missed Picket's timeout, as happens on a busy emulated host.
- */
-export function asOperator(lab: VmLab, command: string, attempts = 3): Promise<string> {
-  const argv = ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`];
-  return lab.must('n1', argv, { timeout: WAIT_MS }).catch((error: Error) => {
+/** Repeats the command, as Picket advises, if libvirt missed Picket's timeout. That happens on a busy emulated host. */
+function patiently(lab: VmLab, node: string, argv: readonly string[], attempts = 3): Promise<string> {
+  return lab.must(node, argv, { timeout: WAIT_MS }).catch((error: Error) => {
     if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
     console.log(error.message);
-    return asOperator(lab, command, attempts - 1);
+    return patiently(lab, node, argv, attempts - 1);
   });
+}
+
+export function shell(lab: VmLab, node: string, script: string): Promise<string> {
+  return patiently(lab, node, ['bash', '-ec', script]);
+}
+
+/** Runs a single command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. */
+export function asOperator(lab: VmLab, command: string): Promise<string> {
+  return patiently(lab, 'n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`]);
 }
 
 /** An emulated host also meets this deadtime on a busy machine. */
