@@ -18,7 +18,7 @@ export interface VirtualPair extends Pair {
   readonly lab: VmLab;
 }
 
-/** While a nested guest boots, its host can stall for longer than the default deadtime. */
+/** While a nested guest boots, the daemon can stall for longer than the default deadtime. */
 const TIMING = 'keepalive="500ms" deadtime="25s"';
 
 /** The options after `--` boot the kernel directly instead of the image, and omit the devices that the guest does not use. */
