@@ -84,7 +84,12 @@ export function createEvidenceWatch(deps: EvidenceWatchDeps): EvidenceWatch {
     for (const [id, { evidence, of }] of found) {
       if (isSilentSince(id, evidence.askedAt)) continue;
       found.delete(id);
-      if (evidence.kind === 'off' && sameIncarnation(of, incarnationOf(id)))
+      // A new daemon ends the silence before its incarnation is accepted, but it does not appear on the links until then.
+      const ago = clock.now() - evidence.askedAt;
+      const wasHeard = membership()
+        .peer(id)
+        ?.links.some((link) => (link.silentFor ?? Infinity) <= ago);
+      if (evidence.kind === 'off' && wasHeard === true && sameIncarnation(of, incarnationOf(id)))
         liveness.of(id).contradicted(evidence.devices, 'it has sent heartbeats since');
     }
   }
