@@ -18,8 +18,8 @@ export interface VirtualPair extends Pair {
   readonly lab: VmLab;
 }
 
-/** While a nested guest boots, the daemon can stall for longer than the default deadtime. */
-const TIMING = 'keepalive="500ms" deadtime="25s"';
+/** With the default timings, the emulated daemon takes a third of its host's CPU, and is declared dead while a guest boots. */
+const TIMING = 'keepalive="2s" deadtime="30s"';
 
 /** The options after `--` boot the kernel directly instead of the image, and omit the devices that the guest does not use. */
 function guestCreate(name: string): string {
@@ -36,6 +36,7 @@ function pairOf(lab: VmLab): VirtualPair {
     lab,
     prefix: lab.prefix,
     deadline: WAIT_MS,
+    pollMs: 10_000,
     shell: (host, script) => shell(lab, host, script),
     status: (host) => statusOf(lab, host),
     async setLink(host, network, state) {

@@ -9,6 +9,8 @@ export interface Pair {
   readonly prefix: string;
   /** The deadline of each wait, in ms. */
   readonly deadline: number;
+  /** The interval between status requests, which are expensive on an emulated host. The default is 2 s. */
+  readonly pollMs?: number;
   /** Runs a script on the host, even if its cables are pulled. Rejects if the script fails. */
   shell(host: string, script: string): Promise<string>;
   /** Undefined if the daemon does not respond. */

@@ -36,7 +36,7 @@ async function failoverReady(pair: Pair): Promise<void> {
     const statuses = await Promise.all(HOSTS.map((host) => pair.status(host)));
     return statuses.every((status) => status?.readiness?.state === 'ready') || undefined;
   };
-  await until('"Failover ready" on both hosts', isReady, pair.deadline, undefined, POLL_MS);
+  await until('"Failover ready" on both hosts', isReady, pair.deadline, undefined, pair.pollMs ?? POLL_MS);
 }
 
 /** An earlier fault may have left both guests on one host. Resolves with the guest of each of the given hosts. */
