@@ -4,6 +4,7 @@
  */
 import { readFile } from 'node:fs/promises';
 import { assembleGuest, domainXml, guestDisk, guestUuid } from '#test/lab/guest/guest.ts';
+import { QUICK_BOOT } from '#test/lab/pair/guest.ts';
 import { XEN_GUEST } from './image/image.ts';
 import type { Hardware } from './machine.ts';
 
@@ -40,7 +41,7 @@ const XEN: GuestKind = {
     <type arch='x86_64' machine='xenpvh'>xenpvh</type>
     <kernel>${XEN_GUEST}/vmlinux</kernel>
     <initrd>${XEN_GUEST}/initrd</initrd>
-    <cmdline>console=hvc0 quiet mitigations=off cryptomgr.notests norandmaps</cmdline>
+    <cmdline>console=hvc0 ${QUICK_BOOT}</cmdline>
   </os>
   <on_poweroff>destroy</on_poweroff>
   <on_reboot>restart</on_reboot>

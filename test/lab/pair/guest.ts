@@ -15,8 +15,8 @@ export const GUEST_DISK_MIB = 8;
 const SERVER = join(import.meta.dirname, 'server.c');
 
 /** These options skip the parts of the boot that the guest does not need, which take minutes under nested emulation. */
-const KERNEL_OPTIONS = [
-  'console=ttyS0 quiet mitigations=off norandmaps acpi=off nr_cpus=1 no_timer_check tsc=reliable nowatchdog',
+export const QUICK_BOOT: string = [
+  'quiet mitigations=off norandmaps nr_cpus=1 nowatchdog',
   'cryptomgr.notests init_on_alloc=0 lsm=capability ipv6.disable=1 audit=0 i8042.nokbd i8042.noaux',
   'rodata=off initcall_blacklist=jent_mod_init,trace_eval_init,tracer_init_tracefs',
 ].join(' ');
@@ -39,5 +39,5 @@ export async function installGuest(directory: string): Promise<void> {
 }
 
 export function kernelCommandLine(name: string): string {
-  return `${KERNEL_OPTIONS} address=${GUESTS[name]} router=${ROUTER}`;
+  return `console=ttyS0 acpi=off no_timer_check tsc=reliable ${QUICK_BOOT} address=${GUESTS[name]} router=${ROUTER}`;
 }

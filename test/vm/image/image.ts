@@ -83,8 +83,15 @@ async function installXenGuest(debian: Debian, root: string): Promise<void> {
   await mkdir(directory, { recursive: true });
   await cp(debian.kernel, `${directory}/vmlinux`);
   const button = `${HERE}/xen-power-button`;
+  const count = `${directory}/count`;
+  await must(['gcc', '-static', '-Os', '-s', '-o', count, `${HERE}/xen-count.c`], { timeout: 2 * MINUTES });
   await makeInitrd(`${directory}/initrd`, {
-    files: { init: `${HERE}/xen-guest-init`, 'sbin/poweroff': button, 'sbin/reboot': button },
+    files: {
+      init: `${HERE}/xen-guest-init`,
+      'bin/count': count,
+      'sbin/poweroff': button,
+      'sbin/reboot': button,
+    },
     modules: await moduleFiles(debian, XEN_GUEST_MODULES),
   });
 }
