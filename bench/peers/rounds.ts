@@ -23,10 +23,10 @@ const PHASE_MS = 1_000;
 /** The wait between the last boot and the first fault, because a new cluster is still checking its devices. */
 const SETTLE_MS = 8_000;
 /**
- * The interval between the boots of two clusters. Simultaneous boots overload the machine, and a daemon that has seen a
- * slow BMC or has stalled takes no shortcuts for a while.
+ * A cluster boots when the previous one is ready, or after this time. Simultaneous boots overload the machine, and a
+ * daemon that has seen a slow BMC or has stalled takes no shortcuts for a while.
  */
-const STAGGER_MS = 4_000;
+const STAGGER_MS = 10_000;
 const BOOT_MS = 180_000;
 const POLL_MS = 500;
 
@@ -43,12 +43,13 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
     const begin = performance.now();
     // Pacemaker's trials come last, but its clusters take longest to boot.
     const order = trials.some(isAlone) ? trials : trials.toReversed();
-    const clusters = await Promise.all(
-      trials.map(async (one) => {
-        await sleep(order.indexOf(one) * STAGGER_MS);
-        return boot(one, labs).catch((error) => skip(one, error));
-      }),
-    );
+    const boots = new Map<Trial, Promise<Cluster | undefined>>();
+    for (const trial of order) {
+      const booted = boot(trial, labs).catch((error) => skip(trial, error));
+      boots.set(trial, booted);
+      await Promise.race([booted, sleep(STAGGER_MS)]);
+    }
+    const clusters = await Promise.all(trials.map((trial) => boots.get(trial)));
     progress(
       `round ${round}: ${trials.length} clusters booted in ${Math.round((performance.now() - begin) / 1_000)} s`,
     );
