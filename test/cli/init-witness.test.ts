@@ -6,6 +6,7 @@ import { obstacleOf } from '#src/apps/cli/setup/gather-witness.ts';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
 import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
+import { keysIn } from '#src/apps/setup/witness-host.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
@@ -46,6 +47,7 @@ interface Setting {
   readonly n2?: Texts;
   readonly witness?: Texts;
   readonly witnessFiles?: Texts;
+  readonly ownFiles?: Texts;
   readonly asker?: Asker;
 }
 
@@ -96,7 +98,7 @@ function fakeHost(name: string, id: number, facts: Texts, given: Texts = {}) {
 }
 
 async function init(options: InitOptions, setting: Setting = {}) {
-  const n1 = fakeHost('n1', 1, NODE);
+  const n1 = fakeHost('n1', 1, NODE, setting.ownFiles);
   const n2 = fakeHost('n2', 2, { ...NODE, ...setting.n2 });
   const witness = fakeHost('pi', 9, { ...WITNESS, ...setting.witness }, setting.witnessFiles);
   const hosts: Readonly<Record<string, Shell>> = {
@@ -197,6 +199,19 @@ test.each<[string, InitOptions, Setting]>([
   expect(fencesItself).toEqual([false, false]);
   expect(output).toContain(reason);
   expect(output).toContain(`picket witness add ${config?.quorum.witness?.host} `);
+});
+
+test('a second run sets up the witness after an interruption, unless another cluster uses it', async () => {
+  const ownFiles = Object.fromEntries((await init({})).n1.files);
+  const { witness, output } = await init({}, { ownFiles });
+  expect(keysIn(witness.files.get(KEY))).toEqual(keysIn(ownFiles[KEY]));
+  expect(witness.scripts.at(-1)).toContain('systemctl enable picket-witness');
+  expect(output).not.toContain('picket witness add');
+
+  const witnessFiles = { [KEY]: otherKey };
+  const taken = await init({}, { ownFiles, witnessFiles });
+  expect(Object.fromEntries(taken.witness.files)).toEqual(witnessFiles);
+  expect(taken.output).toContain('picket witness add 10.0.0.9');
 });
 
 test('a witness with the name of this cluster is refused because of its key', () => {

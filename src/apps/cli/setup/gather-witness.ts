@@ -12,12 +12,20 @@ import {
 } from '#src/apps/setup/witness-host.ts';
 import type { Key } from '#src/config/key-file.ts';
 import { isSameHost } from '#src/config/node-names.ts';
+import { HostError } from '#src/host/ports.ts';
 import { CliError } from '../run.ts';
 import { askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
-import { type OpenShell, reachHost, type SetupHost, type Witness, type WitnessObstacle } from './hosts.ts';
+import {
+  type OpenShell,
+  type ReadyWitness,
+  reachHost,
+  type SetupHost,
+  type Witness,
+  type WitnessObstacle,
+} from './hosts.ts';
 import type { InitOptions } from './options.ts';
-import { has } from './plan.ts';
+import { has, type Plan } from './plan.ts';
 
 export interface WitnessedCluster {
   readonly nodes: readonly SetupHost[];
@@ -71,6 +79,33 @@ export async function findWitness(
       }
     : obstacleOf(name, facts, cluster);
   return obstacle === undefined ? { address, name, reach, shell, facts } : { address, ...obstacle };
+}
+
+/** Finds the witness in cluster.xml. A host that has become unsuitable or unreachable is not an error. */
+export function findConfiguredWitness(
+  open: OpenShell,
+  address: string,
+  cluster: WitnessedCluster,
+): Promise<ReadyWitness | { readonly why: string }> {
+  return findWitness(open, { name: undefined, reach: address, ips: [address] }, cluster).catch(
+    (error: unknown) => {
+      if (error instanceof CliError || error instanceof HostError) return { why: error.message };
+      throw error;
+    },
+  );
+}
+
+/** An interrupted `picket init` may have omitted the witness, which it sets up before it starts the nodes. */
+export async function witnessToResume(
+  open: OpenShell,
+  { config, hosts, files }: Plan,
+): Promise<ReadyWitness | undefined> {
+  const address = config.quorum.witness?.host;
+  const mayRun = hosts.some(({ inventory }) => inventory === undefined || inventory.picket === 'running');
+  if (address === undefined || mayRun) return undefined;
+  const keys = keysIn(files.find(({ path }) => path === KEY_FILE)?.text);
+  const found = await findConfiguredWitness(open, address, { nodes: hosts, name: config.name, keys });
+  return 'shell' in found ? found : undefined;
 }
 
 function addressesOf({ ips, inventory }: SetupHost): readonly string[] {

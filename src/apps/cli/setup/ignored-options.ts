@@ -24,7 +24,11 @@ const NEW_CLUSTER_ONLY = [
 ] as const satisfies readonly (keyof InitOptions)[];
 
 /** These options are not an error, because repeating the original command resumes an interrupted setup. */
-export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfig): readonly string[] {
+export function ignoredOptionLines(
+  options: InitOptions,
+  { nodes }: ClusterConfig,
+  setsUpWitness: boolean,
+): readonly string[] {
   const flags = NEW_CLUSTER_ONLY.filter((name) => options[name] !== undefined && options[name] !== false).map(
     (name) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   );
@@ -35,7 +39,7 @@ export function ignoredOptionLines(options: InitOptions, { nodes }: ClusterConfi
   const remedies = [
     `to change a setting, run picket config edit`,
     ...(hasPassword ? correctPassword(nodes.flatMap(({ fence }) => fence)).map(({ text }) => text) : []),
-    ...(options.witness === undefined
+    ...(options.witness === undefined || setsUpWitness
       ? []
       : [`to set up the witness, run picket witness add ${options.witness}`]),
     ...(options.alertMail === undefined ? [] : ['to add a recipient of alerts, run picket notify add mail']),

@@ -23,7 +23,7 @@ import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summar
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
-import { gatherWitness } from './gather-witness.ts';
+import { gatherWitness, witnessToResume } from './gather-witness.ts';
 import { type SetupHost, type Witness, withShells } from './hosts.ts';
 import { ignoredOptionLines } from './ignored-options.ts';
 import type { InitOptions } from './options.ts';
@@ -133,8 +133,11 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
   const output = options.json === true ? (): void => {} : print;
   const resume = async (from: SetupHost, known: readonly SetupHost[]): Promise<Plan> => {
     const existing = await existingClusterPlan(from, known, open, random);
-    for (const line of ignoredOptionLines(options, existing.config)) ports.report(line);
-    return withBmcWatchdogs(existing, options, ports);
+    const witness = await witnessToResume(open, existing);
+    for (const line of ignoredOptionLines(options, existing.config, witness !== undefined))
+      ports.report(line);
+    if (witness !== undefined) ports.report(witnessPlan(witness));
+    return withBmcWatchdogs({ ...existing, witness }, options, ports);
   };
   if (has(own, CLUSTER_FILE)) {
     output(

@@ -57,7 +57,7 @@ export async function chooseSelfFencing(
   for (const line of [
     'Self-fencing is not set up:',
     ...causes,
-    `  After a fix, run picket witness add to complete the setup.${override}`,
+    `  After a fix, run picket witness add HOST to complete the setup.${override}`,
   ])
     report(line);
   return false;

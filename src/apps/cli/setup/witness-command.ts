@@ -27,10 +27,9 @@ import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
-import { HostError } from '#src/host/ports.ts';
 import { valid } from './ask.ts';
 import { confirmChange, good } from './change.ts';
-import { findWitness, type WitnessedCluster } from './gather-witness.ts';
+import { findConfiguredWitness, findWitness, type WitnessedCluster } from './gather-witness.ts';
 import { reachNode, withShells } from './hosts.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { chooseSelfFencing, unarmedWatchdogs } from './self-fencing.ts';
@@ -274,14 +273,7 @@ async function requireMembers(client: ControlClient, { nodes }: ClusterConfig): 
 
 /** Another cluster may have taken over the host, so only this cluster's files are deleted. */
 async function stopWitness({ cluster, ports, show }: Session, address: string): Promise<void> {
-  const witness = await findWitness(
-    ports.open,
-    { name: undefined, reach: address, ips: [address] },
-    cluster,
-  ).catch((error: unknown) => {
-    if (error instanceof CliError || error instanceof HostError) return { why: error.message };
-    throw error;
-  });
+  const witness = await findConfiguredWitness(ports.open, address, cluster);
   const why = 'shell' in witness ? await uninstallWitness(witness.shell) : witness.why;
   if (why === undefined) return show(`${address}: stopped picket-witness and deleted its key`);
   ports.report(`The witness (${address}) was not stopped: ${oneLine(why)}.`);
