@@ -17,6 +17,12 @@ runs() {
   esac
 }
 
+# systemd does not restart a daemon that rejected its configuration or state. Another version may accept them.
+was_unable_to_start() {
+  systemctl --quiet is-enabled picket && systemctl --quiet is-failed picket &&
+    [ "$(systemctl show picket --property=ExecMainStatus --value)" = 78 ]
+}
+
 make_group() {
   systemd-sysusers /usr/lib/sysusers.d/picket.conf 2>/dev/null ||
     getent group picket >/dev/null || groupadd --system picket
@@ -112,7 +118,7 @@ restart_daemons() {
       say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
   done
   ! runs picket-witness || systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
-  if ! runs picket; then
+  if ! runs picket && ! was_unable_to_start; then
     say_next
   elif [ "$(systemctl is-active picket)" = deactivating ]; then
     # A restart would cancel the stop that an operator requested.
@@ -126,7 +132,7 @@ restart_daemons() {
 say_next() {
   if [ -e /etc/picket/cluster.xml ] || [ -e /etc/cluster/cluster.conf ]; then
     say "installed but not started. Next, run: picket check; systemctl enable --now picket"
-  else
+  elif ! systemctl --quiet is-enabled picket-witness; then
     say "installed. Next, install Picket on the other hosts, then run this on one of them: picket init"
   fi
 }

@@ -138,6 +138,25 @@ test.skipIf(missing)(
   },
 );
 
+test.skipIf(missing)(
+  'an installation starts a daemon that failed to start, but not a stopped one',
+  async () => {
+    const state = async () => (await hosts.unit('n1', 'picket', 'ActiveState'))['ActiveState'];
+    await hosts.shell('n1', 'systemctl stop picket');
+    expect(await install('n1', 1)).toContain('installed but not started');
+    expect(await state()).toBe('inactive');
+
+    await hosts.shell(
+      'n1',
+      'mv /etc/picket/authkey /root; systemctl start picket || :; mv /root/authkey /etc/picket',
+    );
+    expect(await state()).toBe('failed');
+    await install('n1', 0);
+    expect(await state()).toBe('active');
+    await hosts.statusWhen('n1', 'both hosts', ({ view }) => view?.members.length === 2);
+  },
+);
+
 /** Asserts that removal is refused while the service is frozen, then removes the package. */
 async function removeFrom(node: string): Promise<void> {
   const remove = (): Promise<string> =>
