@@ -18,7 +18,9 @@ export async function watchReach(
 ): Promise<number> {
   const host = Number((await lab.inside(node, '')).split('/')[2]);
   const ping = ['ping', '-n', '-O', '-i', String(INTERVAL_MS / 1_000), address];
-  const child = spawn('nsenter', ['-t', String(host), '--mount', '--net', '--pid', '--', ...ping], {
+  // systemd briefly stops all processes during a shutdown. Unlike a shell, nsenter would stop with its child and never reap it.
+  const parent = ['--no-fork', '--', 'sh', '-c', '"$@"; exit', 'sh'];
+  const child = spawn('nsenter', ['-t', String(host), '--mount', '--net', '--pid', ...parent, ...ping], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   // ping does the counting instead of a clock, because a process that was starved of CPU finds the replies waiting.
