@@ -111,7 +111,7 @@ export function createDrbdAgent(): Agent {
     }
     const why =
       found === undefined
-        ? `DRBD ${name} is down on this node; run drbdadm adjust ${name} to see why`
+        ? `DRBD ${name} is down on ${operation.nodeName}; if it stays down, run drbdadm adjust ${name} there to see why`
         : found.problem;
     return { start: why, move: why, down: found === undefined || found.missing === true };
   }

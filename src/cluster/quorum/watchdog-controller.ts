@@ -403,7 +403,7 @@ function warningsOf(state: WatchdogState, wanted?: WatchdogConfig): readonly Con
 }
 
 function describeTimes(timeout: Millis, lease: Millis | undefined): string {
-  return lease === undefined ? seconds(timeout) : `${seconds(timeout)} with a lease of ${seconds(lease)}`;
+  return `${seconds(timeout)} ${lease === undefined ? 'without a lease' : `with a lease of ${seconds(lease)}`}`;
 }
 
 function seconds(ms: Millis): string {

@@ -378,6 +378,8 @@ test('a watchdog that was armed without a lease keeps its terms, and status repo
   expect(ends.filter((end) => end !== undefined)).toEqual([]);
   expect(reported.at(-1)).toEqual({ boot: 'b', armed: true, patience: 5_000, timeout: 10_000, strict: true });
   expect(controller.warnings().map(({ text }) => text)).toEqual([
-    expect.stringContaining('the watchdog timeout is 10 s, not the configured 5 s with a lease of 8 s'),
+    expect.stringContaining(
+      'the watchdog timeout is 10 s without a lease, not the configured 5 s with a lease of 8 s',
+    ),
   ]);
 });

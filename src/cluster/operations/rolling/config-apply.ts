@@ -67,7 +67,7 @@ export async function applyStep(
       ],
     );
   if (isActive && restarts.length + foreign.length === 0)
-    return step('done', `${nameOf(current)} is already active`);
+    return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
 
   const effects = diffConfig({
     inUse: current,
