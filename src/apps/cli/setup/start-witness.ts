@@ -51,7 +51,7 @@ interface InitWitness {
   test(): Promise<string | undefined>;
 }
 
-/** Starts the witness of a new cluster, but only with a key that a node has stored. */
+/** Starts the witness for `picket init`, but only with a key that a node has stored. */
 export async function equipWitness(
   { witness, config, files, hosts }: Plan,
   outcomes: readonly HostOutcome[],
