@@ -17,10 +17,11 @@ runs() {
   esac
 }
 
-# systemd does not restart a daemon that rejected its configuration or state. Another version may accept them.
-was_unable_to_start() {
-  systemctl --quiet is-enabled picket && systemctl --quiet is-failed picket &&
-    [ "$(systemctl show picket --property=ExecMainStatus --value)" = 78 ]
+# Includes a daemon that rejected its configuration or state, because another version may accept them.
+should_run() {
+  runs "$1" && return 0
+  systemctl --quiet is-enabled "$1" && systemctl --quiet is-failed "$1" &&
+    [ "$(systemctl show "$1" --property=ExecMainStatus --value)" = 78 ]
 }
 
 make_group() {
@@ -117,8 +118,8 @@ restart_daemons() {
     [ ! -f "/etc/systemd/system/$unit.service" ] || [ -L "/etc/systemd/system/$unit.service" ] ||
       say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
   done
-  ! runs picket-witness || systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
-  if ! runs picket && ! was_unable_to_start; then
+  ! should_run picket-witness || systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
+  if ! should_run picket; then
     say_next
   elif [ "$(systemctl is-active picket)" = deactivating ]; then
     # A restart would cancel the stop that an operator requested.

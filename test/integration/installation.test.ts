@@ -148,7 +148,7 @@ test.skipIf(missing)(
 
     await hosts.shell(
       'n1',
-      'mv /etc/picket/authkey /root; systemctl start picket || :; mv /root/authkey /etc/picket',
+      `cd ${hosts.lab.shared}; mv authkey hidden; systemctl start picket || :; mv hidden authkey`,
     );
     expect(await state()).toBe('failed');
     await install('n1', 0);
