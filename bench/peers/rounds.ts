@@ -49,7 +49,7 @@ export async function runRound(round: number, trials: readonly Trial[]): Promise
       boots.set(trial, booted);
       await Promise.race([booted, sleep(STAGGER_MS)]);
     }
-    const clusters = await Promise.all(trials.map((trial) => boots.get(trial)));
+    const clusters = await Promise.all(trials.map(async (trial) => boots.get(trial)));
     progress(
       `round ${round}: ${trials.length} clusters booted in ${Math.round((performance.now() - begin) / 1_000)} s`,
     );
