@@ -27,6 +27,7 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guests-drbd': 'a guest starts from an outdated DRBD copy',
   'guests-drbd-cut': 'two DRBD Primaries diverge',
   'guests-drbd-discarded': 'a guest starts from a discarded DRBD copy',
+  'guests-dead-watchdog': 'a guest runs twice because a watchdog never fires',
   'fencing-false-off': 'a BMC reports that a running host is off',
   'guests-false-off': 'both copies of a guest keep writing after a false report of off',
   split: 'both sides of a partition run a service',

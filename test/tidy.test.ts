@@ -268,8 +268,10 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/files.ts': 'closeSync fstatSync ftruncateSync openSync readSync',
   'host/memory-files.ts':
     'closeSync fchmodSync lstatSync openSync readFileSync readdirSync renameSync statfsSync trySync unlinkSync writeFileSync',
-  // The daemon accesses only the runtime directory. The other calls run in the feeder process.
-  'host/watchdog-feeder.ts': 'Atomics.wait closeSync openSync readFileSync readSync writeFileSync writeSync',
+  // The daemon accesses only the runtime directory. The other calls run in the resident processes.
+  'host/resident-process.ts': 'Atomics.wait closeSync openSync readFileSync readSync writeFileSync writeSync',
+  'host/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
+  'host/watchdog-feeder.ts': 'openSync readFileSync readSync writeSync',
   // /proc, sysfs and configfs.
   'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
   'host/process-table.ts': 'readFileSync readdirSync',

@@ -369,6 +369,15 @@ export interface Watchdogs {
    * of `feed` then only reads the time again, and passes it on before it returns.
    */
   open(device: string, timeout: Millis, running: boolean, leaseEnd?: () => Millis): Promise<Watchdog>;
+  /** Absent without a run directory. */
+  readonly resetTimer?: ResetTimer | undefined;
+}
+
+/** Resets this host in software, even if the daemon hangs or has exited. The methods never throw. */
+export interface ResetTimer {
+  /** Schedules the reset in place of that watchdog. Without a monotonic time, it only restarts a timer that was killed. */
+  set(device: string, at: Millis | undefined): void;
+  cancel(): void;
 }
 
 export interface Watchdog {

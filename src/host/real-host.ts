@@ -15,6 +15,7 @@ import type { Host } from '#src/host/ports.ts';
 import { probedFiles } from '#src/host/probed-files.ts';
 import { createProbes } from '#src/host/probes.ts';
 import { createRandom } from '#src/host/random.ts';
+import { createResetTimer } from '#src/host/reset-timer.ts';
 import { createSessions } from '#src/host/sessions.ts';
 import type { Spawn } from '#src/host/spawn.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
@@ -38,6 +39,7 @@ export function createHost(options: HostOptions): Host {
   const files = probedFiles(createFiles(), commands);
   const clock = createClock();
   const { runDirectory } = options;
+  const resident = runDirectory === undefined ? undefined : { commands, clock, runDirectory };
   return {
     clock,
     random: createRandom(),
@@ -51,11 +53,12 @@ export function createHost(options: HostOptions): Host {
     https: createHttps(files),
     webhooks: createWebhooks(),
     lockManager: createLockManager(commands),
-    watchdogs: createWatchdogs(
-      commands,
-      options.watchdog,
-      runDirectory === undefined ? undefined : { commands, clock, runDirectory },
-    ),
+    watchdogs: {
+      ...createWatchdogs(commands, options.watchdog, resident),
+      resetTimer:
+        resident &&
+        createResetTimer({ ...resident, log, sysrq: '/proc/sysrq-trigger', device: options.watchdog }),
+    },
     localBmc: createLocalBmc(commands),
     notify: createNotify({
       env: process.env,

@@ -6,16 +6,11 @@
  * one feeder. The calls that can follow the deadline are therefore one delayed write and one close, for which the other
  * nodes wait (cluster/ledger/watchdog-terms.ts).
  *
- * The two processes share a file in the run directory. It is overwritten in place, which works on a full file system.
- * A feeder keeps running during a package upgrade, so the file's layout must not change.
+ * A feeder keeps running during a package upgrade, so the layout of its file must not change.
  */
-import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { hostError } from '#src/host/host-error.ts';
-import { koffiFile } from '#src/host/installation.ts';
 import {
-  type Clock,
-  type Commands,
   errorMessage,
   HostError,
   type Millis,
@@ -23,8 +18,7 @@ import {
   pause,
   type Watchdog,
 } from '#src/host/ports.ts';
-import { requestRealTime } from '#src/host/real-time.ts';
-import { USUAL_PATH } from './usual-path.ts';
+import { LOCKED, launchResident, openSharedFile, type ResidentDeps } from '#src/host/resident-process.ts';
 
 export type WatchdogFacts = Omit<Watchdog, 'feed' | 'close'>;
 
@@ -44,35 +38,17 @@ const START_MS: Millis = 60_000;
 const EXIT_MS: Millis = 2_000;
 /** The feeder's exit code for a system error is this number plus errno. */
 const ERRNO_BASE = 100;
-/** The exit code of flock if another process holds the lock. */
-const LOCKED = 75;
-const MLOCK_ONFAULT = 1;
 
-/** The code is inline, because a package upgrade may have replaced the files by the time the feeder starts. */
 const PROGRAM = `
-const fs = require('node:fs');
-const [file, device, addon] = process.argv.slice(1);
-process.title = 'picket-feeder';
-try {
-  fs.writeFileSync('/proc/self/oom_score_adj', '-1000');
-} catch {}
-try {
-  const koffi = { exports: {} };
-  process.dlopen(koffi, addon);
-  const mlock2 = koffi.exports.load('libc.so.6').func('int mlock2(uintptr_t, size_t, unsigned int)');
-  // V8 aborts if its heap is locked, so only the mapped files are, as in the daemon. The unit forbids swapping.
-  for (const [, from, to] of fs.readFileSync('/proc/self/maps', 'latin1').matchAll(/^(\\w+)-(\\w+) r..p .* [/]/gm))
-    mlock2(BigInt('0x' + from), BigInt('0x' + to) - BigInt('0x' + from), ${MLOCK_ONFAULT});
-} catch {}
+const [file, device] = args;
 const stat = fs.readFileSync('/proc/self/stat', 'latin1');
 const report = Float64Array.of(0, process.pid, stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]);
 const deadline = new Float64Array(2);
-const sleeper = new Int32Array(new SharedArrayBuffer(4));
 const shared = fs.openSync(file, 'r+');
 try {
-  for (let fd; ; Atomics.wait(sleeper, 0, 0, ${INTERVAL_MS})) {
+  for (let fd; ; sleep(${INTERVAL_MS})) {
     if (fs.readSync(shared, deadline, 0, 16, ${DEADLINE_OFFSET}) < 16 || deadline[0] !== deadline[1]) continue;
-    if (Number(process.hrtime.bigint()) / 1e6 < deadline[0]) {
+    if (now() < deadline[0]) {
       // Opening the device feeds it too, so the first write needs a check of its own.
       if (fd === undefined) fd = fs.openSync(device, fs.constants.O_WRONLY | fs.constants.O_APPEND);
       else {
@@ -91,15 +67,6 @@ try {
   process.exitCode = ${ERRNO_BASE} - error.errno;
 }`;
 
-/** The feeder needs no compiler, and must not wait for helper threads, which have no real-time priority. */
-const NODE_OPTIONS = ['--max-opt=0', '--single-threaded', '--max-semi-space-size=1', '--disable-sigusr1'];
-
-export interface FeederDeps {
-  readonly commands: Pick<Commands, 'run' | 'launch' | 'alive' | 'signalGroup'>;
-  readonly clock: Clock;
-  readonly runDirectory: string;
-}
-
 export interface FeederRequest {
   readonly device: string;
   /** See Watchdogs.open. */
@@ -110,10 +77,10 @@ export interface FeederRequest {
 }
 
 /** Takes over the feeder of an earlier daemon, or starts one. Rejects with HostError. */
-export async function openFeeder(deps: FeederDeps, request: FeederRequest): Promise<Watchdog> {
+export async function openFeeder(deps: ResidentDeps, request: FeederRequest): Promise<Watchdog> {
   const { commands, clock } = deps;
   const { device, running, leaseEnd, openDirectly } = request;
-  const file = openSharedFile(`${deps.runDirectory}/watchdog-lease`);
+  const file = openLeaseFile(`${deps.runDirectory}/watchdog-lease`);
   const isAlive = (): boolean => commands.alive(file.report().process);
 
   async function inspect(): Promise<WatchdogFacts> {
@@ -179,11 +146,10 @@ export async function openFeeder(deps: FeederDeps, request: FeederRequest): Prom
 }
 
 /** Resolves when the new feeder has fed the device. */
-async function start(deps: FeederDeps, device: string, file: SharedFile, renew: () => void): Promise<void> {
+async function start(deps: ResidentDeps, device: string, file: LeaseFile, renew: () => void): Promise<void> {
   const { commands, clock } = deps;
   const log = `${deps.runDirectory}/watchdog-feeder.log`;
-  const lock = ['--nonblock', '--no-fork', `--conflict-exit-code=${LOCKED}`, file.path];
-  const node = [process.execPath, ...NODE_OPTIONS, '--eval', PROGRAM, file.path, device, koffiFile()];
+  const program = { title: 'picket-feeder', code: PROGRAM, args: [file.path, device], lock: file.path, log };
   let failure: HostError | undefined;
   const exited = (how: string, code = 0): void => {
     const errno = ERRNO_BASE - code;
@@ -193,16 +159,12 @@ async function start(deps: FeederDeps, device: string, file: SharedFile, renew: 
         ? hostError({ errno, code: getSystemErrorName(errno) }, `open the watchdog ${device}`)
         : new HostError('EIO', `cannot start the feeder: ${cause}`);
   };
-  const feeder = await commands
-    .launch({ file: 'flock', args: [...lock, ...node], env: { PATH: USUAL_PATH }, log }, exited)
-    .catch((error: unknown) => {
-      throw new HostError(
-        'EIO',
-        `cannot start the feeder with flock (from util-linux): ${errorMessage(error)}`,
-      );
-    });
-  // The daemon has already reported a refusal for its own threads.
-  void requestRealTime(commands, feeder.pid);
+  const feeder = await launchResident(commands, program, exited).catch((error: unknown) => {
+    throw new HostError(
+      'EIO',
+      `cannot start the feeder with flock (from util-linux): ${errorMessage(error)}`,
+    );
+  });
   const end = clock.now() + START_MS;
   try {
     while (file.report().process.pid !== feeder.pid) {
@@ -231,7 +193,7 @@ function createStallCheck(timeout: Millis): (feedings: number, now: Millis, leas
 }
 
 /** Each method except `close` throws HostError if the file cannot be accessed. */
-interface SharedFile {
+interface LeaseFile {
   readonly path: string;
   setDeadline(deadline: Millis): void;
   /** The PID is 0 before any feeder has fed the device. */
@@ -241,21 +203,8 @@ interface SharedFile {
   close(): void;
 }
 
-function openSharedFile(path: string): SharedFile {
-  function access<T>(call: () => T): T {
-    try {
-      return call();
-    } catch (error) {
-      throw new HostError('EIO', hostError(error, `access ${path}`).message);
-    }
-  }
-  const fd = access(() => openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600));
-  const write = (data: NodeJS.ArrayBufferView, offset: number): void =>
-    void access(() => writeSync(fd, data, 0, data.byteLength, offset));
-  function read<T extends NodeJS.ArrayBufferView>(data: T, offset: number): T {
-    access(() => readSync(fd, data, 0, data.byteLength, offset));
-    return data;
-  }
+function openLeaseFile(path: string): LeaseFile {
+  const { read, write, close } = openSharedFile(path);
   return {
     path,
     setDeadline: (deadline) => write(Float64Array.of(deadline, deadline), DEADLINE_OFFSET),
@@ -268,6 +217,6 @@ function openSharedFile(path: string): SharedFile {
       return text.startsWith('{') ? (JSON.parse(text.split('\0')[0] ?? '') as WatchdogFacts) : undefined;
     },
     setFacts: (facts) => write(Buffer.from(`${JSON.stringify(facts)}\0`), FACTS_OFFSET),
-    close: () => closeSync(fd),
+    close,
   };
 }

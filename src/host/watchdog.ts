@@ -13,8 +13,9 @@ import { createDeviceThread, type DeviceThread } from '#src/host/device-thread.t
 import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
+import type { ResidentDeps } from './resident-process.ts';
 import { USUAL_PATH } from './usual-path.ts';
-import { type FeederDeps, openFeeder, type WatchdogFacts } from './watchdog-feeder.ts';
+import { openFeeder, type WatchdogFacts } from './watchdog-feeder.ts';
 
 const WDCTL_TIMEOUT: Millis = 5_000;
 const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
@@ -31,7 +32,7 @@ const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayo
 export function createWatchdogs(
   commands: Pick<Commands, 'run'>,
   instead?: string,
-  feeder?: FeederDeps,
+  feeder?: ResidentDeps,
 ): Watchdogs {
   // The daemon has already reported a refusal for its other threads.
   const thread = createDeviceThread((id) => void requestRealTime(commands, id));

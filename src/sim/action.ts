@@ -7,6 +7,7 @@ import type { RestrictVerb, ServiceVerb } from '#src/api/types/commands.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Errno, InterfaceMode, SocketCall } from './interfaces.ts';
 import type { KernelVersion } from './lock-manager.ts';
+import type { WorkingResets } from './watchdog.ts';
 
 /** A node ID. */
 type At = number;
@@ -124,6 +125,7 @@ export type Action =
   | { readonly kind: 'loss'; readonly lost: number; readonly doubled: number; readonly late: number }
   /** Sets the maximum packet delay. */
   | { readonly kind: 'latency'; readonly ms: Millis }
+  | { readonly kind: 'watchdog-resets'; readonly node: At; readonly by: WorkingResets }
   /** Sets how long each write to the node's watchdog and each close takes. */
   | { readonly kind: 'watchdog-latency'; readonly node: At; readonly ms: Millis }
   /** Sets the resolution of the countdown in the node's BMC, and the fraction by which its clock runs fast or slow. */

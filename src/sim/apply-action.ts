@@ -79,6 +79,9 @@ export function apply(parts: ActionParts, what: Action): boolean {
       return setWeather(world, what);
     case 'latency':
       return network.setLatency(what.ms);
+    case 'watchdog-resets':
+      world.host(what.node).setWatchdogResets(what.by);
+      return true;
     case 'watchdog-latency':
       world.host(what.node).setWatchdogLatency(what.ms);
       return true;

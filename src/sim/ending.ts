@@ -72,6 +72,7 @@ export function repair(world: World): void {
   for (const host of world.hosts) {
     host.wake();
     host.setWatchdogLatency(0);
+    host.setWatchdogResets('both');
     host.bmcWatchdog.setIpmiLatency(0);
     host.disk.become('ok');
     host.disk.tears = false;

@@ -15,7 +15,7 @@ import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
 import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
-import { createSimWatchdog } from './watchdog.ts';
+import { createSimWatchdog, type WorkingResets } from './watchdog.ts';
 
 export interface SimHost extends Powered {
   readonly disk: Disk;
@@ -65,6 +65,7 @@ export interface SimHost extends Powered {
   jump(by: Millis): void;
   /** See SimWatchdog. */
   setWatchdogLatency(ms: Millis): void;
+  setWatchdogResets(working: WorkingResets): void;
 }
 
 export interface HostDeps extends WorldParts {
@@ -107,8 +108,8 @@ export function createHost(deps: HostDeps): SimHost {
   const processes = createProcesses(timeline, deps.programs, hostGate);
   const watchdog = createSimWatchdog(
     timeline,
-    () => {
-      note(`the watchdog resets ${self.name}`);
+    (by) => {
+      note(by === 'hardware' ? `the watchdog resets ${self.name}` : `${self.name} resets itself in software`);
       deps.bitten();
       host.powerOff('fence');
       host.powerOn();
@@ -217,6 +218,7 @@ export function createHost(deps: HostDeps): SimHost {
     bmcWatchdog: bmc,
     bmcTimer: bmc.timer,
     setWatchdogLatency: watchdog.setLatency,
+    setWatchdogResets: watchdog.setResets,
     get powered() {
       return powered;
     },

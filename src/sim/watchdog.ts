@@ -15,6 +15,9 @@ const TICK_MS = 100;
 /** The interval of the feeder process. */
 const FEEDER_MS: Millis = 200;
 
+/** The resets that work: the watchdog's own, and the one in software that replaces it (host/reset-timer.ts). */
+export type WorkingResets = 'both' | 'hardware' | 'software' | 'nothing';
+
 /** The aspects of a watchdog that apply only if it is the BMC's. */
 export interface BmcWatchdog {
   /** The real time since the last feeding, or 0 while no timer runs in the BMC. */
@@ -32,14 +35,15 @@ export interface SimWatchdog extends BmcWatchdog {
   port(life: Life): Watchdogs;
   /** Sets how long each later write and close blocks, as with a busy BMC. A call takes effect when it completes. */
   setLatency(ms: Millis): void;
+  setResets(working: WorkingResets): void;
   /** Stops the watchdog after a power loss. */
   powerLost(): void;
 }
 
-/** `onExpire` is called when the watchdog is not fed in time. While the host `isPaused`, so is its feeder process. */
+/** `onExpire` is called when the watchdog is not fed in time. While the host `isPaused`, so are its processes. */
 export function createSimWatchdog(
   timeline: Timeline,
-  onExpire: () => void,
+  onExpire: (by: 'hardware' | 'software') => void,
   isPaused: () => boolean,
 ): SimWatchdog {
   let cancel: Cancel = () => {};
@@ -51,6 +55,17 @@ export function createSimWatchdog(
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
   let feeder: { deadline: Millis; cancel: Cancel } | undefined;
+  let resets: WorkingResets = 'both';
+  let cancelReset: Cancel = () => {};
+
+  function expire(by: 'hardware' | 'software'): void {
+    if (resets === 'both' || resets === by) onExpire(by);
+  }
+
+  function resetAfter(delay: Millis): void {
+    cancelReset();
+    cancelReset = timeline.after(delay, () => (isPaused() ? resetAfter(FEEDER_MS) : expire('software')));
+  }
 
   /** Runs `complete` after the earlier calls and the latency. A call that cannot begin by `deadline` is not written. */
   function call(complete: (isWritten: boolean) => void, deadline: Millis = Infinity): void {
@@ -76,7 +91,7 @@ export function createSimWatchdog(
   function feed(device: string, timeout: Millis): void {
     inBmc = device === BMC_WATCHDOG ? { fedAt: timeline.now, timeout } : undefined;
     cancel();
-    cancel = timeline.after(timeout, onExpire);
+    cancel = timeline.after(timeout, () => expire('hardware'));
   }
 
   function endFeeder(): void {
@@ -143,6 +158,14 @@ export function createSimWatchdog(
       return wasRunning;
     },
     port: (life) => ({
+      resetTimer: {
+        set(_, at) {
+          if (!life.over && at !== undefined) resetAfter(at - timeline.now);
+        },
+        cancel() {
+          if (!life.over) cancelReset();
+        },
+      },
       async open(device, timeout, _running, leaseEnd) {
         if (life.over) return new Promise(() => {});
         // An exiting daemon holds the device until its last call has completed.
@@ -182,7 +205,11 @@ export function createSimWatchdog(
     setLatency(ms) {
       latency = ms;
     },
+    setResets(working) {
+      resets = working;
+    },
     powerLost() {
+      cancelReset();
       cancelCall();
       endFeeder();
       calls.length = 0;

@@ -169,6 +169,8 @@ export interface LabOptions {
   readonly witness?: boolean;
   /** Gives each node a chipset watchdog with this timeout, which must match <watchdog> in cluster.xml. */
   readonly chipsetWatchdogMs?: number;
+  /** Whether a host with that watchdog can also reset itself in software. The default is true. */
+  readonly softwareReset?: boolean;
 }
 
 /** Builds the network and the BMCs, without powering on any node. Cleans up on failure. */
@@ -180,6 +182,7 @@ export async function createLab({
   redfishQuirks: quirks = {},
   witness = false,
   chipsetWatchdogMs,
+  softwareReset = true,
 }: LabOptions = {}): Promise<Lab> {
   const hosts = witness ? [...nodes, WITNESS] : nodes;
   const directory = await mkdtemp(join(tmpdir(), 'picket-lab-'));
@@ -229,7 +232,7 @@ export async function createLab({
   }
   const lab = assemble({ directory, prefix, nodes, places, passwords, destroy });
   if (chipsetWatchdogMs !== undefined)
-    watchdogs.push(...nodes.map((node) => addChipsetWatchdog(lab, node, chipsetWatchdogMs)));
+    watchdogs.push(...nodes.map((node) => addChipsetWatchdog(lab, node, chipsetWatchdogMs, softwareReset)));
   for (const node of nodes) lab.audit(async () => auditLog(node, await lab.output(node)));
   lab.audit(async () => auditPower(await Promise.all(nodes.map((node) => lab.powerLog(node)))));
   return lab;

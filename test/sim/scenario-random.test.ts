@@ -46,6 +46,7 @@ describe('random scenarios', () => {
       | 'flap'
       | 'watchdog-clock'
       | 'watchdog-lost'
+      | 'watchdog-resets'
       | 'watchdog-latency'
       | 'ipmi-latency'
       | 'manual-migration'

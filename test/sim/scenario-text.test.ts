@@ -65,6 +65,10 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'watchdog-latency': one('watchdog-latency', { node: NODE, ms: MS }),
   'ipmi-latency': one('ipmi-latency', { node: NODE, ms: MS }),
   'watchdog-clock': one('watchdog-clock', { node: NODE, tick: MS, drift: SHARE, isFast: fc.boolean() }),
+  'watchdog-resets': one('watchdog-resets', {
+    node: NODE,
+    by: fc.constantFrom('both', 'hardware', 'software', 'nothing'),
+  }),
   'watchdog-lost': one('watchdog-lost', { node: NODE }),
   deadtime: one('deadtime', { node: NODE, ms: MS }),
   'fast-failover': one('fast-failover', { node: NODE, on: fc.boolean() }),

@@ -67,6 +67,14 @@ export const WATCHDOGS: readonly Sabotage[] = [
     scenario: 'watchdog-write-and-close-are-slow',
   },
   {
+    name: 'watchdog-always-fires',
+    what: 'The software reset comes after the other nodes have stopped waiting for the watchdog.',
+    rules: ['S1', 'S2', 'S7'],
+    patches: [{ file: 'cluster/quorum/software-reset.ts', find: '+ 2 * timeout;', replace: '+ 4 * timeout;' }],
+    seeds: 0,
+    scenario: 'watchdog-never-fires',
+  },
+  {
     name: 'grants-are-no-support',
     what: "The wait for a watchdog ignores that the witness kept granting the lost node's requests.",
     rules: ['S1', 'S2'],

@@ -30,6 +30,7 @@ import {
   type Watchdogs,
 } from '#src/host/ports.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
+import { softwareResetAt } from './software-reset.ts';
 import {
   dueAction,
   FEEDINGS,
@@ -103,6 +104,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
+  let { resetTimer } = deps.watchdogs;
   let lastSupport: Millis | undefined;
   let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
@@ -150,6 +152,14 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** Shortens a lease that the feeder received while this node owned nothing. The next feeding reports any failure. */
   function updateLease(): void {
     if (state.settings.hasFeeder && !isReleased()) state.device?.feed(0).catch(() => {});
+    postponeReset();
+  }
+
+  function postponeReset(): void {
+    const { settings } = state;
+    if (note === undefined || settings.guardsDisks !== true || isReleased()) return;
+    if (selfFenceFlaw(state) !== undefined) resetTimer?.cancel();
+    else resetTimer?.set(settings.device, softwareResetAt(state, observe(settings)));
   }
 
   function observe({ lease, strict }: FeedingRules): FeedingInput {
@@ -168,6 +178,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       Math.min(deps.config().heartbeat.keepalive, settings.timeout / FEEDINGS),
       tick,
     );
+    postponeReset();
     const input = observe(settings);
     const { now, strict, lease } = input;
     const action = dueAction(state, input);
@@ -328,6 +339,10 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       await pendingOpen;
       if (state.phase === 'deferred' && !deps.owns()) await open(true);
       publisher.stop();
+      if (state.settings.guardsDisks && !deps.owns()) {
+        resetTimer?.cancel();
+        resetTimer = undefined;
+      }
       const { device } = state;
       if (device === undefined) return;
       const why = 'this node has left the cluster, but resources are still active on it';
@@ -420,7 +435,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   EBUSY:
     '; another program has it open, most likely systemd. Set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec (or stop watchdog, sbd or wd_keepalive)',
   ENOENT:
-    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), or softdog',
+    '; load the driver for the hardware (ls /lib/modules/$(uname -r)/kernel/drivers/watchdog), and list it in /etc/modules-load.d',
   ENODEV: '; the driver found no hardware',
   EACCES: '; picketd must run as root',
   ENOTTY: '; specify a watchdog device',

@@ -19,7 +19,11 @@ export interface WatchdogNote extends FeedingRules {
 
 export type WatchdogNotes = BootNotes<WatchdogNote>;
 
-type StoredNote = Omit<WatchdogNote, 'lease'> & { readonly patience: Millis };
+type StoredNote = Omit<WatchdogNote, 'lease'> & {
+  readonly patience: Millis;
+  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/reset-timer.ts). */
+  readonly hasResetTimer?: true;
+};
 
 export function createWatchdogNotes(files: Files, path: string, log: Log): WatchdogNotes {
   const isNote = ({ device }: Partial<StoredNote>): boolean => typeof device === 'string';
@@ -28,10 +32,10 @@ export function createWatchdogNotes(files: Files, path: string, log: Log): Watch
     async read(boot) {
       const found = await stored.read(boot);
       if (found === undefined) return undefined;
-      const { patience: lease, ...rest } = found;
+      const { patience: lease, hasResetTimer: _, ...rest } = found;
       return { ...rest, lease };
     },
-    write: ({ lease, ...rest }) => stored.write({ ...rest, patience: lease }),
+    write: ({ lease, ...rest }) => stored.write({ ...rest, patience: lease, hasResetTimer: true }),
     forget: stored.forget,
   };
 }

@@ -59,6 +59,7 @@ const MANNERS = choice<Manner>(
   'withdrawn',
   'locked',
 );
+const RESETS = choice('both', 'hardware', 'software', 'nothing');
 const OPERATIONS = choice('start', 'stop', 'monitor', 'migrate');
 const VERBS = choice(
   ...([
@@ -131,6 +132,7 @@ const FORMS: FormTable<Action['kind']> = {
     field('late', share),
   ],
   latency: [keyword('latency'), field('ms', duration)],
+  'watchdog-resets': [keyword('watchdog'), AT, keyword('resets by'), field('by', RESETS)],
   'watchdog-latency': [keyword('watchdog'), AT, keyword('takes'), field('ms', duration)],
   'ipmi-latency': [keyword('ipmi'), AT, keyword('takes'), field('ms', duration)],
   'watchdog-clock': [
