@@ -275,7 +275,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   // /proc, sysfs and configfs.
   'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
   'host/process-table.ts': 'readFileSync readdirSync',
-  'host/watchdog.ts': 'existsSync readFileSync',
+  'host/watchdog-driver.ts': 'existsSync readFileSync',
   // Only at startup and on exit.
   'apps/daemon/lock-code.ts': 'readFileSync',
   'host/log-sink.ts': 'Atomics.wait fstatSync writeFileSync',

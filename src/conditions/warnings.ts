@@ -250,6 +250,17 @@ export const WARNINGS = {
       ],
     }),
   },
+  'watchdog.softdog': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'The fence method `self` relies on `softdog`, which may not reset a host whose kernel hangs.',
+    render: (_: object) => ({
+      summary: 'the watchdog is softdog, which fails together with the kernel',
+      remedies: [
+        advise`replace softdog in /etc/modules-load.d with the chipset's driver, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node`,
+      ],
+    }),
+  },
   'watchdog.stops-on-crash': {
     area: 'fencing',
     meaning: 'The driver stops the watchdog when the daemon crashes, so the fence method `self` is not used.',

@@ -2,29 +2,28 @@
  * The real Watchdogs: Linux watchdog devices (see Documentation/watchdog/watchdog-api.rst in the kernel). Opening the
  * device starts the timer, and each byte feeds it. Writing V just before closing stops it, unless nowayout is set.
  *
- * Node has no ioctl, so wdctl from util-linux sets the timeout before the device is opened. The actual value is read
- * from sysfs. The device is accessed from its own thread, because the BMC's driver waits for the BMC in each write and
- * close.
+ * The device is accessed from its own thread, because the BMC's driver waits for the BMC in each write and close.
  */
 
-import { constants, existsSync, readFileSync } from 'node:fs';
+import { constants } from 'node:fs';
 import { basename } from 'node:path';
 import { createDeviceThread, type DeviceThread } from '#src/host/device-thread.ts';
 import { hostError } from '#src/host/host-error.ts';
 import { type Commands, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
 import type { ResidentDeps } from './resident-process.ts';
-import { USUAL_PATH } from './usual-path.ts';
+import {
+  configureDriver,
+  driverFacts,
+  loadListedDrivers,
+  pretimeoutOf,
+  refuseIdle,
+  stopsOnClose,
+} from './watchdog-driver.ts';
 import { openFeeder, type WatchdogFacts } from './watchdog-feeder.ts';
 
-const WDCTL_TIMEOUT: Millis = 5_000;
-const IPMI_PARAMETERS = 'module/ipmi_watchdog/parameters';
 const FEED = '\0';
 const STOP = 'V';
-const WDIOF_MAGICCLOSE = 0x100;
-
-/** Driver information from sysfs. The timeout is unknown on a kernel without watchdog sysfs support. */
-type DriverFacts = Omit<WatchdogFacts, 'timeout' | 'isFile'> & { readonly timeout: Millis | undefined };
 
 const PLAIN_FILE = { identity: 'a plain file', isFile: true, isBmc: true, nowayout: false };
 
@@ -38,6 +37,8 @@ export function createWatchdogs(
   const thread = createDeviceThread((id) => void requestRealTime(commands, id));
 
   async function open(device: string, timeout: Millis, running: boolean): Promise<Watchdog> {
+    if (device.startsWith('/dev/watchdog'))
+      await thread.resolve(device).catch(() => loadListedDrivers(commands));
     const { path, mode } = await thread.resolve(device).catch((error: unknown) => {
       throw hostError(error, `open the watchdog ${device}`);
     });
@@ -45,10 +46,10 @@ export function createWatchdogs(
       return hold(await openDevice(thread, device), { ...PLAIN_FILE, timeout });
     const name = basename(path);
     refuseIdle(name);
-    if (!running && driverFacts(name).timeout !== timeout) {
+    if (!running && (driverFacts(name).timeout !== timeout || pretimeoutOf(name) > 0)) {
       // Open the device first to get the system error, because wdctl's messages vary between versions.
       await closeDevice(await openDevice(thread, device), true);
-      await setTimeoutOf(commands, device, timeout);
+      await configureDriver(commands, { device, name, timeout });
     }
     const stopsOnCrash = await stopsOnClose(name, async () => {
       // A watchdog that should be running has already been closed in this way.
@@ -91,80 +92,6 @@ function kindOf(device: string, mode: number): 'device' | 'file' {
   if ((type === constants.S_IFREG || type === constants.S_IFIFO) && !device.startsWith('/dev/'))
     return 'file';
   throw new HostError('ENOTTY', `${device} is not a watchdog device`);
-}
-
-/**
- * Reads the driver information for a device. /dev/watchdog is the legacy name for watchdog0. The BMC driver,
- * ipmi_watchdog, has only the legacy name and no entry in /sys/class/watchdog. If it owns that name, there is no
- * watchdog0.
- */
-export function driverFacts(name: string, sys = '/sys'): DriverFacts {
-  const own = directoryOf(name, sys);
-  const ipmi = `${sys}/${IPMI_PARAMETERS}`;
-  const isBmc = name === 'watchdog' && !existsSync(own) && existsSync(ipmi);
-  const directory = isBmc ? ipmi : own;
-  return {
-    identity: isBmc ? 'IPMI' : (attribute(directory, 'identity') ?? 'unknown'),
-    timeout: timeoutIn(directory),
-    isBmc,
-    nowayout: attribute(directory, 'nowayout') === (isBmc ? 'Y' : '1'),
-  };
-}
-
-function directoryOf(name: string, sys: string): string {
-  return `${sys}/class/watchdog/${name === 'watchdog' ? 'watchdog0' : name}`;
-}
-
-/**
- * Whether the kernel stops the watchdog even if it is closed without V, because the driver lacks the magic close
- * feature. Linux before 6.4 does not list a driver's features in sysfs, so `close` must try it.
- */
-export async function stopsOnClose(name: string, close: () => Promise<void>, sys = '/sys'): Promise<boolean> {
-  const directory = directoryOf(name, sys);
-  if (attribute(directory, 'nowayout') !== '0') return false;
-  const options = attribute(directory, 'options');
-  if (options !== undefined) return (Number(options) & WDIOF_MAGICCLOSE) === 0;
-  await close();
-  return attribute(directory, 'state') === 'inactive';
-}
-
-/** Throws HostError for a BMC watchdog with action=none, which accepts feeding but runs no timer. */
-export function refuseIdle(name: string, sys = '/sys'): void {
-  if (!driverFacts(name, sys).isBmc || attribute(`${sys}/${IPMI_PARAMETERS}`, 'action') !== 'none') return;
-  throw new HostError(
-    'EINVAL',
-    'it cannot reset the host because ipmi_watchdog has action=none; load the module with action=reset',
-  );
-}
-
-function attribute(directory: string, name: string): string | undefined {
-  try {
-    return readFileSync(`${directory}/${name}`, 'latin1').trim();
-  } catch {
-    // Without watchdog sysfs support, the requested values are assumed to apply.
-    return undefined;
-  }
-}
-
-function timeoutIn(directory: string): Millis | undefined {
-  const seconds = Number(attribute(directory, 'timeout') ?? Number.NaN);
-  return Number.isNaN(seconds) ? undefined : seconds * 1_000;
-}
-
-/** Sets the timeout. wdctl stops the watchdog, so call this only while the watchdog is not protecting any service. */
-async function setTimeoutOf(commands: Pick<Commands, 'run'>, device: string, timeout: Millis): Promise<void> {
-  const seconds = String(Math.round(timeout / 1_000));
-  const outcome = await commands.run({
-    file: 'wdctl',
-    args: ['--settimeout', seconds, device],
-    env: { PATH: USUAL_PATH, LC_ALL: 'C' },
-    timeout: WDCTL_TIMEOUT,
-  });
-  if (outcome.kind === 'exited' && outcome.code === 0) return;
-  const detail =
-    outcome.kind === 'exited' ? outcome.stderr.trim() || `exit code ${outcome.code}` : outcome.kind;
-  const missing = outcome.kind === 'not-started' ? 'wdctl (from util-linux) is missing' : detail;
-  throw new HostError('EINVAL', `cannot set the timeout of ${device} to ${seconds} s: ${missing}`);
 }
 
 interface OpenDevice {

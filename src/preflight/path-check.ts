@@ -16,7 +16,7 @@ const GUESTS = '/etc/libvirt/qemu';
 /** Without these directories, as in a container without udev, a missing entry proves nothing. */
 const ROOTS = [INTERFACES, GUESTS, '/dev/disk'];
 const NO_WATCHDOG =
-  'create /dev/watchdog with modprobe and the driver of the chipset (iTCO_wdt, sp5100_tco or wdat_wdt), or else modprobe softdog, and list the module in /etc/modules-load.d';
+  'create /dev/watchdog with modprobe and the driver of the chipset (iTCO_wdt, sp5100_tco or wdat_wdt), and list the module in /etc/modules-load.d';
 
 export async function pathFindings(
   ports: AskPorts,

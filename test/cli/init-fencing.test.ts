@@ -311,14 +311,17 @@ describe('a power loss', () => {
 
   test("self-fencing is refused for a host whose only watchdog is its BMC's", async () => {
     const watchdogs = parseWatchdogs((part) => (['local-bmc', 'bmc-device'].includes(part) ? ['yes'] : []));
+    const shell = {
+      run: async () => ({ code: 0, stdout: 'exists=/dev/watchdog\nisBmc=yes\n', stderr: '' }),
+    } as unknown as Shell;
     const gather = (options: InitOptions, bmc: string | undefined, asker?: Asker) => {
       const found = inventory('n2', ['eth0 10.0.0.2/24'], { bmc, hasWatchdog: true, watchdogs });
-      const hosts = [host(1), { ...host(2), inventory: found }];
+      const hosts = [host(1), { ...host(2, shell), inventory: found }];
       const bmcs = ['n1', 'n2'].map((name) => ({ name, ips: [], outlets: [], self: false, bmc: BMC }));
       const surroundings = { witness: MANUAL_WITNESS, before: asker && bmcs };
       return gatherFencing({ ...OPTIONS, ...options }, hosts, surroundings, fakeDevices({}, asker), []);
     };
-    const refusal = /only watchdog of n2 is its BMC's.*Replace ipmi_watchdog/;
+    const refusal = /n2: .*cannot be used with the BMC watchdog.*Replace ipmi_watchdog/;
     await expect(gather({ watchdogFallback: true }, '10.9.0.2')).rejects.toThrow(refusal);
     await expect(gather({ watchdog: true }, undefined)).rejects.toThrow(refusal);
     expect((await gather({ watchdog: true }, '10.9.0.2')).of('n2').self).toBe(false);

@@ -153,7 +153,7 @@ test('a dry run leaves the witness alone', async () => {
 
 test.each<[Texts, string]>([
   [{ exists: '' }, 'it has no /dev/watchdog'],
-  [{ isBmc: 'yes' }, 'picket doctor'],
+  [{ isBmc: 'yes' }, 'Replace ipmi_watchdog'],
   [{ state: 'active' }, 'RuntimeWatchdogSec=off'],
   [{ options: '0x8080' }, 'MAGICCLOSE'],
   [{ identity: 'Software Watchdog' }, 'softdog'],
@@ -179,6 +179,12 @@ test('the options override the choice of self-fencing', async () => {
     true,
     true,
   ]);
+});
+
+test('--watchdog-fallback does not skip the check of the watchdogs', async () => {
+  const forced = (n2: Texts) => init({ watchdogFallback: true }, { n2 });
+  await expect(forced({ options: '0x8080' })).rejects.toThrow(/n2: .*MAGICCLOSE/);
+  expect((await forced({ identity: 'Software Watchdog' })).output).toMatch(/risk on n2: .*softdog/);
 });
 
 const otherKey = generateKey(createRandom());

@@ -7,7 +7,9 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
 import { createFiles } from '#src/host/files.ts';
-import { createWatchdogs, driverFacts, refuseIdle, stopsOnClose } from '#src/host/watchdog.ts';
+import type { Commands } from '#src/host/ports.ts';
+import { createWatchdogs } from '#src/host/watchdog.ts';
+import { configureDriver, driverFacts, refuseIdle, stopsOnClose } from '#src/host/watchdog-driver.ts';
 
 let directory = '';
 let device = '';
@@ -144,6 +146,35 @@ it.each([
     expect(await stopsOnClose('watchdog', close, directory)).toBe(stops);
   },
 );
+
+/** Configures a model of hpwdt, which starts with a pretimeout of 9 s. Only the given options of wdctl can clear it. */
+async function configureHpe(...clearedBy: readonly string[]) {
+  const own = `${directory}/class/watchdog/watchdog0`;
+  const driver = { timeout: 30, pretimeout: 9 };
+  await mkdir(own, { recursive: true });
+  await writeFile(`${own}/pretimeout`, '9\n');
+  async function run({ args: [option = '', value] }: { args: readonly string[] }) {
+    if (option === '--settimeout') driver.timeout = Number(value);
+    if (clearedBy.includes(option) && Number(value) <= (option === '--settimeout' ? 9 : 0))
+      driver.pretimeout = 0;
+    await writeFile(`${own}/pretimeout`, `${driver.pretimeout}\n`);
+    return { kind: 'exited', code: 0, stdout: '', stderr: '' };
+  }
+  await configureDriver(
+    { run } as unknown as Commands,
+    { device, name: 'watchdog', timeout: 10_000 },
+    directory,
+  );
+  return driver;
+}
+
+it.each(['--setpretimeout', '--settimeout'])('a pretimeout is cleared with wdctl %s', async (option) => {
+  expect(await configureHpe(option)).toEqual({ timeout: 10, pretimeout: 0 });
+});
+
+it('a watchdog whose pretimeout remains is refused', async () => {
+  await expect(configureHpe()).rejects.toThrow('could panic the host 9 s before the timeout');
+});
 
 it('a BMC watchdog whose action is none is rejected', async () => {
   const action = `${directory}/module/ipmi_watchdog/parameters/action`;

@@ -1,6 +1,8 @@
-/** Decides whether a host's watchdog is suitable for self-fencing. The device is not opened, because that would start it. */
+/** Inspects a host's watchdog before self-fencing is set up. The device is not opened, because that would start it. */
 import { commandLine } from '#src/conditions/step.ts';
+import { watchdogFlaw } from '#src/fencing/watchdog-suitability.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
+import { lacksMagicClose } from '#src/host/watchdog-driver.ts';
 import { readFacts } from './facts.ts';
 import { IS_BMC_DEVICE } from './watchdog-inventory.ts';
 
@@ -10,8 +12,6 @@ export interface Unsuitable {
   /** Whether an operator may accept this watchdog with --watchdog-fallback. */
   readonly mayOverride: boolean;
 }
-
-const WDIOF_MAGICCLOSE = 0x100;
 
 /** Resolves with undefined if the watchdog is suitable. `shell` is undefined if the login as root failed. */
 export async function checkSelfWatchdog(
@@ -29,20 +29,17 @@ export async function checkSelfWatchdog(
     return flaw(
       `it has no ${device}. Load the chipset's driver (iTCO_wdt, sp5100_tco or wdat_wdt), and list it in /etc/modules-load.d`,
     );
-  if (isBmc !== '' && device === '/dev/watchdog')
-    return flaw(
-      `${device} is its BMC's watchdog, which stops if the BMC restarts. To convert the host to the chipset's watchdog, follow the advice of picket doctor`,
-    );
   if (state === 'active' && isOurs === '')
     return flaw(
       `another program uses ${device}. Stop it, or set RuntimeWatchdogSec=off in /etc/systemd/system.conf and run systemctl daemon-reexec`,
     );
-  if (options !== '' && nowayout === '0' && (Number(options) & WDIOF_MAGICCLOSE) === 0)
-    return flaw(`its watchdog (${identity}) stops if picketd crashes, because the driver lacks MAGICCLOSE`);
-  if (identity === 'Software Watchdog')
-    return doubt(
-      "its watchdog is softdog, which fails together with the kernel. Load the chipset's driver instead",
-    );
+  const found = watchdogFlaw({
+    identity,
+    isFile: false,
+    isBmc: isBmc !== '' && device === '/dev/watchdog',
+    stopsOnCrash: options !== '' && nowayout === '0' && lacksMagicClose(options),
+  });
+  if (found !== undefined) return { why: found.condition.text, mayOverride: found.mayOverride };
   if (hypervisor !== '' && hypervisor !== 'none')
     return doubt(`it is a virtual machine (${hypervisor}), whose watchdog stops while the machine is paused`);
   if (identity === '') return doubt(`the kernel does not report the driver of ${device}`);

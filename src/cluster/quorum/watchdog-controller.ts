@@ -19,6 +19,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { WatchdogConfig } from '#src/config/model.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import { type WatchdogFlaw, watchdogFlaw } from '#src/fencing/watchdog-suitability.ts';
 import { sameJson } from '#src/host/json.ts';
 import {
   afterPeriod,
@@ -158,7 +159,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   function postponeReset(): void {
     const { settings } = state;
     if (note === undefined || settings.guardsDisks !== true || isReleased()) return;
-    if (selfFenceFlaw(state) !== undefined) resetTimer?.cancel();
+    if (selfFenceFlaw(state)?.mayOverride === false) resetTimer?.cancel();
     else resetTimer?.set(settings.device, softwareResetAt(state, observe(settings)));
   }
 
@@ -382,12 +383,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   };
 }
 
-/** Why other nodes must not rely on a reset by this watchdog, if this node has `<method name="self">`. */
-function selfFenceFlaw({ device, settings }: WatchdogState): Condition | undefined {
-  if (device === undefined || settings.guardsDisks !== true) return undefined;
-  // A BMC loses its timer when it restarts, and a host that hangs does not start the timer again.
-  if (device.isBmc && !device.isFile) return condition('watchdog.depends-on-bmc', {});
-  return device.stopsOnCrash === true ? condition('watchdog.stops-on-crash', {}) : undefined;
+function selfFenceFlaw({ device, settings }: WatchdogState): WatchdogFlaw | undefined {
+  return device === undefined || settings.guardsDisks !== true ? undefined : watchdogFlaw(device);
 }
 
 /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
@@ -396,7 +393,7 @@ function termsOf(state: WatchdogState, boot: string): WatchdogTerms | undefined 
   if (['off', 'deferred', 'released'].includes(state.phase)) return undefined;
   const { lease, strict, guardsDisks, hasFeeder } = state.settings;
   const timeout = latestReset(state.device ?? { identity: '', timeout: state.settings.timeout });
-  const armed = state.device !== undefined && selfFenceFlaw(state) === undefined;
+  const armed = state.device !== undefined && selfFenceFlaw(state)?.mayOverride !== false;
   const times = hasFeeder ? { timeout: lease + timeout, deviceTimeout: timeout } : { timeout };
   return { boot, armed, patience: lease, ...times, strict, ...(guardsDisks && { guardsDisks }) };
 }
@@ -407,7 +404,7 @@ function warningsOf(state: WatchdogState, wanted?: WatchdogConfig): readonly Con
   const isClosed = phase === 'shut' || phase === 'deferred';
   if (isClosed && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
   const flaw = selfFenceFlaw(state);
-  if (flaw !== undefined) found.push(flaw);
+  if (flaw !== undefined) found.push(flaw.condition);
   if (device?.isFile === true) found.push(condition('watchdog.plain-file', {}));
   if (device !== undefined && wanted !== undefined) {
     const active = describeTimes(settings.timeout, settings.hasFeeder && settings.lease);

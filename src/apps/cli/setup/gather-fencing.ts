@@ -3,6 +3,7 @@
 import type { Problem } from '#src/apps/setup/answers.ts';
 import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
+import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { CliError } from '../run.ts';
@@ -45,7 +46,8 @@ export async function gatherFencing(
   const context = { ...deps, options, existing };
   const needsWitness = hosts.length === 2 && witness === undefined;
   const obstacle = watchdogObstacle(hosts, existing);
-  const fallbackObstacle = obstacle ?? bmcWatchdogObstacle(hosts);
+  const unsuitable = (some: readonly SetupHost[]): Promise<string | undefined> =>
+    unsuitableWatchdog(some, existing?.watchdog?.device ?? DEFAULT_DEVICE, deps.report);
   let isFallback = options.watchdogFallback === true;
   if (isFallback || options.watchdog === true) {
     const flag = isFallback ? '--watchdog-fallback' : '--watchdog';
@@ -54,7 +56,7 @@ export async function gatherFencing(
         `${flag} requires a majority, so a two-node cluster also needs a --witness on a third host (see docs/witness.md)`,
         2,
       );
-    const why = isFallback ? fallbackObstacle : obstacle;
+    const why = obstacle ?? (isFallback ? await unsuitable(hosts) : undefined);
     if (why !== undefined) throw new CliError(`${flag}: ${why}`);
   }
   const wiring = givenWiring(names, context);
@@ -65,7 +67,7 @@ export async function gatherFencing(
       ? await gatherBmcs(options, hosts, [...wiring.keys()], deps, missing)
       : new Map(before.flatMap(({ name, bmc }) => (bmc === undefined ? [] : [[name, bmc] as const])));
   if (options.watchdog === true && missing.length === 0) {
-    const why = bmcWatchdogObstacle(hosts.filter(({ name }) => !bmcs.has(name)));
+    const why = await unsuitable(hosts.filter(({ name }) => !bmcs.has(name)));
     if (why !== undefined) throw new CliError(`--watchdog: ${why}`);
   }
   let outlets: Outlets = new Map(
@@ -85,7 +87,10 @@ export async function gatherFencing(
   // The summary of a new cluster names these remedies, so the first round does not prompt for them.
   const offersRemedy = options.yes !== true && (before ?? existing) !== undefined;
   if (asker !== undefined && offersRemedy && bmcs.size > 0 && wiring.size === 0 && !isFallback) {
-    const remedy = await askForRemedy(asker, needsWitness ? NEEDS_WITNESS : fallbackObstacle);
+    const remedy = await askForRemedy(
+      asker,
+      needsWitness ? NEEDS_WITNESS : (obstacle ?? (await unsuitable(hosts))),
+    );
     if (remedy === 'pdu') outlets = await askForPdus(names, { ...context, asker });
     isFallback = remedy === 'watchdog';
   }
@@ -107,12 +112,18 @@ function watchdogObstacle(
   return host && `${host.name} has no /dev/watchdog (see docs/watchdog.md)`;
 }
 
-function bmcWatchdogObstacle(hosts: readonly SetupHost[]): string | undefined {
-  const host = hosts.find(({ inventory }) => inventory?.watchdogs.isBmcDevice === true);
-  return (
-    host &&
-    `the only watchdog of ${host.name} is its BMC's, which stops if the BMC restarts and is therefore unsafe for self-fencing. Replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt (see docs/watchdog.md)`
-  );
+/** Returns why self-fencing is impossible, and reports the risks that an operator may accept. */
+async function unsuitableWatchdog(
+  hosts: readonly SetupHost[],
+  device: string,
+  report: (text: string) => void,
+): Promise<string | undefined> {
+  for (const { name, shell } of hosts) {
+    const found = await checkSelfWatchdog(shell, device);
+    if (found?.mayOverride === false) return `${name}: ${found.why}`;
+    if (found !== undefined) report(`Self-fencing is a risk on ${name}: ${found.why}`);
+  }
+  return undefined;
 }
 
 function askForRemedy(asker: Asker, obstacle: string | undefined): Promise<string> {
