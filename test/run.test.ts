@@ -47,6 +47,17 @@ describe.runIf(canRunOffline())('the test runner', () => {
     expect(code).toBe(1);
   });
 
+  test.each(['ip', '/bin/ip'])(
+    'fails a quick test that runs %s, which a minimal system lacks',
+    async (program) => {
+      const runs = (file: string) =>
+        `test('${file}', () => void process.getBuiltinModule('child_process').execFileSync('${file}', ['-V']));`;
+      const { stdout } = await runSuite(runs('grep') + runs(program), 'quick');
+      expect(stdout).toContain(`${program} ENOENT`);
+      expect(stdout).toMatch(/\n1 passed, 1 failed\n$/);
+    },
+  );
+
   test('fails a test file that tries to leave loopback', async () => {
     const source = "test('a', () => fetch('http://10.77.0.1').catch(() => {}));";
     const { code, stdout } = await runSuite(source, 'quick');

@@ -14,6 +14,7 @@ import { obtainComponents } from './components.ts';
 import { canRunOffline, OFFLINE } from './offline.ts';
 
 const WHEN_IDLE = join(import.meta.dirname, 'when-idle.sh');
+const MINIMAL = join(import.meta.dirname, 'minimal.sh');
 const COUNTS = /^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$/;
 
 interface Step {
@@ -117,7 +118,9 @@ function sum(runs: readonly Counts[]): Counts {
 }
 
 function vitestCommand(...args: readonly string[]): Step['command'] {
-  return isOffline ? [OFFLINE, 'vitest', 'run', ...args] : ['vitest', 'run', ...args];
+  const command = ['vitest', 'run', ...args] as const;
+  const limited = isMinimal ? ([MINIMAL, ...command] as const) : command;
+  return isOffline ? [OFFLINE, ...limited] : limited;
 }
 
 async function vitest(...args: readonly string[]): Promise<Counts> {
@@ -171,6 +174,7 @@ async function obtainPackages(): Promise<void> {
 const [suite, ...args] = process.argv.slice(2);
 if (suite === 'integration') await obtainPackages();
 const isOffline = canRunOffline();
+const isMinimal = suite !== 'integration' && args.length === 0;
 const runSuite = suite === 'integration' ? runIntegration : runQuick;
 const first = await (args.length === 0 ? runSuite() : vitest(...args));
 const { passed, failed, skipped, again, failures } = await rerun(first);

@@ -3,10 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { convertImage } from '#src/apps/storage/images/convert.ts';
 import { copyFile, createNode, type Node, UNLIMITED, USUAL } from '#src/apps/storage/node.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import type { Clock } from '#src/host/ports.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
 import { CHUNK_BYTES } from '#src/host/remote-port.ts';
 
@@ -46,20 +44,6 @@ test('a line of progress arrives while the program is still running', async () =
   }
   expect(await node.run(['sh', '-c', script, seen], { onProgress })).toBe('first\rsecond\n');
   expect(lines).toEqual(['first', 'second']);
-});
-
-test('the progress of qemu-img is reported', async () => {
-  const [source, target] = [`${directory}/image`, `${directory}/converted`];
-  writeFileSync(source, Buffer.alloc(8 << 20, 'data'));
-  writeFileSync(target, Buffer.alloc(8 << 20));
-  let now = 0;
-  const clock = { now: () => (now += 10_000) } as Clock;
-  const lines: string[] = [];
-  await convertImage(clock, node, { source, target, format: 'raw', size: 8 << 20 }, (line) =>
-    lines.push(line),
-  );
-  expect(lines).toContainEqual(expect.stringMatching(/^50 % of 8 MiB, .* remaining$/));
-  expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
 });
 
 test.each([0, CHUNK_BYTES, CHUNK_BYTES + 17])('a file of %i bytes is copied intact', async (size) => {

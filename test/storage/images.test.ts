@@ -1,14 +1,19 @@
 /** The image checks of `picket guest create`, with the real qemu-img. The new disk is a file. */
 
 import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
 import type { Survey } from '#src/apps/storage/designs/design.ts';
 import { imageCopy } from '#src/apps/storage/guest-media.ts';
+import { convertImage } from '#src/apps/storage/images/convert.ts';
 import { firmwareOfDisk, firmwareOfImage } from '#src/apps/storage/images/firmware.ts';
+import { createNode } from '#src/apps/storage/node.ts';
 import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
+import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
+import type { Clock } from '#src/host/ports.ts';
+import { openRemoteHost } from '#src/host/remote-client.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';
 
@@ -170,4 +175,25 @@ test('a stopped guest uses the backing files that only its image names', async (
   const withoutLibvirt = { ...survey.local, runIfInstalled: async () => undefined };
   const [guest] = await readGuests(withoutLibvirt, { services: [{ resources }] } as never);
   expect(guest?.disks[0]?.paths).toContain(`${cwd}/noise`);
+});
+
+test('the progress of qemu-img is reported', async () => {
+  const host = await openRemoteHost({
+    file: 'bin/picket',
+    args: ['storage-helper'],
+    env: { PATH: process.env['PATH'] ?? '' },
+  });
+  onTestFinished(() => host.close());
+  const node = createNode({ name: 'n2' } as NodeConfig, host);
+  const [source, target] = [image, `${cwd}/target`];
+  writeFileSync(source, Buffer.alloc(8 << 20, 'data'));
+  writeFileSync(target, Buffer.alloc(8 << 20));
+  let now = 0;
+  const clock = { now: () => (now += 10_000) } as Clock;
+  const lines: string[] = [];
+  await convertImage(clock, node, { source, target, format: 'raw', size: 8 << 20 }, (line) =>
+    lines.push(line),
+  );
+  expect(lines).toContainEqual(expect.stringMatching(/^50 % of 8 MiB, .* remaining$/));
+  expect(readFileSync(target).equals(readFileSync(source))).toBe(true);
 });
