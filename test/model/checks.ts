@@ -261,6 +261,8 @@ export const CHECKS: readonly Check[] = [
   selfFence('IDLE_LEASE', 'violation'),
   selfFence('BLIND_OPEN', 'violation'),
   selfFence('NO_LOCK', 'violation'),
+  selfFence('SOFTWARE=2', 'safe'),
+  selfFence('SOFTWARE=4', 'violation'),
   ...['', 'NO_NEUTRAL', 'NO_WITNESS_CHECK', 'NO_VOTE_FIRST', 'KEEP_AFTER_BOOT', 'TRUST_DEPARTURE'].map(
     optionalWitness,
   ),

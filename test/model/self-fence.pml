@@ -48,6 +48,9 @@ bool isTakenOver = false;
 bool isSecondOpening = false;
 bool owns = true;
 bool isReset = false;
+#ifdef SOFTWARE
+byte untilReset = LEASE + SOFTWARE * TIMEOUT;   /* the device never fires; see cluster/quorum/software-reset.ts */
+#endif
 
 #if defined(NO_WITNESS)
 #define WITNESS_SILENCE NEEDED
@@ -66,7 +69,10 @@ bool isReset = false;
 #endif
 
 inline renew() {
-  left = (known < LEASE -> LEASE - known : (owns -> 0 : LEASE))
+  left = (known < LEASE -> LEASE - known : (owns -> 0 : LEASE));
+#ifdef SOFTWARE
+  untilReset = (left > 0 -> left + SOFTWARE * TIMEOUT : untilReset)
+#endif
 }
 
 active proctype world() {
@@ -77,8 +83,13 @@ end:
        OLDER(echoed, NEEDED); OLDER(granted, NEEDED); OLDER(known, LEASE);
        left = (left > 0 -> left - 1 : 0);
        if :: isTakenOver -> OLDER(held, NEEDED) :: else fi;
+#ifdef SOFTWARE
+       untilReset--;
+       isReset = (untilReset == 0)
+#else
        unfed++;
        isReset = (unfed >= TIMEOUT)
+#endif
      }
   :: d_step { !isReset -> echoed = 0 }
   :: d_step { !isReset && !isTakenOver -> granted = 0 }
