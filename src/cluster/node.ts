@@ -22,7 +22,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import type { PeerChange } from '#src/membership/detector.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import type { NodeDoctor } from './diagnostics/doctor.ts';
 import type { Departure } from './operations/departure.ts';
@@ -132,6 +132,16 @@ export class Node implements ClusterControl {
     this.#serviceCommands?.stop();
     await this.#coordinator?.stop();
     await local.close();
+  }
+
+  /** Lets the watchdog reset this host, after `leave` and `stop`. Resolves with the reason if the host keeps running. */
+  async testWatchdog(): Promise<string> {
+    const { node, membership, local, quorum } = this.#parts;
+    if (nodeRecord(membership.agreement.ledger, node.self.id).standing !== 'left')
+      return 'the other nodes have not recorded the departure of this node';
+    if (local.prerequisites.known('drbd').some(({ mayBeUp }) => mayBeUp))
+      return 'a DRBD device is still up, so a reset would suspend the peer';
+    return quorum.watchdog?.test() ?? 'this host has no watchdog';
   }
 
   /** The view in which this node executes commands and, as its proposer, issues them; undefined if there is none. */

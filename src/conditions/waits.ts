@@ -42,6 +42,7 @@ const WITNESS_REMEDIES = [
   START_WITNESS,
   manual(advise`${REPLACE_WITNESS}. Status then shows how to confirm that a missing node is down`),
 ];
+type Drill = Named<'node' | 'who'> & { readonly watchdog?: true | undefined };
 
 export const WAITS = {
   'view.missing-nodes': {
@@ -499,8 +500,8 @@ export const WAITS = {
     severity: 'warning',
     area: 'fencing',
     meaning: 'A fencing drill is in progress.',
-    render: ({ node, who, isDrained }: Named<'node' | 'who'> & { isDrained: boolean }) => ({
-      summary: `${node} is being ${isDrained ? 'power-cycled' : 'drained'} for a fencing drill${requestedBy(who)}`,
+    render: ({ node, who, isDrained, watchdog }: Drill & { isDrained: boolean }) => ({
+      summary: `${node} is being ${isDrained ? (watchdog ? 'reset' : 'power-cycled') : 'drained'} for a ${watchdog ? 'watchdog' : 'fencing'} drill${requestedBy(who)}`,
       ends: [
         isDrained
           ? `${node} has booted and rejoined`
@@ -512,10 +513,12 @@ export const WAITS = {
     severity: 'warning',
     area: 'fencing',
     meaning: 'A fencing drill was aborted.',
-    render: ({ node, who, cause }: Named<'node' | 'who' | 'cause'>) => ({
+    render: ({ node, who, cause, watchdog }: Drill & Named<'cause'>) => ({
       summary: `drill of ${node}${requestedBy(who)} was aborted: ${cause}`,
       ends: [
-        manual(advise`to retry after fixing the cause, run: ${picket('drill', node)}`),
+        manual(
+          advise`to retry after fixing the cause, run: ${watchdog ? picket('drill', node, '--watchdog') : picket('drill', node)}`,
+        ),
         manual(advise`to dismiss this message, run: ${picket('online', node)}`),
       ],
     }),

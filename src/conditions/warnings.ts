@@ -3,6 +3,7 @@ import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
+import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
 import { picket } from './picket.ts';
@@ -225,6 +226,15 @@ export const WARNINGS = {
       remedies: [
         advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node (docs/watchdog.md)`,
       ],
+    }),
+  },
+  'watchdog.drill-failed': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'The watchdog did not reset its host in a drill, so the fence method `self` is not used.',
+    render: ({ node, isFenceMethod }: Named<'node'> & { readonly isFenceMethod: boolean }) => ({
+      summary: `the watchdog did not reset ${node} in a drill${isFenceMethod ? ', so the fence method "self" is not used' : ''}`,
+      remedies: [advise`${REPAIR_WATCHDOG}. Then run: ${picket('drill', node, '--watchdog')}`],
     }),
   },
   'watchdog.not-armed': {

@@ -216,6 +216,7 @@ export type Action =
   | { readonly kind: 'config-edit'; readonly node: At }
   | { readonly kind: 'key-rotate'; readonly node: At }
   /** The operator accepts restarts of the services that cannot migrate. */
+  | { readonly kind: 'watchdog-drill'; readonly node: At; readonly target: At }
   | { readonly kind: 'drill'; readonly node: At; readonly target: At }
   | { readonly kind: 'fence'; readonly node: At; readonly target: At; readonly action: 'off' | 'reboot' }
   /** An operator chooses this node's copy of a DRBD resource as the current data. */

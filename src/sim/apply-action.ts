@@ -149,6 +149,7 @@ export function apply(parts: ActionParts, what: Action): boolean {
     case 'reboot':
     case 'reboot-all':
     case 'drill':
+    case 'watchdog-drill':
     case 'shutdown':
     case 'cancel-shutdown':
     case 'restrict':

@@ -86,7 +86,7 @@ export interface DaemonParts extends WorldParts {
   readonly watchdogs: Watchdogs;
   readonly localBmc: LocalBmc;
   readonly restart: () => void;
-  readonly reboot: () => void;
+  readonly reboot: (byWatchdog: boolean) => void;
   readonly exit: (poweroff: boolean) => void;
 }
 
@@ -148,6 +148,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     runDirectory: '/run/picket',
     inSyncPath: `${STATE}/drbd.json`,
     alertsPath: `${STATE}/alerts.json`,
+    watchdogTestPath: `${STATE}/watchdog-test`,
     ...(parts.programs.has('drbdsetup') && { drbd: createDrbd(commands) }),
     ports: {
       clock,

@@ -57,7 +57,7 @@ export interface SimHost extends Powered {
   /** `systemctl stop picket`. The node leaves as soon as nothing prevents it. */
   leaveWhenPossible(): Promise<void>;
   /** Performs a reboot that an operator requested through the daemon. The node leaves the cluster first. */
-  reboot(): Promise<void>;
+  reboot(byWatchdog?: boolean): Promise<void>;
   pause(ms: Millis): void;
   stopDaemon(ms: Millis): void;
   /** Resumes a stalled host or daemon. */
@@ -166,7 +166,7 @@ export function createHost(deps: HostDeps): SimHost {
       watchdogs: watchdog.port(mine),
       localBmc: bmc.port(mine),
       restart: () => host.restartDaemon(),
-      reboot: () => void host.reboot(),
+      reboot: (byWatchdog: boolean) => void host.reboot(byWatchdog),
       exit: (poweroff: boolean) => (poweroff ? host.powerOff() : void stopped(daemon)),
     };
     const made = (node: Node): void => {
@@ -331,11 +331,18 @@ export function createHost(deps: HostDeps): SimHost {
       await leaving?.leaveWhenPossible(() => {});
       await stopped(leaving);
     },
-    async reboot() {
+    async reboot(byWatchdog = false) {
       const leaving = daemon;
       const refusal = await leaving?.leave();
       if (leaving === undefined || daemon !== leaving) return;
       if (refusal !== undefined) return leaving.notRebooted(refusal);
+      if (byWatchdog) {
+        await leaving.stop();
+        note(`${self.name} tests its watchdog`);
+        note(`${self.name} keeps running: ${await leaving.testWatchdog()}`);
+        if (daemon === leaving) host.killDaemon(RESTART_MS);
+        return;
+      }
       note(`${self.name} reboots`);
       deps.rebooting();
       host.powerOff();

@@ -23,6 +23,7 @@ export type Typed = Of<
   | 'reboot'
   | 'reboot-all'
   | 'drill'
+  | 'watchdog-drill'
   | 'fence'
   | 'confirm-down'
   | 'shutdown'
@@ -78,7 +79,13 @@ function command(
     case 'reboot-all':
       return daemon.reboots.all({ who: 'root' });
     case 'drill':
-      return daemon.reboots.drill({ node: nameOf(parts, what.target), who: 'root', allowRestart: true });
+    case 'watchdog-drill':
+      return daemon.reboots.drill({
+        node: nameOf(parts, what.target),
+        who: 'root',
+        allowRestart: true,
+        watchdog: what.kind === 'watchdog-drill',
+      });
     case 'shutdown': {
       const { kind: _kind, node: _node, ...terms } = what;
       return daemon.shutdown.begin({ ...terms, who: 'root' });

@@ -193,7 +193,9 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     daemon.reboots.drill = (command) => {
       const result = drill(command);
       const { id } = named(command.node);
-      for (const subject of command.dryRun ? [] : [`node ${id}`, `fence ${id}`])
+      for (const subject of command.dryRun
+        ? []
+        : [`node ${id}`, ...(command.watchdog ? [] : [`fence ${id}`])])
         recordPlanned(subject, result);
       return result;
     };

@@ -17,6 +17,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'extends-stop-timeout',
   'live-only-migration',
   'contains-itself',
+  'watchdog-drill',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -32,6 +33,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'extends-stop-timeout',
   'live-only-migration',
   'contains-itself',
+  'watchdog-drill',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

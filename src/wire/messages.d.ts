@@ -1118,7 +1118,10 @@ export namespace picket {
         LIVE_ONLY_MIGRATION = 12,
 
         /** CONTAINS_ITSELF value */
-        CONTAINS_ITSELF = 13
+        CONTAINS_ITSELF = 13,
+
+        /** WATCHDOG_DRILL value */
+        WATCHDOG_DRILL = 14
     }
 
     /**

@@ -2959,6 +2959,7 @@ export const picket = $root.picket = (() => {
      * @property {number} EXTENDS_STOP_TIMEOUT=11 EXTENDS_STOP_TIMEOUT value
      * @property {number} LIVE_ONLY_MIGRATION=12 LIVE_ONLY_MIGRATION value
      * @property {number} CONTAINS_ITSELF=13 CONTAINS_ITSELF value
+     * @property {number} WATCHDOG_DRILL=14 WATCHDOG_DRILL value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -2975,6 +2976,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[11] = "EXTENDS_STOP_TIMEOUT"] = 11;
         values[valuesById[12] = "LIVE_ONLY_MIGRATION"] = 12;
         values[valuesById[13] = "CONTAINS_ITSELF"] = 13;
+        values[valuesById[14] = "WATCHDOG_DRILL"] = 14;
         return values;
     })();
 

@@ -97,7 +97,8 @@ export type Ability =
   | 'bmc-timer'
   | 'extends-stop-timeout'
   | 'live-only-migration'
-  | 'contains-itself';
+  | 'contains-itself'
+  | 'watchdog-drill';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

@@ -76,3 +76,14 @@ test.each([true, false])(
     expect(offlineReason(node(2, { why: `it went; ${back}`, steps }))).toBe('it went');
   },
 );
+
+test.each([false, true])('an armed watchdog is not mistaken for a tested one (--all: %s)', (all) => {
+  const shown = (tested: 'never' | 'passed'): string => {
+    const status = healthy();
+    const watchdog = { armed: true, timeout: 5_000, fed: null, why: '', tested };
+    const nodes = status.nodes.map((one) => ({ ...one, watchdog }));
+    return statusText({ ...status, nodes }, { palette: TONES, width: 400, all });
+  };
+  expect(shown('never')).toMatch(/never tested on .*picket drill \S+ --watchdog/);
+  expect(shown('passed')).not.toContain('--watchdog');
+});

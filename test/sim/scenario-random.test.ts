@@ -98,6 +98,7 @@ describe('random scenarios', () => {
       reboot: true,
       'reboot-all': true,
       drill: true,
+      'watchdog-drill': true,
       'config-edit': true,
       'key-rotate': true,
       memory: true,

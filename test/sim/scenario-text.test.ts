@@ -121,6 +121,7 @@ const KINDS: { readonly [Kind in Action['kind']]: fc.Arbitrary<Action> } = {
   'reboot-all': one('reboot-all', { node: NODE }),
   'config-edit': one('config-edit', { node: NODE }),
   'key-rotate': one('key-rotate', { node: NODE }),
+  'watchdog-drill': one('watchdog-drill', { node: NODE, target: NODE }),
   drill: one('drill', { node: NODE, target: NODE }),
   shutdown: one('shutdown', { node: NODE, poweroff: fc.boolean() }, { within: fc.nat(600_000) }),
   'cancel-shutdown': one('cancel-shutdown', { node: NODE }),

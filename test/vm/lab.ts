@@ -66,6 +66,8 @@ export interface VmLab {
   heal(node: string, network: NetworkName): Promise<void>;
   /** Sets the carrier of a running host's network card, until the host loses power. */
   setCarrier(node: string, network: NetworkName, up: boolean): Promise<void>;
+  /** With `none`, the watchdog chip expires without any effect, until the host loses power. */
+  setWatchdogAction(node: string, action: 'reset' | 'none'): Promise<void>;
   /** Replaces the faults at the switch. Cables stay plugged in. */
   setFaults(faults: readonly Fault[]): Promise<number>;
   destroy(): Promise<void>;
@@ -247,6 +249,8 @@ function assemble({ directory, prefix, password, places, destroy }: Parts): VmLa
     cut: (node, network) => link(node, network, 'down'),
     heal: (node, network) => link(node, network, 'up'),
     setCarrier: (node, name, up) => executeQmp(own(node, 'qmp-commands'), 'set_link', { name, up }),
+    setWatchdogAction: (node, action) =>
+      executeQmp(own(node, 'qmp-commands'), 'watchdog-set-action', { action }),
     setFaults: (faults) => applyFaults(prefix, faults),
     async destroy() {
       for (const node of places.keys()) await disconnect(way(node));

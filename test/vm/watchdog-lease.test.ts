@@ -70,6 +70,35 @@ test('a restarted daemon takes over the feeder, and replaces it when it is stopp
   await outlastsTimeout();
 });
 
+async function drill(): ReturnType<VmLab['exec']> {
+  await statusWhen(lab, 'n1', 'the watchdog of n2', ({ nodes }) => nodes[1]?.watchdog?.armed === true);
+  return lab.exec('n1', ['picket', 'drill', 'n2', '--watchdog', '--yes'], { timeout: WAIT_MS });
+}
+
+test('a drill passes if the chip resets the host', async () => {
+  expect(await shell('picket status || :')).toContain('never tested on n1 and n2');
+  const tested = await lab.machineEvents('n2');
+  const outcome = await drill().finally(tested.close);
+  console.log(outcome);
+  expect(outcome).toMatchObject({ code: 0, stdout: expect.stringContaining('n2 passed the watchdog drill') });
+  expect(tested.seen.find(({ event }) => event === 'WATCHDOG')?.data).toEqual({ action: 'reset' });
+});
+
+test('a drill fails if the chip has no effect, and the host rejoins without a reset', async () => {
+  const boot = (): Promise<string> => shell('cat /proc/sys/kernel/random/boot_id', 'n2');
+  const before = await boot();
+  await lab.setWatchdogAction('n2', 'none');
+  const { code, stdout, stderr } = await drill();
+  console.log(code, stdout, stderr);
+  expect(code).not.toBe(0);
+  expect(stdout + stderr).toMatch(/n2 failed the watchdog drill.*firmware/s);
+  const status = await statusWhen(lab, 'n1', 'the warning', ({ conditions = [] }) =>
+    conditions.some((one) => one.code === 'watchdog.drill-failed'),
+  );
+  console.log(await shell('picket status || :'));
+  expect([await boot(), status.fences, ownerOf(status, 'web')]).toEqual([before, [], 'n1']);
+});
+
 test('stopping Picket disarms the watchdog and ends the feeder', async () => {
   await shell('systemctl stop picket', 'n2');
   expect([await driver('state', 'n2'), await feeder('n2')]).toEqual(['inactive', '']);

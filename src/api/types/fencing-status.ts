@@ -89,6 +89,9 @@ export const WatchdogStatus = object({
   timeout: nullable(duration('Timeout while the watchdog is armed')),
   fed: nullable(time('Last feed; only known for the queried node')),
   why: text('Why the watchdog is not armed or not fed; otherwise empty'),
+  tested: optional(
+    oneOf(['never', 'passed', 'failed'], 'Whether it reset the host in the last completed drill'),
+  ),
 });
 
 export type FenceStatus = Infer<typeof FenceStatus>;

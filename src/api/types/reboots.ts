@@ -23,6 +23,7 @@ export type DrillCommand = Fields<typeof drillFields>;
 export const drillFields = {
   node: nodeName,
   ...common,
+  watchdog: optional(flag('Let the watchdog reset the node instead; the result is in `watchdogDrill`')),
   allowRestart: optional(flag('Accept that services that cannot migrate live are restarted on another node')),
 };
 

@@ -131,6 +131,7 @@ export const RebootStatus = object({
   failed: nullable(text('Why the node was not rebooted; null while the reboot is in progress')),
   reset: optional(text('Why the host requires a reset; absent for a reboot')),
   drill: optional(onlyTrue('The node is powered off for `picket drill`')),
+  watchdog: optional(onlyTrue('That drill tests the watchdog instead of the fence devices')),
 });
 
 export type DrillStatus = Infer<typeof DrillStatus>;
@@ -140,6 +141,7 @@ export const DrillStatus = object({
   method: optional(text('The fence method that powered the node off')),
   offMs: optional(duration('From the power-off command until the power read off')),
   bootMs: optional(duration('From then until the node rejoined')),
+  resetMs: optional(duration('In a watchdog drill, from the last feeding until the reset')),
 });
 
 export type RollingRebootStatus = Infer<typeof RollingRebootStatus>;
@@ -204,6 +206,7 @@ export const NodeStatus = object({
       'The last fencing drill; null if there was none, and absent without power fencing',
     ),
   ),
+  watchdogDrill: optional(described(DrillStatus, 'The last watchdog drill, even if it was interrupted')),
   fencing: optional(described(NodeFencing, 'Whether the node could be fenced now')),
   links: list(
     object({

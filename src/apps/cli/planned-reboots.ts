@@ -32,6 +32,7 @@ export interface PlannedOptions extends RebootOptions, AskOptions {
   readonly cancel?: boolean;
   readonly dryRun?: boolean;
   readonly allowRestart?: boolean;
+  readonly watchdog?: boolean;
 }
 
 type Outcome = Pick<CommandResult, 'code' | 'message'> & Pick<NodeStatus, 'drill'>;
@@ -96,9 +97,13 @@ export async function drillCommand(
   const before = await client.status();
   const node = requireNode(before, wanted);
   const find = ({ nodes }: StatusDocument): NodeStatus | undefined => nodes.find(({ name }) => name === node);
+  const { watchdog = false } = options;
+  const field = watchdog ? 'watchdogDrill' : 'drill';
   const local =
     before.node === node
-      ? ['This host loses power, which ends this session. Check the result afterward with: picket doctor']
+      ? [
+          `This host ${watchdog ? 'is reset' : 'loses power'}, which ends this session. Check the result afterward with: picket doctor`,
+        ]
       : [];
   let migratedAt = 0;
   return execute(client, options, {
@@ -107,15 +112,16 @@ export async function drillCommand(
         ...request,
         node,
         allowRestart: options.allowRestart === true,
+        ...(watchdog && { watchdog }),
       });
       return { ...plan, warnings: [...plan.warnings, ...local] };
     },
     confirm: (plan) => askForName(node, options, plan),
     outcome(status) {
       const now = find(status);
-      const { drill, reboot } = now ?? {};
-      if (now !== undefined && drill && drill.at !== find(before)?.drill?.at) {
-        const message = drillText(node, drill);
+      const { [field]: drill, reboot } = now ?? {};
+      if (now !== undefined && drill && drill.at !== find(before)?.[field]?.at) {
+        const message = drillText(node, drill, watchdog);
         if (drill.failed !== null)
           return { code: 'FAIL', message: `${message}. For details, run: picket status`, drill };
         if (options.timeout === undefined && status.services.some(({ state }) => state === 'migrating'))

@@ -61,6 +61,7 @@ export function declareRestrict(program: Command, end: End): void {
     'test fencing: drain a node, then power it off and on',
     'drill node2 --dry-run',
   )
+    .option('--watchdog', 'test that the hardware watchdog resets the node, instead of powering it off')
     .option('--dry-run', 'check the fence devices and show what would happen')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--allow-restart', 'restart services that cannot migrate live on another node')

@@ -100,10 +100,10 @@ async function restart(): Promise<void> {
 }
 
 /** `picket reboot`. If the reboot fails, the daemon restarts, rejoins, and reports the reason to the other nodes. */
-async function reboot(): Promise<void> {
+async function reboot(byWatchdog: boolean): Promise<void> {
   if (daemon === undefined || busy) return;
   busy = true;
-  const outcome = await daemon.reboot();
+  const outcome = await daemon.reboot(byWatchdog);
   if (outcome.kind === 'reboots') process.exit(0);
   if (outcome.kind === 'failed') await startAgain({ [NOT_REBOOTED]: outcome.why });
   busy = false;
@@ -157,7 +157,7 @@ try {
   delete process.env[NOT_REBOOTED];
   const starting: Promise<Daemon> = runDaemon(chosen, host, {
     restart: () => void restart(),
-    reboot: () => void reboot(),
+    reboot: (byWatchdog) => void reboot(byWatchdog),
     exit: (poweroff) => void shutDown(starting, poweroff),
   });
   daemon = await starting;

@@ -17,6 +17,7 @@ import { diskSpace } from '#src/host/free-space.ts';
 import { shutDownHost } from '#src/host/host-power.ts';
 import { afterPeriod, type Host, waitAtMost } from '#src/host/ports.ts';
 import { requestRealTime } from '#src/host/real-time.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { createDurableDirectory } from '#src/membership/durable-directory.ts';
 import { nextIncarnation } from '#src/membership/incarnation.ts';
@@ -42,7 +43,7 @@ export interface Daemon {
   /** Whether a restart would get this node fenced, because the next daemon could not rejoin. Logs the cause. */
   mustLeave(): Promise<boolean>;
   /** Leaves the cluster to avoid being fenced, and then reboots the host. */
-  reboot(): Promise<RebootOutcome>;
+  reboot(byWatchdog: boolean): Promise<RebootOutcome>;
   /** Reports to the other nodes why this host was not rebooted. */
   notRebooted(why: string): void;
   /** Completes `picket shutdown` on this host. The daemon must exit afterward. */
@@ -61,7 +62,7 @@ type RebootOutcome =
 /** Operations that an operator can request. Each begins after the response is sent. */
 interface RequestHandlers {
   readonly restart: () => void;
-  readonly reboot: () => void;
+  readonly reboot: (byWatchdog: boolean) => void;
   readonly exit: (poweroff: boolean) => void;
 }
 
@@ -129,6 +130,7 @@ export async function runDaemon(
     guestsDirectory: `${options.state}/guests`,
     inSyncPath: `${options.state}/drbd.json`,
     alertsPath: `${options.state}/alerts.json`,
+    watchdogTestPath: `${options.state}/watchdog-test`,
     ...(options.dmiDirectory !== undefined && { dmiDirectory: options.dmiDirectory }),
     drbd,
     ports: host,
@@ -216,13 +218,23 @@ export async function runDaemon(
       );
       return true;
     },
-    async reboot() {
+    async reboot(byWatchdog) {
       log.info({ node: self.name }, 'an operator requested a reboot; leaving the cluster first');
+      // The reset discards the page cache.
+      if (byWatchdog)
+        await commands.run({ file: 'sync', args: [], env: { PATH: USUAL_PATH }, timeout: END_MS });
       const stays = await node.leave();
       if (stays !== undefined) {
         log.error({ reason: stays }, 'reboot aborted because this node cannot leave the cluster');
         await node.notRebooted(`it could not leave the cluster: ${stays}`);
         return { kind: 'stays' };
+      }
+      if (byWatchdog) {
+        log.warn({ node: self.name }, 'left the cluster; letting the watchdog reset this host for a drill');
+        await waitAtMost(clock, END_MS, end());
+        const reason = await node.testWatchdog();
+        log.error({ reason }, 'the watchdog drill failed; picketd will restart and rejoin the cluster');
+        return { kind: 'failed', why: reason };
       }
       const why = await shutDownHost('reboot', commands, process.env);
       if (why === undefined) {

@@ -3,6 +3,7 @@
  * an alert, and so does one that outlasts its tolerance, because the work has then stalled or been forgotten.
  */
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import { isPowerDrill } from '#src/cluster/ledger/directive-records.ts';
 import { hasCode, isCritical } from '#src/conditions/catalog.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
@@ -61,7 +62,7 @@ function absenceOf(node: NodeStatus, status: StatusDocument): Millis {
   const { standing, reboot, name } = node;
   if (reboot !== undefined && (reboot.failed !== null || reboot.reset !== undefined)) return 0;
   if (!isOffline(node, status)) return WORK_MS;
-  if (reboot?.drill) return TRANSITION_MS;
+  if (isPowerDrill(reboot)) return TRANSITION_MS;
   if (standing === 'held')
     return conditionsOf(status).some((one) => hasCode(one, 'daemon.held') && one.node === name)
       ? TRANSITION_MS
@@ -128,7 +129,7 @@ function isTransition(one: Condition, { status, conditions }: Situation): boolea
   if (hasCode(one, 'node.lost')) {
     const reboot = status.nodes.find(({ name }) => name === one.node)?.reboot;
     const hasFailed = conditions.some((wait) => hasCode(wait, 'fence.failed') && wait.node === one.node);
-    return reboot?.drill === true && reboot.failed === null && !hasFailed;
+    return isPowerDrill(reboot) && reboot?.failed === null && !hasFailed;
   }
   // `drbdadm adjust` fails if it coincides with a migration, and is retried later. The copy remains usable.
   if (hasCode(one, 'resource.not-ready') && isDrbd(one))

@@ -39,6 +39,7 @@ export const RebootStep = union(
     reset: optional(text()),
     stay: optional(flag()),
     drill: optional(onlyTrue()),
+    watchdog: optional(onlyTrue()),
   }),
   object({ step: v.literal('failed'), node: text(), target: incarnation, why: text() }),
 );

@@ -48,6 +48,8 @@ export interface NodeDeps
   readonly inSyncPath?: string;
   /** File that records which alerts were delivered; absent if this is not stored. */
   readonly alertsPath?: string;
+  /** File that records the last watchdog drill; absent if such drills are unsupported. */
+  readonly watchdogTestPath?: string;
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiDirectory?: string;
   readonly drbd?: Drbd;
@@ -66,7 +68,7 @@ export interface NodeDeps
   /** Returns the keys that a new daemon would use with that active version and file, or why it could not start. */
   readonly checkStart?: (active: Configuration, file?: Configuration) => Promise<ClusterKeys | string>;
   /** Leaves the cluster and reboots the host after pending responses are sent; absent if unsupported. */
-  readonly reboot?: () => void;
+  readonly reboot?: (byWatchdog: boolean) => void;
   /** Exits this daemon at the end of a cluster shutdown, and optionally powers off the host. */
   readonly exit?: (poweroff: boolean) => void;
   readonly canPowerOff?: boolean;

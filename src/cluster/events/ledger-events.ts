@@ -299,11 +299,12 @@ function rebootEvents(
     if (before === undefined || before.failed !== undefined) return [];
     const message =
       directive.reboot !== undefined
-        ? `${node} has rebooted and is no longer in standby`
+        ? `${node} has ${before.watchdog ? 'rejoined' : 'rebooted'} and is no longer in standby`
         : `${before.drill ? 'drill' : 'reboot'} of ${node} was canceled${who}`;
     return [{ name: 'node.online', node, message }];
   }
-  const { failed, told, reset, drill } = directive.reboot ?? {};
+  const { failed, told, reset, drill, watchdog } = directive.reboot ?? {};
+  const purpose = watchdog ? 'test its watchdog' : 'reboot';
   const operation = drill ? 'drill' : 'reboot';
   if (failed !== undefined) {
     if (before?.failed === failed) return [];
@@ -312,14 +313,15 @@ function rebootEvents(
   }
   if (told !== undefined) {
     if (before?.told !== undefined && before.failed === undefined) return [];
-    const what = reset === undefined && !drill ? 'leaving the cluster to reboot' : 'being fenced';
+    const what =
+      reset === undefined && (!drill || watchdog) ? `leaving the cluster to ${purpose}` : 'being fenced';
     return [{ name: 'node.reboots', node, message: `${node} has no services left and is ${what}` }];
   }
   if (before !== undefined && before.failed === undefined && before.reset === reset) return [];
   const asked = directive.who === '' ? '' : ` (requested by ${directive.who})`;
   const what =
     reset === undefined
-      ? `will ${drill ? 'be powered off for a drill' : 'reboot'} after its services have moved${asked}`
+      ? `will ${drill && !watchdog ? 'be powered off for a drill' : purpose} after its services have moved${asked}`
       : `will be reset after its services have moved: ${reset}`;
   return [{ name: 'node.standby', node, message: `${node} ${what}` }];
 }

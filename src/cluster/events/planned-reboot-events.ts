@@ -3,6 +3,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import {
   drilledNode,
+  drillKey,
   lastDrill,
   ROLLING_REBOOT,
   rollingReboot,
@@ -19,14 +20,15 @@ export function plannedRebootEvents(
   if (key === ROLLING_REBOOT) return rollingEvents(before, after);
   const id = drilledNode(key);
   if (id === undefined) return [];
-  const drill = lastDrill(after, id);
-  if (drill === undefined || drill.at === lastDrill(before, id)?.at) return [];
+  const isWatchdog = key === drillKey(id, true);
+  const drill = lastDrill(after, id, isWatchdog);
+  if (drill === undefined || drill.at === lastDrill(before, id, isWatchdog)?.at) return [];
   const node = nodeName(id);
   return [
     {
       name: drill.failed === null ? 'fence.drill-passed' : 'fence.drill-failed',
       node,
-      message: drillText(node, drill),
+      message: drillText(node, drill, isWatchdog),
     },
   ];
 }

@@ -31,6 +31,8 @@ export interface Reboot {
   readonly reset?: string;
   /** The drained node is fenced instead of shutting down. `patience` then limits its boot too. */
   readonly drill?: true;
+  /** With `drill`: the node is not fenced. It leaves as for a reboot, and then lets its watchdog expire. */
+  readonly watchdog?: true;
   /** The guests do not return after the reboot. */
   readonly stay?: true;
   /** Set if the reset is due to `on_stop_failure`. `lastReset` preserves the time of the previous reset. */
@@ -104,6 +106,10 @@ export function isRebootPending(
   record: DirectiveRecord | undefined,
 ): record is DirectiveRecord & { readonly reboot: Reboot } {
   return record?.reboot !== undefined && record.reboot.failed === undefined;
+}
+
+export function isPowerDrill(reboot: Pick<Reboot, 'drill' | 'watchdog'> | undefined): boolean {
+  return reboot?.drill === true && reboot.watchdog !== true;
 }
 
 /** Whether a reset for a failed stop is unsafe at present, and will be requested again once it is safe. */

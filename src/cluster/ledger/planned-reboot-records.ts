@@ -1,4 +1,4 @@
-/** The ledger records of the last rolling reboot, and of each node's last fencing drill. */
+/** The ledger records of the last rolling reboot, and of each node's last drill of each kind. */
 import type { DrillStatus, RollingRebootStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -7,6 +7,7 @@ import { lastReboot } from './reboot-records.ts';
 
 export const ROLLING_REBOOT = 'rolling-reboot';
 const DRILL = 'drill:';
+const WATCHDOG_DRILL = 'watchdog-drill:';
 
 export interface RollingRebootRecord extends Pick<RollingRebootStatus, 'who' | 'since' | 'state' | 'failed'> {
   /** The nodes in the order of their reboots, with their boot IDs at the start. */
@@ -33,21 +34,22 @@ export function rollingReboot(ledger: Ledger): RollingRebootRecord | undefined {
   return (ledger.get(ROLLING_REBOOT)?.value ?? undefined) as RollingRebootRecord | undefined;
 }
 
-export function drillKey(node: NodeId): string {
-  return `${DRILL}${node}`;
+export function drillKey(node: NodeId, isWatchdog = false): string {
+  return `${isWatchdog ? WATCHDOG_DRILL : DRILL}${node}`;
 }
 
-/** The node that a `drill:` key refers to. Undefined for other keys. */
+/** The node that the key of a drill refers to. Undefined for other keys. */
 export function drilledNode(key: string): NodeId | undefined {
-  return key.startsWith(DRILL) ? Number(key.slice(DRILL.length)) : undefined;
+  const prefix = [DRILL, WATCHDOG_DRILL].find((one) => key.startsWith(one));
+  return prefix === undefined ? undefined : Number(key.slice(prefix.length));
 }
 
-export function lastDrill(ledger: Ledger, node: NodeId): DrillRecord | undefined {
-  return (ledger.get(drillKey(node))?.value ?? undefined) as DrillRecord | undefined;
+export function lastDrill(ledger: Ledger, node: NodeId, isWatchdog = false): DrillRecord | undefined {
+  return (ledger.get(drillKey(node, isWatchdog))?.value ?? undefined) as DrillRecord | undefined;
 }
 
 /** The view in which the node's power-off was ordered, if that drill has no result yet. */
 export function openDrill(ledger: Ledger, node: NodeId): Epoch | undefined {
-  const { drill, told } = lastReboot(ledger, node)?.reboot ?? {};
-  return drill === true && !sameEpoch(lastDrill(ledger, node)?.view, told) ? told : undefined;
+  const { drill, told, watchdog } = lastReboot(ledger, node)?.reboot ?? {};
+  return drill === true && !sameEpoch(lastDrill(ledger, node, watchdog)?.view, told) ? told : undefined;
 }

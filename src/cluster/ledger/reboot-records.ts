@@ -26,11 +26,14 @@ export function settleReboots(
   for (const id of nodes) {
     const record = directive(ledger, rebootKey(id));
     if (record?.reboot === undefined) continue;
-    const { target, told } = record.reboot;
+    const { target, told, watchdog } = record.reboot;
     const incarnation = members.find((member) => member.id === id)?.incarnation;
     const gone = GONE[nodeRecord(ledger, id).standing];
+    // A watchdog drill has a result of its own, even if the host was not reset.
+    const isTested =
+      watchdog && told !== undefined && isRebootPending(record) && !sameIncarnation(incarnation, target);
     // `reboot` is kept to show that the node did reboot. It is omitted when an operator lifts the directive.
-    if (incarnation !== undefined && incarnation.boot !== target.boot)
+    if (incarnation !== undefined && (incarnation.boot !== target.boot || isTested))
       settled.set(rebootKey(id), { on: false, who: '', since: now, reboot: record.reboot });
     else if (!isRebootPending(record)) continue;
     else if (incarnation !== undefined && !sameIncarnation(incarnation, target))

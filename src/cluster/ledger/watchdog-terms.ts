@@ -17,6 +17,18 @@ import { dependsOnWitness, mayBeIndependent } from './witness-role.ts';
 
 const span = strict(v.pipe(v.number(), v.minValue(0)));
 
+/** The result of `picket drill --watchdog`, which the tested host keeps across its boots. */
+export type WatchdogTestResult = Infer<typeof WatchdogTestResult>;
+export const WatchdogTestResult = object({
+  /** The daemon that ran the test. */
+  target: object({ boot: text(), count: span }),
+  /** The result applies only to the driver with this name. */
+  identity: text(),
+  passed: flag(),
+  /** How long the host is known to have run after the last feeding. */
+  survived: span,
+});
+
 /** Value of the record `watchdog:ID`. */
 export type WatchdogTerms = Infer<typeof WatchdogTerms>;
 export const WatchdogTerms = object({
@@ -39,6 +51,7 @@ export const WatchdogTerms = object({
    * left.
    */
   guardsDisks: optional(onlyTrue()),
+  tested: optional(WatchdogTestResult),
 });
 
 const WATCHDOG = 'watchdog:';
@@ -50,6 +63,17 @@ export function watchdogKey(node: NodeId): string {
 export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
   const value = ledger.get(watchdogKey(node))?.value;
   return conforms(WatchdogTerms, value) ? value : undefined;
+}
+
+/** Like `watchdogTerms`, but without the terms of an earlier boot, whose watchdog no longer runs. */
+export function currentTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
+  const terms = watchdogTerms(ledger, node);
+  return terms?.boot === nodeRecord(ledger, node).incarnation?.boot ? terms : undefined;
+}
+
+export function testState(result: WatchdogTestResult | undefined): 'never' | 'passed' | 'failed' {
+  if (result === undefined) return 'never';
+  return result.passed ? 'passed' : 'failed';
 }
 
 /** Whether the node has `<method name="self">`, so that the other nodes treat it as off after a timeout. */

@@ -31,6 +31,7 @@ import { createQuorumWatch, type QuorumWatch } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
 import { supportOf } from './watchdog-policy.ts';
+import { createWatchdogTest } from './watchdog-test.ts';
 
 export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
   readonly self: Member;
@@ -38,6 +39,7 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;
+  readonly watchdogTestPath?: string | undefined;
 }
 
 export interface QuorumController
@@ -160,6 +162,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isReadable: () => config().nodes.some((node) => node.id === deps.self.id && canReadTimer(node)),
       isWatchdog: () => watchdog?.usesBmc() === true,
     });
+  const path = deps.watchdogTestPath;
   const watchdog: WatchdogController | undefined =
     watchdogs &&
     createWatchdogController({
@@ -168,6 +171,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       watchdogs,
       acknowledgedAt,
       notes: createWatchdogNotes(ports.files, `${deps.runDirectory}/watchdog.json`, log),
+      test:
+        path === undefined
+          ? undefined
+          : createWatchdogTest({ ...deps, incarnation: deps.self.incarnation, files: ports.files, path }),
       supportedAt: (hasFeeder) =>
         supportOf({
           votes: watch.votes(),

@@ -11,7 +11,9 @@ import {
   configuredRules,
   type FeedingRules,
   latestReset,
+  testState,
   type WatchdogTerms,
+  type WatchdogTestResult,
   watchdogKey,
   watchdogTerms,
 } from '#src/cluster/ledger/watchdog-terms.ts';
@@ -42,6 +44,7 @@ import {
 } from './watchdog-machine.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
 import { type FeedingInput, isFresh, judgeFeeding, leaseEnd } from './watchdog-policy.ts';
+import type { WatchdogTest } from './watchdog-test.ts';
 
 export interface WatchdogControllerDeps
   extends Pick<
@@ -51,6 +54,7 @@ export interface WatchdogControllerDeps
     GapTrackerDeps {
   readonly watchdogs: Watchdogs;
   readonly notes: WatchdogNotes;
+  readonly test?: WatchdogTest | undefined;
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
   readonly supportedAt: (hasFeeder: boolean) => Millis | undefined;
   /** See FeedingInput. */
@@ -82,6 +86,10 @@ export interface WatchdogController extends OwnTimer {
   forbidsStart(): string | undefined;
   /** Stops the watchdog after this node has released everything and left the cluster. */
   left(): Promise<void>;
+  /** Why a drill could not prove that hardware resets this host. */
+  whyNoTest(): string | undefined;
+  /** Lets the watchdog expire, after `left`. Resolves with the reason if the host is still running. Never rejects. */
+  test(): Promise<string>;
   status(): WatchdogStatus | undefined;
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
@@ -279,10 +287,15 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     ];
   }
 
+  function tested(): WatchdogTestResult | undefined {
+    const result = deps.test?.result();
+    return state.device === undefined || state.device.identity === result?.identity ? result : undefined;
+  }
+
   const publisher = createPublisher({
     ...deps,
     key: watchdogKey(deps.self),
-    fact: () => termsOf(state, boot),
+    fact: () => termsOf(state, boot, tested()),
     isStored: (mine) => sameJson(mine, watchdogTerms(deps.ledger(), deps.self)),
   });
 
@@ -295,6 +308,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       // node.
       const { device, timeout = 0 } = note ?? configured ?? {};
       if (device === undefined) return;
+      await deps.test?.load();
       const hasFeeder = note === undefined ? configured?.lease !== undefined : note.hasFeeder === true;
       const rules = stricter(configuredRules(deps.config(), deps.self, hasFeeder), note);
       const settings = { device, timeout, ...rules, ...(hasFeeder && { hasFeeder }) };
@@ -356,11 +370,35 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         : 'watchdog stopped: nothing is running on this node';
       emit({ name: 'watchdog.stopped', message: text });
     },
+    whyNoTest() {
+      if (deps.test === undefined || state.device === undefined) return 'its watchdog is not armed';
+      return watchdogFlaw(state.device)?.condition.code === 'watchdog.softdog'
+        ? 'softdog is not a hardware watchdog. Load the driver for the chipset instead (docs/watchdog.md)'
+        : undefined;
+    },
+    async test() {
+      const { device, settings } = state;
+      if (device === undefined || deps.test === undefined) return 'the watchdog is not armed';
+      // Otherwise `left` has ended the feeder and the reset in software, so only the hardware can reset this host.
+      if (deps.owns()) return 'resources are still active on this node';
+      try {
+        await deps.test.run(await deps.watchdogs.open(settings.device, settings.timeout, device.nowayout));
+        return 'the watchdog did not reset this host';
+      } catch (error) {
+        return errorMessage(error);
+      }
+    },
     status() {
       const { phase, device, fedAt, why } = state;
       if (phase === 'off') return undefined;
-      if (device === undefined) return { armed: false, timeout: null, fed: null, why };
-      return { armed: true, timeout: latestReset(device), fed: clock.wall() - (clock.now() - fedAt), why };
+      const common = { why, tested: testState(tested()) };
+      if (device === undefined) return { armed: false, timeout: null, fed: null, ...common };
+      return {
+        armed: true,
+        timeout: latestReset(device),
+        fed: clock.wall() - (clock.now() - fedAt),
+        ...common,
+      };
     },
     waits() {
       if (!state.isReported) return [];
@@ -388,14 +426,24 @@ function selfFenceFlaw({ device, settings }: WatchdogState): WatchdogFlaw | unde
 }
 
 /** The terms to publish, so that any future coordinator can compute when this node must have been reset. */
-function termsOf(state: WatchdogState, boot: string): WatchdogTerms | undefined {
+function termsOf(state: WatchdogState, boot: string, tested?: WatchdogTestResult): WatchdogTerms | undefined {
   // The published terms still apply to a watchdog that is running.
   if (['off', 'deferred', 'released'].includes(state.phase)) return undefined;
   const { lease, strict, guardsDisks, hasFeeder } = state.settings;
   const timeout = latestReset(state.device ?? { identity: '', timeout: state.settings.timeout });
-  const armed = state.device !== undefined && selfFenceFlaw(state)?.mayOverride !== false;
+  const isSuitable = state.device !== undefined && selfFenceFlaw(state)?.mayOverride !== false;
+  // The reset in software is no substitute for hardware that failed its test, because it stalls with the kernel.
+  const armed = isSuitable && tested?.passed !== false;
   const times = hasFeeder ? { timeout: lease + timeout, deviceTimeout: timeout } : { timeout };
-  return { boot, armed, patience: lease, ...times, strict, ...(guardsDisks && { guardsDisks }) };
+  return {
+    boot,
+    armed,
+    patience: lease,
+    ...times,
+    strict,
+    ...(guardsDisks && { guardsDisks }),
+    ...(tested && { tested }),
+  };
 }
 
 function warningsOf(state: WatchdogState, wanted?: WatchdogConfig): readonly Condition[] {

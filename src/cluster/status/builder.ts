@@ -18,7 +18,7 @@ import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
-import { deviceTimeoutOf, watchdogTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import { currentTerms, deviceTimeoutOf, testState } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -478,10 +478,17 @@ function memoryField({ ledger }: StatusInput, node: NodeId): Pick<NodeStatus, 'm
 /** The state of this node's own watchdog, or the terms that another node has published. */
 function watchdogField({ self, ledger, watchdog }: StatusInput, node: NodeId): Pick<NodeStatus, 'watchdog'> {
   if (node === self) return watchdog === undefined ? {} : { watchdog };
-  const terms = watchdogTerms(ledger, node);
-  // Terms from an earlier boot describe a watchdog that no longer runs.
-  if (terms === undefined || terms.boot !== nodeRecord(ledger, node).incarnation?.boot) return {};
+  const terms = currentTerms(ledger, node);
+  if (terms === undefined) return {};
   const { armed } = terms;
   const why = armed ? '' : 'not armed; for details, run picket status on that node';
-  return { watchdog: { armed, timeout: armed ? deviceTimeoutOf(terms) : null, fed: null, why } };
+  return {
+    watchdog: {
+      armed,
+      timeout: armed ? deviceTimeoutOf(terms) : null,
+      fed: null,
+      why,
+      tested: testState(terms.tested),
+    },
+  };
 }

@@ -56,6 +56,7 @@ export function standbyField(ledger: Ledger, node: NodeId): Pick<NodeStatus, 'st
         failed: reboot.reboot?.failed ?? null,
         ...(reboot.reboot?.reset !== undefined && { reset: reboot.reboot.reset }),
         ...(reboot.reboot?.drill && { drill: true }),
+        ...(reboot.reboot?.watchdog && { watchdog: true }),
       },
     }),
   };
@@ -216,7 +217,7 @@ function rebootWait(
 ): Condition {
   const { who, since, reboot } = record;
   const isReset = reboot?.reset !== undefined;
-  const facts = { node: name, who, since, isReset, reset };
+  const facts = { node: name, who, since, isReset, reset, watchdog: reboot?.watchdog };
   if (reboot?.drill)
     return reboot.failed === undefined
       ? condition('drill.running', { ...facts, isDrained: reboot.told !== undefined })

@@ -5,7 +5,7 @@ import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
-import { countedOn } from '#src/cluster/ledger/watchdog-terms.ts';
+import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -58,7 +58,9 @@ function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
     ({ by, device, why: reason }) => `${by} cannot use ${device}: ${reason}`,
   );
   const lacksWatchdog = target.fence.some(({ self }) => self === true) && !canSelfFence(target, input);
-  if (lacksWatchdog)
+  if (lacksWatchdog && currentTerms(input.ledger, target.id)?.tested?.passed === false)
+    why.push('its watchdog failed a drill');
+  else if (lacksWatchdog)
     why.push(
       mayBeIndependent(input.ledger)
         ? 'it does not fence itself until both nodes reach the witness'

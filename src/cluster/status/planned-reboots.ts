@@ -1,8 +1,14 @@
 /** The last rolling reboot and the last drills in the status. */
-import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { lastDrill, openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import type { DrillStatus, NodeStatus, StatusDocument } from '#src/api/types/status.ts';
+import {
+  type DrillRecord,
+  lastDrill,
+  openDrill,
+  rollingReboot,
+} from '#src/cluster/ledger/planned-reboot-records.ts';
 import { lastReboot } from '#src/cluster/ledger/reboot-records.ts';
 import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
+import { currentTerms, fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -39,13 +45,30 @@ export function rollingRebootWaits(input: DirectiveStatusInput): readonly Condit
 export function finishingDrillField(ledger: Ledger, { id }: NodeConfig): Pick<NodeStatus, 'reboot'> {
   const record = lastReboot(ledger, id);
   if (record?.on !== false || openDrill(ledger, id) === undefined) return {};
-  return { reboot: { who: record.who, since: record.since, failed: null, drill: true } };
+  return {
+    reboot: {
+      who: record.who,
+      since: record.since,
+      failed: null,
+      drill: true,
+      ...(record.reboot?.watchdog && { watchdog: true }),
+    },
+  };
 }
 
-export function drillField(ledger: Ledger, node: NodeConfig): Pick<NodeStatus, 'drill'> {
-  if (whyNoDrill(node) !== undefined) return {};
-  const record = lastDrill(ledger, node.id);
-  if (record === undefined) return { drill: null };
-  const { view: _, ...drill } = record;
-  return { drill };
+export function failedWatchdogs(nodes: readonly NodeConfig[], ledger: Ledger): readonly Condition[] {
+  return nodes
+    .filter(({ id }) => currentTerms(ledger, id)?.tested?.passed === false)
+    .map(({ id, name }) =>
+      condition('watchdog.drill-failed', { node: name, isFenceMethod: fencesItself(nodes, id) }),
+    );
+}
+
+export function drillField(ledger: Ledger, node: NodeConfig): Pick<NodeStatus, 'drill' | 'watchdogDrill'> {
+  const shown = ({ view: _, ...drill }: DrillRecord): DrillStatus => drill;
+  const [power, watchdog] = [lastDrill(ledger, node.id), lastDrill(ledger, node.id, true)];
+  return {
+    ...(whyNoDrill(node) === undefined && { drill: power === undefined ? null : shown(power) }),
+    ...(watchdog && { watchdogDrill: shown(watchdog) }),
+  };
 }

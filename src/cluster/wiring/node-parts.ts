@@ -223,6 +223,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     keys: node.keys,
     local,
     runDirectory,
+    watchdogTestPath: node.watchdogTestPath,
   });
   const daemon = createDaemonControl({
     ...shared,
@@ -251,6 +252,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     self,
     forward,
     reboot: node.reboot,
+    whyNoWatchdogTest: () => quorum.watchdog?.whyNoTest(),
     loops: () => watches.loops,
   });
   const drbd = wireDrbd({

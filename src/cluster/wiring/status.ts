@@ -5,6 +5,7 @@ import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { buildStatus } from '#src/cluster/status/builder.ts';
 import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
+import { failedWatchdogs } from '#src/cluster/status/planned-reboots.ts';
 import { speedups } from '#src/cluster/status/speedups.ts';
 import { timingStatus } from '#src/cluster/status/timing.ts';
 import { publishedStates } from '#src/conditions/derived/states.ts';
@@ -88,6 +89,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
       ...state.warnings,
       ...parts.watches.warnings(),
       ...parts.quorum.warnings(),
+      ...failedWatchdogs(parts.config().nodes, parts.membership.agreement.ledger),
       ...parts.configManager.warnings(),
       ...parts.rolling.warnings(),
       ...parts.disks.warnings(),

@@ -134,10 +134,14 @@ const CATALOG = {
     'device-ok': nodeEvent('info', 'a fence device works again', 'node'),
     'drill-failed': clusterEvent(
       'warning',
-      '`picket drill`: the power-off, the power-on or the boot failed',
+      '`picket drill`: the power-off, the power-on, the watchdog or the boot failed',
       'node',
     ),
-    'drill-passed': clusterEvent('info', '`picket drill`: the node was powered off and has rejoined', 'node'),
+    'drill-passed': clusterEvent(
+      'info',
+      '`picket drill`: the node was powered off or reset, and has rejoined',
+      'node',
+    ),
     failed: nodeEvent(
       'warning',
       'a fence attempt failed and will be retried',

@@ -240,6 +240,7 @@ const FORMS: FormTable<Action['kind']> = {
   'reboot-all': [keyword('operator'), AT, keyword('reboot-all')],
   'config-edit': [keyword('operator'), AT, keyword('config-edit')],
   'key-rotate': [keyword('operator'), AT, keyword('key-rotate')],
+  'watchdog-drill': [keyword('operator'), AT, keyword('watchdog-drill'), field('target', node)],
   drill: [keyword('operator'), AT, keyword('drill'), field('target', node)],
   shutdown: [
     keyword('operator'),

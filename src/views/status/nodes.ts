@@ -158,7 +158,9 @@ function reasons(node: NodeStatus): readonly string[] {
   for (const { name, state, why } of node.health ?? []) {
     if (state === 'failing') parts.push(`health check ${name} failed: ${why}`);
   }
-  if (node.watchdog?.armed === false && node.standing === 'member') parts.push('its watchdog is not armed');
+  if (node.watchdog?.tested === 'failed') parts.push('its watchdog failed a drill');
+  else if (node.watchdog?.armed === false && node.standing === 'member')
+    parts.push('its watchdog is not armed');
   return parts.filter((part) => part !== '');
 }
 
@@ -176,6 +178,6 @@ function linkReason(link: NodeStatus['links'][number], isLocal: boolean): string
 function standbyWhy({ name, standing, reboot }: NodeStatus, who: string): string {
   if (reboot === undefined || reboot.failed !== null)
     return `put in standby${by(who)} (to end it: picket online ${name})`;
-  if (reboot.drill) return `fencing drill requested${by(who)}`;
+  if (reboot.drill) return `${reboot.watchdog ? 'watchdog' : 'fencing'} drill requested${by(who)}`;
   return standing === 'member' ? `reboot requested${by(who)}` : `being rebooted${by(who)}`;
 }

@@ -99,6 +99,21 @@ test.each([
   controller.stop();
 });
 
+test.each([
+  ['iTCO_wdt', 'failed', undefined],
+  ['wdat_wdt', 'never', undefined],
+  ['Software Watchdog', 'never', expect.stringContaining('not a hardware watchdog')],
+])('after iTCO_wdt has failed a drill, the result for %s is "%s"', async (identity, tested, objection) => {
+  const result = { target: { boot: 'a', count: 1 }, identity: 'iTCO_wdt', passed: false, survived: 23_000 };
+  const controller = controllerWith({
+    watchdogs: { open: async () => ({ ...FACTS, identity, feed: async () => true, close: async () => {} }) },
+    test: { load: async () => {}, run: async () => {}, result: () => result },
+  });
+  await controller.begin();
+  expect([controller.status()?.tested, controller.whyNoTest()]).toEqual([tested, objection]);
+  controller.stop();
+});
+
 /** A restarted daemon in a three-node cluster. Its node runs a service, and no majority has acknowledged it yet. */
 async function restarted(write = async (): Promise<boolean> => true) {
   const clock = manualClock();

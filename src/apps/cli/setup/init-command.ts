@@ -319,6 +319,9 @@ function nextSteps(
         ]),
     ['picket service add', 'add an IP address, a file system, a web server or a database'],
     ['picket drill NODE', 'verify that fencing works, with a real power-off'],
+    ...(config.watchdog === undefined
+      ? []
+      : [['picket drill NODE --watchdog', 'verify that the watchdog resets each host'] as const]),
   ];
   const wide = Math.max(...steps.map(([command]) => command.length));
   return ['Next:', ...steps.map(([command, why]) => `  ${command.padEnd(wide)}   ${why}`)];

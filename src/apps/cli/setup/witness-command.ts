@@ -104,6 +104,8 @@ export function witnessAddCommand(
     show(`The witness (${address}) responds to ${listed(testedNodes(session))}.`);
     const result = await change.apply();
     const problems = result.state === 'done' ? await unarmedWatchdogs(next, () => client.status()) : [];
+    if (result.state === 'done' && problems.length === 0 && next.nodes.some(hasSelfMethod))
+      show('To verify that the watchdog resets each host, run: picket drill NODE --watchdog');
     if (problems.length === 0) return reportResult(result, options, details);
     const message = `${result.message}, but self-fencing does not work yet`;
     return reportResult({ state: 'refused', message, problems }, options, details);

@@ -72,7 +72,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
     node: NodeConfig,
     step: Extract<RebootStep, { step: 'begin' }>,
   ): Promise<CommandResult> {
-    const { target, who, stop, reset, stay, drill } = step;
+    const { target, who, stop, reset, stay, drill, watchdog } = step;
     const { id, name } = node;
     const member = view.members.find((one) => one.id === id);
     if (!sameIncarnation(member?.incarnation, target))
@@ -95,6 +95,7 @@ export function createRebootCommands(deps: RebootCommandsDeps): RebootCommands {
       ...(reset !== undefined && { reset }),
       ...(stay === true && { stay }),
       ...(drill && { drill }),
+      ...(watchdog && { watchdog }),
     };
     const record = { ...plain, reboot: { ...plain.reboot, ...variant } };
     if (stay === true) void returns.cancel(id);

@@ -4,7 +4,13 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { failing, isRebootPending, type Reboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import {
+  failing,
+  isPowerDrill,
+  isRebootPending,
+  type Reboot,
+  rebootKey,
+} from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -128,7 +134,7 @@ export function createRebootCoordinator(deps: RebootCoordinatorDeps): RebootCoor
     if (!isRebootPending(record)) return undefined;
     const { reboot } = record;
     const isInstructed = sameEpoch(reboot.told, view.epoch);
-    if (reboot.drill && reboot.told !== undefined && !isInstructed) return void fail(node, STILL_ON);
+    if (isPowerDrill(reboot) && reboot.told !== undefined && !isInstructed) return void fail(node, STILL_ON);
     // A node that is leaving will either be gone soon or report that it could not leave.
     if (deps.leaving().has(node)) return isInstructed ? undefined : clock.now() + RECHECK_MS;
     const migratedAt = reboot.isFixed ? undefined : drain.migratedAt(node);

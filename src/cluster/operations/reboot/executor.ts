@@ -4,6 +4,7 @@
  * restart) has no effect.
  */
 
+import { isPowerDrill, type Reboot } from '#src/cluster/ledger/directive-records.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -21,7 +22,8 @@ export interface RebootExecutorDeps {
   /**
    * Leaves the cluster and reboots the host. A failure to leave is reported later. Absent if reboots are unsupported.
    */
-  readonly reboot: (() => void) | undefined;
+  readonly reboot: ((byWatchdog: boolean) => void) | undefined;
+  readonly whyNoWatchdogTest?: () => string | undefined;
   /** Records why this host is not rebooted. Resolves when that has succeeded or failed. Never rejects. */
   readonly refuse: (why: string) => Promise<void>;
 }
@@ -39,14 +41,14 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
   const { self } = deps;
   let going = false;
 
-  function isInstructed(): boolean {
+  function instruction(): Reboot | undefined {
     const { agreement } = deps.membership();
     const reboot = rebootNow(committedLedger(agreement), self, agreement.activeView?.epoch);
     // A host that needs a reset cannot shut down, so another member fences it, as in a drill.
-    return reboot !== undefined && reboot.reset === undefined && reboot.drill !== true;
+    return reboot?.reset === undefined && !isPowerDrill(reboot) ? reboot : undefined;
   }
 
-  function objection(): string | undefined {
+  function objection({ watchdog }: Reboot): string | undefined {
     if (deps.reboot === undefined) return 'picketd cannot reboot that host';
     if (deps.leaving()) return 'it is already leaving the cluster';
     const { ledger } = deps.membership().agreement;
@@ -54,25 +56,28 @@ export function createRebootExecutor(deps: RebootExecutorDeps): RebootExecutor {
       const entry = serviceEntry(ledger, id);
       return only !== self.id && entry !== undefined && mayRunOn(entry).includes(self.id);
     });
-    return here === undefined ? undefined : `${here.id} may still be running on it`;
+    if (here !== undefined) return `${here.id} may still be running on it`;
+    return watchdog && deps.whyNoWatchdogTest?.();
   }
 
   async function go(): Promise<void> {
     // This node may have stalled, in which case the view and the instruction may have ended.
     await deps.membership().stallCheck.confirmed();
-    const why = isInstructed() ? objection() : undefined;
-    if (isInstructed() && why === undefined) return deps.reboot?.();
+    const reboot = instruction();
+    const why = reboot && objection(reboot);
+    if (reboot !== undefined && why === undefined) return deps.reboot?.(reboot.watchdog === true);
     if (why !== undefined) await deps.refuse(why);
     going = false;
   }
 
   return {
     follow() {
-      if (going || !isInstructed()) return;
+      if (going || instruction() === undefined) return;
       going = true;
       void go();
     },
-    recalled: () => (going && !isInstructed() ? 'the view changed before it had left' : undefined),
+    recalled: () =>
+      going && instruction() === undefined ? 'the view changed before it had left' : undefined,
     stays() {
       going = false;
     },

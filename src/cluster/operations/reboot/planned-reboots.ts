@@ -15,6 +15,7 @@ import { createQueue } from '#src/host/queue.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Ability } from '#src/wire/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import { advanceDrill, beginDrill } from './drill.ts';
 import { planReboot } from './plan.ts';
@@ -77,8 +78,9 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     name: Name,
     command: ArgumentOf<Name>,
     work: Work,
+    ability: Ability = 'planned-reboots',
   ): Promise<PlanResult> {
-    const old = nodesWithout('planned-reboots', config().nodes, membership());
+    const old = nodesWithout(ability, config().nodes, membership());
     const outcome =
       old.length > 0
         ? result(
@@ -155,6 +157,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
         'drill',
         command,
         forNode(command.node, (context, node) => beginDrill(context, node, command)),
+        command.watchdog === true ? 'watchdog-drill' : 'planned-reboots',
       ),
     all({ last = deps.self, ...command }: RollingRebootCommand & { readonly last?: NodeId }) {
       return planned('rolling-reboot', { ...command, last }, async (context) =>

@@ -4,7 +4,13 @@
  * the view that issued the instruction. A drill powers off its node in the same way.
  */
 import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
-import { directive, isRebootPending, type Reboot, rebootKey } from '#src/cluster/ledger/directive-records.ts';
+import {
+  directive,
+  isPowerDrill,
+  isRebootPending,
+  type Reboot,
+  rebootKey,
+} from '#src/cluster/ledger/directive-records.ts';
 import { rebootNow } from '#src/cluster/ledger/reboot-records.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
@@ -36,7 +42,7 @@ export function createResetExecutor(deps: ResetExecutorDeps): ResetExecutor {
     const { epoch, members } = agreement.activeView ?? { epoch: undefined, members: [] };
     const member = members.find((one) => one.id === id);
     const reboot = member && rebootNow(committedLedger(agreement), member, epoch);
-    if (reboot?.reset === undefined && reboot?.drill !== true) return undefined;
+    if (reboot?.reset === undefined && !isPowerDrill(reboot)) return undefined;
     const others = members.map((one) => one.id).filter((other) => other !== id);
     const fencer = epoch?.proposer === id ? Math.min(...others) : epoch?.proposer;
     return fencer === deps.self.id ? reboot : undefined;

@@ -1,0 +1,129 @@
+/** `picket drill --watchdog` passes only if the hardware resets the host in time, and never disturbs a guest. */
+import { expect, test } from 'vitest';
+import type { NodeStatus } from '#src/api/types/status.ts';
+import type { Client } from '#src/sim/pair/client.ts';
+import { RECOMMENDED, type Wiring } from '#src/sim/pair/config.ts';
+import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { UNAFFECTED } from '#src/sim/pair/trial.ts';
+import { drillNotes } from '#src/views/doctor/drills.ts';
+import { check } from '#src/views/status/check.ts';
+import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import { guestOnEachNode, places, powerLosses } from '#test/cluster/support/guests.ts';
+
+const WAIT_MS = 180_000;
+
+async function started(wiring: Partial<Wiring> = {}): Promise<Pair & { readonly client: Client }> {
+  const pair = createPair({ ...RECOMMENDED, ...wiring }, 1);
+  for (const node of [1, 2]) pair.setBootTime(node, 20_000);
+  return { ...pair, client: await pair.start() };
+}
+
+/** The node as its peer reports it. */
+function shown({ world }: Pair, node = 1): NodeStatus | undefined {
+  return statusOf(world, 3 - node).nodes[node - 1];
+}
+
+/** Resolves with the reason if the drill has failed. `during` runs once the watchdog is no longer fed. */
+async function drill(
+  pair: Pair,
+  node: number,
+  during?: () => unknown,
+): Promise<string | null | undefined> {
+  const { world } = pair;
+  const before = { at: shown(pair, node)?.watchdogDrill?.at, events: world.events.length };
+  world.apply({ kind: 'watchdog-drill', node: 3 - node, target: node });
+  const hasBegun = (): boolean =>
+    world.events.slice(before.events).some(({ text }) => text.endsWith('tests its watchdog'));
+  await pair.until('the test', hasBegun, WAIT_MS);
+  await during?.();
+  await pair.until('the result', () => shown(pair, node)?.watchdogDrill?.at !== before.at, WAIT_MS);
+  await pair.until('the guests to return', () => places(world) === '1 2', WAIT_MS);
+  await pair.run(20_000);
+  return shown(pair, node)?.watchdogDrill?.failed;
+}
+
+function expectUndisturbed(client: Client): void {
+  expect(client.guests().filter(({ boots, gap }) => boots > 0 || gap > UNAFFECTED.gap)).toEqual([]);
+}
+
+test.each([{}, { withoutLease: true }, { witness: false, watchdog: 'ipmi_watchdog' }] as const)(
+  'working watchdogs pass without a fence: %o',
+  async (wiring) => {
+    const pair = await started(wiring);
+    const { world } = pair;
+    expect(drillNotes(statusOf(world, 1))[1]?.text).toContain('never been tested on node1 and node2');
+    expect(check(statusOf(world, 1)).state).toBe('OK');
+    for (const node of [1, 2]) {
+      expect(await drill(pair, node)).toBeNull();
+      expect(shown(pair, node)).toMatchObject({ drill: null, watchdog: { armed: true, tested: 'passed' } });
+    }
+    expect([powerLosses(world), statusOf(world, 1).fences]).toEqual([[1, 1], []]);
+    expect(drillNotes(statusOf(world, 1))).toHaveLength(1);
+    expect(check(statusOf(world, 1)).state).toBe('OK');
+    expectUndisturbed(pair.client);
+  },
+);
+
+test('a dead watchdog fails despite the reset in software, and only a passed drill clears that', async () => {
+  const pair = await started();
+  const { world } = pair;
+  world.apply({ kind: 'watchdog-resets', node: 1, by: 'software' });
+  expect(await drill(pair, 1)).toMatch(/still running.*firmware settings/);
+  expect(powerLosses(world)).toEqual([0, 0]);
+  expect(await drill(pair, 1, () => powerCycle(pair))).toContain('proves nothing');
+  for (const node of [1, 2]) {
+    expect(check(statusOf(world, node)).state).toBe('WARNING');
+    expect(statusOf(world, node).conditions?.map(({ code }) => code)).toEqual(['watchdog.drill-failed']);
+  }
+  world.apply({ kind: 'watchdog-resets', node: 1, by: 'both' });
+  expect(await drill(pair, 1)).toBeNull();
+  expect(check(statusOf(world, 2)).state).toBe('OK');
+  expectUndisturbed(pair.client);
+});
+
+test('after a failed drill, a timeout does not prove that a stalled host is off', async () => {
+  const pair = await started();
+  const { world } = pair;
+  world.apply({ kind: 'watchdog-resets', node: 1, by: 'software' });
+  await drill(pair, 1);
+  world.apply({ kind: 'device', node: 1, mode: 'fails' });
+  world.host(1).pause(90_000);
+  await pair.run(60_000);
+  expect([shown(pair)?.standing, places(world)]).toEqual(['lost', '1 2']);
+});
+
+function powerCycle({ world }: Pair): void {
+  world.host(1).powerOff();
+  world.host(1).powerOn();
+}
+
+test.each<[string, (pair: Pair) => unknown]>([
+  ['its daemon dies', ({ world }) => world.host(1).killDaemon()],
+  ['it stalls', ({ world }) => world.host(1).pause(60_000)],
+  ['its disk hangs', ({ world }) => world.host(1).disk.become('hangs')],
+  ['its disk fails', ({ world }) => world.host(1).disk.become('fails')],
+  [
+    'its daemon restarts at the timeout',
+    (pair) => pair.run(4_000).then(() => pair.world.host(1).killDaemon(500)),
+  ],
+])('a host that is reset manually does not pass if %s', async (_, fault) => {
+  const pair = await started();
+  pair.world.apply({ kind: 'watchdog-resets', node: 1, by: 'software' });
+  pair.world.apply({ kind: 'standby', node: 2, on: true, target: 1 });
+  const failed = await drill(pair, 1, async () => {
+    await fault(pair);
+    await pair.run(30_000);
+    powerCycle(pair);
+    pair.world.host(1).disk.become('ok');
+    await pair.run(60_000);
+    pair.world.apply({ kind: 'standby', node: 2, on: false, target: 1 });
+  });
+  expect(failed).toContain('proves nothing');
+  expect(shown(pair)?.watchdog).toMatchObject({ armed: true, tested: 'never' });
+});
+
+test('refuses a cluster without a watchdog', async () => {
+  const world = await guestOnEachNode();
+  const reply = await asked(world, world.host(2).daemon?.reboots.drill({ node: 'node1', watchdog: true }));
+  expect(reply).toMatchObject({ code: 'FAIL', message: expect.stringContaining('has no <watchdog>') });
+});
