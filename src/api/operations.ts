@@ -588,7 +588,8 @@ const TABLE = {
       access: 'operators',
       summary: 'Collect diagnostics from every member',
       reply: json(DoctorResult),
-      timeout: () => 30_000,
+      // This covers the calls between the daemons: the fence devices, followed by five steps of the port tests.
+      timeout: () => 60_000,
     }),
   },
   operations: {

@@ -4,8 +4,8 @@ import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Clock, Files, Millis } from '#src/host/ports.ts';
-import { type AskPorts, answerOf } from './ask-host.ts';
+import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
+import { type AskPorts, answerOf, ask } from './ask-host.ts';
 import { backingDisksHere } from './drbd/backing-disks.ts';
 import type { ClockFacts, DiskFacts, HostFacts, MissingProbe, UnitFacts } from './host-facts.ts';
 import { sharedVolumes } from './lockspaces/volume-sizes.ts';
@@ -35,23 +35,34 @@ export async function inspectHost(
 ): Promise<HostFacts> {
   const silent: string[] = [];
   const silentAreas: Area[] = [];
-  /** Returns the program's output, or undefined if it fails. A timeout is recorded in `silent`. */
-  const askFor =
-    (area: Area) =>
-    async (subject: string, file: string, ...args: readonly string[]): Promise<string | undefined> => {
-      const answer = await answerOf(ports, file, args);
-      if (typeof answer !== 'object') return answer;
-      silent.push(`${subject} did not respond within ${answer.within / 1_000} s`);
-      silentAreas.push(area);
-      return undefined;
+  function unchecked(area: Area, message: string): void {
+    if (silent.includes(message)) return;
+    silent.push(message);
+    silentAreas.push(area);
+  }
+  /** Returns ports that record each timeout in `silent`. */
+  function watched(area: Area, subject: string): InspectPorts {
+    const run: Commands['run'] = async (command) => {
+      const outcome = await ports.commands.run(command);
+      if (outcome.kind === 'timed-out')
+        unchecked(area, `${subject} did not respond within ${command.timeout / 1_000} s`);
+      return outcome;
     };
+    return { clock: ports.clock, files: ports.files, commands: { run } };
+  }
   const [unit, clock, disk, missingProbes, volumes, backingDisks] = await Promise.all([
-    unitHere(ports, askFor('daemon')),
-    clockHere(ports, askFor('clocks')),
-    diskHere(state, askFor('disk')),
+    unitHere(watched('daemon', 'systemd')),
+    clockHere(watched('clocks', 'the time service (timedatectl)')),
+    diskHere(watched('disk', `the disk under ${state}`), state),
     findMissingProbes(ports, services),
-    sharedVolumes(ports.files),
-    backingDisksHere(ports, services),
+    sharedVolumes(ports.files).catch((error: Error) => {
+      unchecked('storage', `cannot check the sizes of the shared volumes: ${error.message}`);
+      return [];
+    }),
+    backingDisksHere(
+      watched('storage', "cannot check DRBD's sector sizes and resync rates: a program"),
+      services,
+    ),
   ]);
   return {
     ...(unit && { unit }),
@@ -65,11 +76,10 @@ export async function inspectHost(
   };
 }
 
-type Ask = (subject: string, file: string, ...args: readonly string[]) => Promise<string | undefined>;
-
-async function unitHere({ clock, files }: InspectPorts, ask: Ask): Promise<UnitFacts | undefined> {
+async function unitHere(ports: InspectPorts): Promise<UnitFacts | undefined> {
+  const { clock, files } = ports;
   const properties = 'LoadState,ActiveState,UnitFileState,NRestarts,StateChangeTimestampMonotonic';
-  const output = propertiesOf(await ask('systemd', 'systemctl', 'show', `--property=${properties}`, UNIT));
+  const output = propertiesOf(await ask(ports, 'systemctl', ['show', `--property=${properties}`, UNIT]));
   if (output['LoadState'] !== 'loaded') return undefined;
   const uptime = await files.read('/proc/uptime').catch(() => undefined);
   const upFor: Millis = Number.parseFloat(new TextDecoder().decode(uptime)) * 1_000;
@@ -83,8 +93,8 @@ async function unitHere({ clock, files }: InspectPorts, ask: Ask): Promise<UnitF
   };
 }
 
-async function clockHere(ports: InspectPorts, ask: Ask): Promise<ClockFacts | undefined> {
-  const output = propertiesOf(await ask('the time service (timedatectl)', 'timedatectl', 'show'));
+async function clockHere(ports: InspectPorts): Promise<ClockFacts | undefined> {
+  const output = propertiesOf(await ask(ports, 'timedatectl', ['show']));
   if (output['NTPSynchronized'] === undefined) return undefined;
   const states = await unitStates(
     ports,
@@ -125,9 +135,9 @@ async function findMissingProbes(
   return (await Promise.all(missing)).flat();
 }
 
-async function diskHere(path: string, ask: Ask): Promise<DiskFacts | undefined> {
+async function diskHere(ports: AskPorts, path: string): Promise<DiskFacts | undefined> {
   const columns = 'AVAIL,SIZE,OPTIONS,TARGET';
-  const output = await ask(`the disk under ${path}`, 'findmnt', '-nrbo', columns, '--target', path);
+  const output = await ask(ports, 'findmnt', ['-nrbo', columns, '--target', path]);
   const [free, size, options = '', mount] = (output ?? '').trim().split('\n').at(-1)?.split(' ') ?? [];
   if (mount === undefined || !/^\d+$/.test(free ?? '')) return undefined;
   // findmnt escapes a space in a path as \x20.

@@ -34,7 +34,10 @@ const onVolume = (mebibytes: number, number = '253:0'): Sysfs => ({
 
 function inspect(sysfs: Sysfs): Promise<HostFacts> {
   const files = {
-    read: async (path: string) => (path in sysfs ? new TextEncoder().encode(sysfs[path]) : undefined),
+    read: async (path: string) => {
+      if (sysfs[path] === 'EIO') throw new Error(`cannot read ${path}`);
+      return path in sysfs ? new TextEncoder().encode(sysfs[path]) : undefined;
+    },
     stat: async () => undefined,
     list: async (directory: string) => {
       const inside = Object.keys(sysfs).filter((path) => path.startsWith(`${directory}/`));
@@ -95,6 +98,14 @@ test.each([
   ]);
 });
 
+test('a size that cannot be read is not treated as equal', async () => {
+  expect(await findings(onVolume(176), { ...onVolume(128), '/sys/dev/block/253:0/size': 'EIO' })).toEqual([
+    expect.stringContaining(
+      'warning: cannot check the sizes of the shared volumes: cannot read /sys/dev/block/253:0/size',
+    ),
+  ]);
+});
+
 const local = (mebibytes: number): Sysfs => ({
   ...onVolume(128),
   ...volume('253:1', 'system-root', mebibytes),
@@ -106,6 +117,6 @@ test.each<[string, Sysfs, Sysfs | undefined]>([
   ['an older peer', onVolume(176), undefined],
   ['a volume that is inactive on the peer', onVolume(176), lockspace('lvm_vg1')],
   ['local volumes and file systems of the same name', local(100), local(200)],
-  ['an unreadable size', onVolume(176), { ...onVolume(128), '/sys/dev/block/253:0/size': '' }],
+  ['an empty size', onVolume(176), { ...onVolume(128), '/sys/dev/block/253:0/size': '' }],
   ['a volume that is being activated', onVolume(176), onVolume(0)],
 ])('%s: nothing is reported', async (_, first, second) => expect(await findings(first, second)).toEqual([]));

@@ -1,10 +1,15 @@
 /** A guest whose disk is a volume in a shared volume group, with GFS2 on another volume. */
 import { expect, test } from 'vitest';
+import type { Finding } from '#src/views/doctor/finding.ts';
 import { WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import { defineSharedScenarios } from './shared-scenarios.ts';
 
 const MIB = 1024 ** 2;
+const REFRESH = 'lvchange --refresh vg1/images';
+
+/** The findings of doctor before and after the refresh. */
+const reported: (readonly object[])[] = [];
 
 /** Follows "Grow shared storage" in docs/shared-storage.md. */
 function defineGrowth(guest: () => DrbdGuest): void {
@@ -15,21 +20,28 @@ function defineGrowth(guest: () => DrbdGuest): void {
   const fileSystemSize = async (node: string): Promise<number> =>
     Number(await shell(node, 'df --block-size=1 --output=size /images | tail -1'));
 
-  /** The lab has other findings, so the exit code of doctor is ignored. */
-  async function sizeFindings(): Promise<readonly object[]> {
-    const { findings } = JSON.parse(await shell('n1', 'picket doctor --json || true')) as {
-      readonly findings: readonly { readonly code: string }[];
-    };
-    return findings.filter(({ code }) => code === 'volume.size-differs');
+  /** The lab has other findings, so the exit code of doctor is ignored. A slow host may need several attempts. */
+  async function sizeFindings(attempts = 3): Promise<readonly object[]> {
+    const output = await shell('n1', 'picket doctor --json || true');
+    const { findings } = JSON.parse(output) as { readonly findings: readonly Finding[] };
+    console.log(findings.map(({ code, nodes, text }) => `${code} [${nodes.join()}] ${text}`).join('\n'));
+    const sizes = findings.filter(({ code }) => code === 'volume.size-differs');
+    const unchecked = findings.filter(
+      ({ code, area, severity, text }) =>
+        code === 'check.unavailable' &&
+        (text.includes('shared volumes') || (area === 'daemon' && severity === 'error')),
+    );
+    if (sizes.length > 0 || unchecked.length === 0) return sizes;
+    return attempts > 1 ? sizeFindings(attempts - 1) : unchecked;
   }
 
-  test('GFS2 grows: doctor reports the host with the old size until its volume is refreshed', async () => {
+  test('GFS2 grows, and both hosts use the added space', async () => {
     const before = await fileSystemSize('n1');
     await shell('n1', 'lvextend --lockopt norefresh --size +48M vg1/images');
-    const command = 'lvchange --refresh vg1/images';
-    expect(await sizeFindings()).toMatchObject([{ severity: 'error', nodes: ['n2'], command }]);
-    await shell('n2', command);
-    expect(await sizeFindings()).toEqual([]);
+    expect(await deviceSize('n2', 'images')).toBe(128 * MIB);
+    reported.push(await sizeFindings());
+    await shell('n2', REFRESH);
+    reported.push(await sizeFindings());
     await shell('n1', 'gfs2_grow /images');
     for (const node of guest().lab.nodes) {
       expect(await deviceSize(node, 'images')).toBe(176 * MIB);
@@ -58,3 +70,8 @@ function defineGrowth(guest: () => DrbdGuest): void {
 }
 
 defineSharedScenarios('clvm', ['power loss', 'daemons'], defineGrowth);
+
+// This test is last, because a failure skips the tests that follow it.
+test('doctor reported the host with the old size until its volume was refreshed', () => {
+  expect(reported).toMatchObject([[{ severity: 'error', nodes: ['n2'], command: REFRESH }], []]);
+});

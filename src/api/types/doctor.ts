@@ -175,6 +175,7 @@ export type PortReport = Infer<typeof PortReport>;
 export const PortReport = object({
   tests: list(PortTest, 'The TCP ports that the configuration needs between the members'),
   tooOld: list(text(), 'Members whose version does not support the tests'),
+  silent: optional(list(text(), 'Members that did not list their ports in time')),
 });
 
 export type DoctorResult = Infer<typeof DoctorResult>;

@@ -242,8 +242,8 @@ export const CALLS = {
   /** Passes on the sender's problems, and what the alert targets have received. */
   alerts: member(AlertReport, none),
 
-  /** The timeout covers the member's longest check (HOST_CHECK_MS) and the round trip. */
-  doctor: member(none, MemberLook, 20_000),
+  /** The timeout covers the member's own limit (REPLY_MS) and the round trip. */
+  doctor: member(none, MemberLook, 25_000),
   /** Checks the fence devices now, and lists the checks that timed out. */
   'check-devices': member(none, object({ silent: texts }), 11_000),
   ports: member(schemas.PortRequest, schemas.PortReply, 7_000),

@@ -10,7 +10,6 @@ import type {
   DoctorResult,
   KeyFacts,
   MemberLook,
-  StrayCopy,
   UnencryptedMigration,
 } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -24,6 +23,8 @@ import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
+import type { StrayWatch } from '#src/cluster/services/stray-watch.ts';
+import type { Area } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
@@ -38,7 +39,7 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly status: () => StatusDocument;
-  readonly findStrays: (limit: Millis) => Promise<readonly StrayCopy[]>;
+  readonly findStrays: StrayWatch['scan'];
   readonly refreshDevices: DeviceWatch['refresh'];
   /** Tests the migration connections now. Absent on a node without libvirt. */
   readonly refreshConnections?: (() => Promise<unknown>) | undefined;
@@ -56,7 +57,11 @@ export interface NodeDoctor extends HandlersOf<'doctor'> {
 const STRAY_SCAN_MS: Millis = 5_000;
 /** The time limit for checking the fence devices. It is shorter than the timeout of the call. */
 const DEVICES_MS: Millis = 8_000;
+/** A check that is still running then is reported as unavailable, so that the call returns the other results in time. */
+const REPLY_MS: Millis = HOST_CHECK_MS + 2_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
+
+type Unchecked = readonly [area: Area, message: string];
 
 export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   const { node, configManager } = deps;
@@ -67,23 +72,48 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const came = clock.wall();
     // The status is captured first so that it does not reflect the checks themselves.
     const status = JSON.parse(JSON.stringify(deps.status())) as StatusDocument;
-    const [host, key, drbd, problems = [], strays, unencrypted] = await Promise.all([
-      node.inspectHost?.(deps.config().services) ?? NO_FACTS,
-      keyHere(),
-      node.drbd?.query(),
-      configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
-      deps.findStrays(STRAY_SCAN_MS),
-      deps.predictUnencrypted(),
-    ]);
+    const unchecked: Unchecked[] = [];
+    async function inTime<T>(
+      area: Area,
+      subject: string,
+      work: Promise<T> | undefined,
+    ): Promise<T | undefined> {
+      const result = await waitAtMost(clock, REPLY_MS, Promise.all([work]));
+      if (result === undefined)
+        unchecked.push([area, `cannot check ${subject}: timed out after ${REPLY_MS / 1_000} s`]);
+      return result?.[0];
+    }
+    async function requirements(): Promise<MemberLook['problems'] | undefined> {
+      const start = clock.now();
+      const found = await configManager.checkHost({
+        text: configManager.localConfig.current.text,
+        name: 'cluster.xml',
+      });
+      const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
+      if (clock.now() - start >= HOST_CHECK_MS) unchecked.push(['cluster.xml', late]);
+      return found;
+    }
+    const { services, heartbeat } = deps.config();
+    const [host = NO_FACTS, key, drbd, problems = [], { strays, isComplete }, unencrypted = []] =
+      await Promise.all([
+        inTime('storage', 'the clock, the disks and the shared volumes', node.inspectHost?.(services)),
+        inTime('key file', heartbeat.auth, keyHere()),
+        inTime('storage', 'DRBD', node.drbd?.query()),
+        inTime('cluster.xml', 'the requirements of cluster.xml', requirements()),
+        deps.findStrays(STRAY_SCAN_MS),
+        inTime('guests', 'the encryption of migrations', deps.predictUnencrypted()),
+      ]);
+    if (!isComplete)
+      unchecked.push([
+        'services',
+        `cannot check every service for a second copy: timed out after ${STRAY_SCAN_MS / 1_000} s`,
+      ]);
     const started = clock.wall() - (clock.now() - began);
-    const isSilent = clock.wall() - came >= HOST_CHECK_MS;
-    const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
-    const silentAreas = [...(host.silentAreas ?? []), 'cluster.xml' as const];
     const hasDrbd = drbd !== undefined && !('missing' in drbd);
     const facts = {
       status,
-      host: isSilent ? { ...host, silent: [...host.silent, late], silentAreas } : host,
-      key,
+      host: withUnchecked(host, unchecked),
+      key: key ?? { path: heartbeat.auth, problem: '', foreign: [] },
       problems,
       ...(hasDrbd && { drbd }),
       ...(strays.length > 0 && { strays }),
@@ -129,7 +159,10 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   /** Makes a member check the fence devices, and returns the checks that timed out. */
   async function checkDevices(id: NodeId): Promise<readonly string[]> {
     const reply = await deps.rpc().ask(id, 'check-devices', {});
-    return reply instanceof Error ? [] : reply.silent;
+    if (!(reply instanceof Error)) return reply.silent;
+    return reply.absent.absence === 'no-response'
+      ? [`cannot check the fence devices: ${deps.nodeName(id)} ${reply.clause}`]
+      : [];
   }
 
   const answerPorts = probes ? createPortResponder(probes, clock, portsHere) : async () => ({});
@@ -183,11 +216,19 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 }
 
 function withSilentDevices(member: DoctorNode, devices: readonly string[] = []): DoctorNode {
-  if (member.look === null || devices.length === 0) return member;
-  const { host } = member.look;
-  const silent = [...devices, ...host.silent];
-  const silentAreas = [...devices.map(() => 'fencing' as const), ...(host.silentAreas ?? [])];
-  return { ...member, look: { ...member.look, host: { ...host, silent, silentAreas } } };
+  if (member.look === null) return member;
+  const host = withUnchecked(
+    member.look.host,
+    devices.map((message) => ['fencing', message]),
+  );
+  return { ...member, look: { ...member.look, host } };
+}
+
+/** The new entries come first, because those of an older daemon have no areas. */
+function withUnchecked(host: MemberLook['host'], unchecked: readonly Unchecked[]): MemberLook['host'] {
+  if (unchecked.length === 0) return host;
+  const silent = [...unchecked.map(([, message]) => message), ...host.silent];
+  return { ...host, silent, silentAreas: [...unchecked.map(([area]) => area), ...(host.silentAreas ?? [])] };
 }
 
 /** As in NTP, only the round-trip time is known, so either direction may account for all of it. */

@@ -102,11 +102,13 @@ export async function testPorts(
     members.flatMap((to) => (neededOn(to) ?? []).map((one) => testPort(to, one))),
   );
   const groups = Map.groupBy(all.flat(), ({ group }) => group);
+  const silent = members.filter((node) => replies.get(node) === undefined);
   return {
     tests: [...groups].flatMap(([group, entries]) => {
       const tests = entries.map(({ found }) => found);
       return group === undefined ? tests : usedRoute(tests);
     }),
+    ...(silent.length > 0 && { silent }),
     tooOld: members.filter((node) => replies.get(node) !== undefined && neededOn(node) === undefined),
   };
 }

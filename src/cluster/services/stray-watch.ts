@@ -7,7 +7,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import type { SendReport } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import { type Clock, type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
@@ -27,7 +27,7 @@ export interface StrayWatchDeps {
 export interface StrayWatch {
   start(): void;
   /** Probes all services now without reporting to the coordinator. Returns what was found within the time limit. */
-  scan(limit: Millis): Promise<readonly StrayCopy[]>;
+  scan(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   stop(): void;
 }
 
@@ -95,9 +95,9 @@ export function createStrayWatch(deps: StrayWatchDeps): StrayWatch {
           if (resources.length > 0) found.push({ service: id, resources });
         }
       });
-      await Promise.race([Promise.all(workers), pause(clock, limit, over.signal)]);
+      const isComplete = (await waitAtMost(clock, limit, Promise.all(workers))) !== undefined;
       over.abort();
-      return [...found];
+      return { strays: [...found], isComplete };
     },
     stop: () => stopped.abort(),
   };

@@ -1,5 +1,5 @@
 /** Reads the sizes of the shared volumes that are in use on this host. It reads only sysfs, so it takes no cluster lock. */
-import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, HostError } from '#src/host/ports.ts';
 import type { SharedVolume } from '#src/preflight/host-facts.ts';
 
 const LOCKSPACES = '/sys/kernel/dlm';
@@ -16,10 +16,15 @@ interface Device {
   readonly mapUuid: string;
 }
 
-/** Returns the active volumes of shared volume groups and the devices of clustered GFS2 mounts. Never rejects. */
+/** Returns the active volumes of shared volume groups and the devices of clustered GFS2 mounts. Rejects if sysfs is unreadable. */
 export async function sharedVolumes(files: Pick<Files, 'read' | 'list'>): Promise<readonly SharedVolume[]> {
-  const list = (path: string): Promise<readonly string[]> => files.list(path).catch(() => []);
-  const read = async (path: string): Promise<string> => (await readTextOrEmpty(files, path)).trim();
+  const list = (path: string): Promise<readonly string[]> =>
+    files.list(path).catch((error: unknown) => {
+      if (error instanceof HostError && error.code === 'ENOENT') return [];
+      throw error;
+    });
+  const read = async (path: string): Promise<string> =>
+    new TextDecoder().decode(await files.read(path)).trim();
   const lockspaces = await list(LOCKSPACES);
   if (lockspaces.length === 0) return [];
   const tables = new Map<string, string>();

@@ -9,13 +9,25 @@ import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { asStep, type Finding, type HealthyArea, type Note, withRemedy } from './finding.ts';
 
-export function guestFindings({ nodes, guests }: GuestsResult): readonly Finding[] {
-  // Another check reports a node that is offline or does not respond.
+/** `responsive` lists the nodes that have responded to the host checks. */
+export function guestFindings(
+  { nodes, guests }: GuestsResult,
+  responsive: readonly string[],
+): readonly Finding[] {
+  // Another check reports a node that is offline or does not respond at all.
   return [
     ...nodes.flatMap(({ node, problem, absence = legacy.absenceOf(problem), findings }) => [
       ...(problem === '' || absence === 'not-member' || absence === 'no-response'
         ? []
         : [unavailable(node, problem)]),
+      ...(absence === 'no-response' && responsive.includes(node)
+        ? [
+            {
+              ...unavailable(node, `cannot check the guests on ${node}: ${problem}`),
+              severity: 'warning',
+            } as const,
+          ]
+        : []),
       ...findings.map((one) => ofHost(node, one, guests[0]?.name ?? '')),
     ]),
     ...guests.flatMap(ofGuest),

@@ -14,7 +14,7 @@ import { clockTime } from '../../conditions/times.ts';
 import { asStep, bytes, type Finding, type HealthyArea, withRemedy } from './finding.ts';
 import { unencryptedFindings } from './guests.ts';
 import { strayFindings } from './services.ts';
-import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings } from './storage.ts';
+import { drbdFindings, healthyDrbd, sectorFindings, sizeFindings, uncomparedFindings } from './storage.ts';
 
 interface NodeReport {
   readonly node: string;
@@ -32,12 +32,15 @@ const AFTER_TIMEOUT: Partial<Record<Area, string>> = {
   clocks: 'systemctl status systemd-timedated',
   daemon: 'systemctl is-system-running',
   fencing: 'picket status --all',
+  storage: 'picket doctor',
+  services: 'picket doctor',
+  guests: 'picket doctor',
 };
 
 export function nodeFindings({ nodes }: DoctorResult, now: Millis): readonly Finding[] {
   return nodes.flatMap((one) => {
     const { node, look: diagnostics } = one;
-    if (diagnostics === null) return withoutReport(one);
+    if (diagnostics === null) return [...withoutReport(one), ...uncomparedFindings(one, nodes)];
     return [
       ...hostFindings(node, diagnostics.host, now),
       ...keyFindings(node, diagnostics, nodes),

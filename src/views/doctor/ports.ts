@@ -65,7 +65,7 @@ function userOf({ purpose, resource }: PortTest): string {
   return purpose === 'drbd' ? `DRBD ${resource}` : purpose === 'dlm' ? 'the lock manager' : 'live migration';
 }
 
-export function healthyPorts({ tests, tooOld }: PortReport): readonly HealthyArea[] {
+export function healthyPorts({ tests, tooOld, silent = [] }: PortReport): readonly HealthyArea[] {
   const ports = [...Map.groupBy(tests, portOf)];
   const open = ports.filter(([, all]) => all.every(({ result }) => result === 'open'));
   const untested = ports.filter(([, all]) => all.some(({ result }) => result === 'untested'));
@@ -74,6 +74,7 @@ export function healthyPorts({ tests, tooOld }: PortReport): readonly HealthyAre
     open.length > 0 && `${names(open)} ${open.length === 1 ? 'is' : 'are'} open between the nodes`,
     untested.length > 0 && `${names(untested)} could not be tested`,
     tooOld.length > 0 && `the TCP ports of ${listed(tooOld)} were not tested (older version of Picket)`,
+    silent.length > 0 && `the TCP ports of ${listed(silent)} were not tested (no response)`,
   ].filter((part) => part !== false);
   return parts.length === 0 ? [] : [{ area: 'links', text: parts.join('; ') }];
 }

@@ -70,6 +70,28 @@ export function healthyDrbd(all: readonly DrbdResource[]): readonly HealthyArea[
   return [{ area: 'storage', text: `${what} connected and up to date` }];
 }
 
+/** Reports the comparisons that are impossible because this member sent no report. */
+export function uncomparedFindings(
+  { node, absence }: DoctorNode,
+  all: readonly DoctorNode[],
+): readonly Finding[] {
+  const subjects = [
+    ...(all.some(({ look }) => look?.host.volumes) ? ['the sizes of the shared volumes'] : []),
+    ...(all.some(({ look }) => look?.host.backingDisks) ? ["DRBD's sector sizes"] : []),
+  ];
+  if (absence !== 'no-response' || subjects.length === 0) return [];
+  const text = `cannot check ${subjects.join(' or ')}: ${node} did not respond`;
+  return [
+    {
+      ...errorOn(node),
+      severity: 'warning',
+      code: 'check.unavailable',
+      text,
+      steps: [asStep('picket doctor')],
+    },
+  ];
+}
+
 /** Reports the DRBD backing disks of this node that would reject a peer's smallest write. */
 export function sectorFindings({ node, look }: DoctorNode, all: readonly DoctorNode[]): readonly Finding[] {
   const everywhere = all.flatMap((peer) =>

@@ -1,8 +1,10 @@
 /** `picket doctor` checks the fence devices instead of relying on the last periodic check. */
 import { expect, test } from 'vitest';
 import { areasWithoutErrors, examine } from '#src/apps/cli/doctor/command.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
-import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 
 async function doctor(world: World, node: number) {
   const client = { doctor: world.host(node).daemon?.doctor, status: async () => statusOf(world, node) };
@@ -48,4 +50,18 @@ test('doctor does not wait for a device that hangs, and reports the incomplete c
   const { findings, well } = await doctor(world, 1);
   expect(findings).toContain('fence device bmc1 of node1 has not responded');
   expect(well).not.toContain('can be fenced');
+});
+
+test('a host check that hangs is reported, and the other results of that node are kept', async () => {
+  const hostCheckOf = (node: number) => () =>
+    node === 2 ? new Promise<never>(() => {}) : Promise.resolve([]);
+  const world = createWorldFrom(clusterConfig({ nodes: 2, services: [{ name: 'web' }] }), 1, undefined, {
+    hostCheckOf,
+  });
+  world.powerOnAll();
+  await world.until('everything runs', () => isWhole(world));
+  const { findings, well } = await doctor(world, 1);
+  expect(findings).toContain('cannot check the requirements of cluster.xml');
+  expect(well).toContain('valid and identical on node1 and node2');
+  expect(well).not.toContain('is active on');
 });

@@ -69,7 +69,6 @@ export async function examine(
   const members = collected instanceof ControlError ? [] : collected.nodes;
   // The daemon has checked the fence devices since `before` was read.
   const status = members.length === 0 ? before : await client.status().catch(() => before);
-  const isFencingUnknown = members.some(({ look }) => look?.host.silentAreas?.includes('fencing'));
   const guests = await checkGuests(client, status, collected, early);
   const hosts =
     collected instanceof ControlError ? await unseen(collected, status, now) : nodeFindings(collected, now);
@@ -80,11 +79,16 @@ export async function examine(
     ...hosts,
     ...clusterFindings(status, all, ports),
     ...(ports === undefined ? [] : portFindings(ports)),
-    ...(guests instanceof ControlError ? [guestCheckFailure(guests, status.node)] : guestFindings(guests)),
+    ...(guests instanceof ControlError
+      ? [guestCheckFailure(guests, status.node)]
+      : guestFindings(
+          guests,
+          documents.map(({ node }) => node),
+        )),
   ];
   const well = [
     ...(collected instanceof ControlError ? [] : healthyNodeAreas(collected)),
-    ...healthyClusterAreas(status, findings).filter(({ area }) => area !== 'fencing' || !isFencingUnknown),
+    ...healthyClusterAreas(status, findings),
     ...(ports === undefined ? [] : healthyPorts(ports)),
     ...(guests instanceof ControlError ? [] : healthyGuests(guests)),
   ];
@@ -116,11 +120,12 @@ function printReport(report: Report, now: Millis, json: boolean, more: object): 
   return ok ? 0 : 1;
 }
 
-/** The areas without errors. */
+/** The areas that have neither an error nor a check without a result. */
 export function areasWithoutErrors({ findings, well }: Report): readonly HealthyArea[] {
   const failed = new Set(findings.filter(({ severity }) => severity === 'error').map(({ area }) => area));
   // A guest cannot start on a node whose storage has failed.
   if (failed.has('storage')) failed.add('guests');
+  for (const { code, area } of findings) if (code === 'check.unavailable') failed.add(area);
   return well.filter(({ area }) => !failed.has(area));
 }
 
