@@ -23,6 +23,7 @@ const PROGRAMS = [
   'test/preflight/guests/newer-images.test.ts',
   'test/resources/node/{local-services,local-strays}.test.ts',
   'test/storage/{images,import-disks,sector-sizes}.test.ts',
+  'test/storage/udev-rules.test.ts',
   'test/web/program.test.ts',
 ];
 /** The basic tests of real daemons. They need neither root nor a Debian package. */

@@ -29,7 +29,7 @@ const PACKAGES = [
   // Backups.
   ...['restic', 'libnbd-bin'],
   // Programs that the real resource agents call.
-  ...['e2fsprogs', 'kmod', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
+  ...['e2fsprogs', 'kmod', 'udev', 'psmisc', 'apache2-bin', 'wget', 'nfs-kernel-server'],
   // The cluster that Picket takes over from.
   ...['pacemaker', 'pacemaker-cli-utils', 'corosync'],
   // Tools for building packages, and for testing man pages and completion.

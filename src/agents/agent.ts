@@ -111,7 +111,12 @@ export interface Unready {
   /** The state of a replicated disk; absent for other types, and while the disk is not attached. */
   readonly replica?: ReplicaState;
   /** The fault of a replicated disk that is the reason for `move`. */
-  readonly copy?: { readonly resource: string; readonly fault: (typeof COPY_FAULTS)[number] };
+  readonly copy?: {
+    readonly resource: string;
+    readonly fault: (typeof COPY_FAULTS)[number];
+    /** The disk is in use on the host, and needs no repair. */
+    readonly isHeld?: true;
+  };
 }
 
 export const COPY_FAULTS = ['diskless', 'disconnected', 'resyncing'] as const;

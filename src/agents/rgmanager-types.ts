@@ -20,6 +20,7 @@ import { detectingForeignMounts } from './mapped/foreign-mounts.ts';
 import { isGfs2, mountingGfs2 } from './mapped/gfs2.ts';
 import { toleratingBlockedIo } from './mapped/gfs2-blocked-io.ts';
 import { detectingWithdrawal } from './mapped/gfs2-withdrawal.ts';
+import { hidingContent } from './mapped/hidden-volumes.ts';
 import { withLvmlockd } from './mapped/lvmlockd.ts';
 import type { MappedType } from './mapped/mapped-type.ts';
 import { movingVolumes } from './mapped/moving-volumes.ts';
@@ -71,7 +72,7 @@ export function createExistingTypes(ocf: Agent): readonly Agent[] {
     detectingForeignMounts(mounted(BTRFS, 'subvolume')),
     toleratingRestarts(mapped(NFSSERVER), () => NFS_UNIT),
     ...PLAIN.map(mapped),
-    group(LVM),
+    hidingContent(group(LVM)),
     movingVolumes(
       createSharing(group(CLVM), {
         key: (attributes, name) => `${groupOf(attributes, name)}/${attributes['lv_name'] ?? ''}`,

@@ -30,7 +30,7 @@ type DeadNetwork = Named<'node' | 'network' | 'cause'> & { readonly since: Milli
 type DeadStorage = Named<'node' | 'resource' | 'cause'> & { readonly since: Millis };
 /** See RaidFault. */
 type RaidArray = Named<'node' | 'name' | 'cause'> & {
-  readonly state: 'failed' | 'replace' | 'rebuilding';
+  readonly state: 'failed' | 'replace' | 'rebuilding' | 'guest';
   readonly hasFailedMember: boolean;
   readonly percent: number | undefined;
   readonly container: string | undefined;
@@ -369,8 +369,10 @@ export const WARNINGS = {
       resource,
       cause,
       fault,
+      isHeld,
     }: Named<'service' | 'node' | 'resource' | 'cause'> & {
       fault: 'diskless' | 'disconnected' | 'resyncing' | 'missing';
+      isHeld?: true;
     }) {
       const adjust = run(node, 'drbdadm', 'adjust', resource);
       const remedies = {
@@ -387,11 +389,15 @@ export const WARNINGS = {
         ],
       };
       // The agent's reason for a missing disk already ends with a remedy.
-      const reason = fault === 'diskless' ? `DRBD ${resource} is Diskless` : cause;
+      const reason = fault === 'diskless' && !isHeld ? `DRBD ${resource} is Diskless` : cause;
       return {
         summary: `${service} has no usable copy on ${node}: ${reason}`,
         cause: reason,
-        remedies: remedies[fault],
+        remedies: isHeld
+          ? [
+              advise`release the disk on ${node}, then run there: ${whenRepaired('the disk is released', adjust)}`,
+            ]
+          : remedies[fault],
       };
     },
   },
@@ -982,6 +988,11 @@ function causeOnly({ cause }: Named<'cause'>): Wording {
 }
 
 function repairArray({ node, name, state, hasFailedMember, container }: RaidArray): readonly Advice[] {
+  if (state === 'guest')
+    return [
+      advise`${name} is built on a volume that may be a guest's disk, and a repair from the host would corrupt that disk. If the array belongs to a guest, run on ${node}: ${whenRepaired('you have verified that the array belongs to a guest', run(node, 'mdadm', '--stop', `/dev/${name}`))}`,
+      ignoreHardware(node, [name]),
+    ];
   if (state === 'rebuilding')
     return [
       advise`wait for the rebuild. To see its progress, run on ${node}: ${run(node, 'cat', '/proc/mdstat')}`,

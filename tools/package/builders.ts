@@ -128,6 +128,8 @@ function buildDeb(options: BuildOptions): string {
     addFile(`${directory}/control`, `${control.join('\n')}\n`, 0o644, epoch);
     // The triggers install the libvirt hook if libvirt is installed after Picket.
     const triggers = ['libvirtd', 'virtqemud'].map((name) => `interest-noawait /usr/sbin/${name}\n`);
+    // The initramfs needs the udev rules.
+    triggers.push('activate-noawait update-initramfs\n');
     addFile(`${directory}/triggers`, triggers.join(''), 0o644, epoch);
     for (const name of ['preinst', 'postinst', 'prerm', 'postrm'])
       addFile(`${directory}/${name}`, scriptOf(name), 0o755, epoch);

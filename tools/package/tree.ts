@@ -24,6 +24,12 @@ const UNITS = [
   ...['picket', 'picket-backup', 'picket-rebuild@', 'picket-shutdown', 'picket-web', 'picket-witness'].map((name) => `${name}.service`),
   'picket-backup.timer',
 ];
+/** The udev rules and their hook for the initramfs, as in PLACES. */
+export const UDEV_PLACES: Readonly<Record<string, string>> = {
+  'packaging/udev/63-picket-guest-data.rules': 'usr/lib/udev/rules.d/63-picket-guest-data.rules',
+  'packaging/udev/picket-is-backing-disk': 'usr/lib/udev/picket-is-backing-disk',
+  'packaging/initramfs/picket': 'usr/share/initramfs-tools/hooks/picket',
+};
 /** Maps source paths to installed paths. */
 const PLACES: Readonly<Record<string, string>> = {
   bin: `${HOME}/bin`,
@@ -31,6 +37,7 @@ const PLACES: Readonly<Record<string, string>> = {
   'packaging/drbd': `${HOME}/packaging/drbd`,
   'packaging/libvirt': `${HOME}/packaging/libvirt`,
   'packaging/selinux': `${HOME}/packaging/selinux`,
+  ...UDEV_PLACES,
   'packaging/firewalld': 'usr/lib/firewalld/services',
   ...Object.fromEntries(UNITS.map((unit) => [`packaging/${unit}`, `usr/lib/systemd/system/${unit}`])),
   'packaging/picket.sysusers': 'usr/lib/sysusers.d/picket.conf',

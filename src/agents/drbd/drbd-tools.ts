@@ -14,6 +14,7 @@ import type {
   Millis,
 } from '#src/host/ports.ts';
 import { connectionState, isResync } from './condition.ts';
+import { DISK_BUSY, describeHolders } from './holders.ts';
 import { parseStatusText } from './status-text.ts';
 
 const USUAL_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
@@ -109,7 +110,11 @@ export function createDrbd(
       return second;
     },
     resumeIo: (resource) => act(['resume-io', resource]),
-    adjust: (resource) => act(['adjust', resource], ADJUST_LIMIT),
+    async adjust(resource) {
+      const failure = await act(['adjust', resource], ADJUST_LIMIT);
+      const reason = failure?.disk === 'busy' ? await describeHolders(query, resource) : undefined;
+      return reason === undefined ? failure : { reason, disk: 'held' };
+    },
     // drbdadm would refuse to run if any of its configuration files had an error.
     down: (resource) => act(['down', resource], ACT_LIMIT, 'drbdsetup'),
     promote: (resource, timeout) => act(['primary', resource], timeout),
@@ -150,7 +155,8 @@ function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
   const refusal = REFUSED.exec(output)?.[1];
   if (refusal !== undefined) return { reason, refusal: Number(refusal) };
   if (NOT_DEFINED.test(output)) return { reason, notDefined: true };
-  return TIMED_OUT.test(output) ? { reason, unfinished: true } : { reason };
+  if (TIMED_OUT.test(output)) return { reason, unfinished: true };
+  return DISK_BUSY.test(output) ? { reason, disk: 'busy' } : { reason };
 }
 
 function whyNot(command: Command, outcome: CommandOutcome): string {

@@ -42,6 +42,8 @@ type Change = (operation: Operation) => Promise<OperationResult>;
 export function createDrbdAgent(): Agent {
   let watch: DrbdWatch | undefined;
   const isUnproven = createHistoryCheck();
+  /** The reason for each resource whose backing disk was held during its last restore. */
+  const held = new Map<string, string>();
 
   /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
   function watching(operation: Operation): DrbdWatch {
@@ -86,6 +88,8 @@ export function createDrbdAgent(): Agent {
     const name = resourceOf(operation);
     const tools = toolsFor(operation);
     const failure = await tools.adjust(name);
+    if (failure?.disk === 'held') held.set(name, failure.reason);
+    else held.delete(name);
     // In a three-node cluster, usually only two hosts define the resource.
     return failure === undefined || failure.notDefined === true
       ? { ok: true }
@@ -100,18 +104,21 @@ export function createDrbdAgent(): Agent {
       if (replica && (await isUnproven(found, watching(operation).timesStale(name), toolsFor(operation))))
         replica = { ...replica, unproven: true };
       const copy = copyFault(found);
+      const holder = copy?.fault === 'diskless' ? held.get(name) : undefined;
       const areBothPrimary =
         found.role === 'Primary' && found.connections.some(({ peerRole }) => peerRole === 'Primary');
       return {
         ...unready(found, operation.nodeName),
         ...(replica && { replica }),
         ...(copy && { copy }),
+        ...(copy && holder && { start: holder, move: holder, copy: { ...copy, isHeld: true } }),
         ...(areBothPrimary && !isShared(operation) && { handover: true }),
       };
     }
     const why =
       found === undefined
-        ? `DRBD ${name} is down on ${operation.nodeName}; if it stays down, run drbdadm adjust ${name} there to see why`
+        ? (held.get(name) ??
+          `DRBD ${name} is down on ${operation.nodeName}; if it stays down, run drbdadm adjust ${name} there to see why`)
         : found.problem;
     return { start: why, move: why, down: found === undefined || found.missing === true };
   }

@@ -7,8 +7,12 @@ export interface RaidFault {
   /** The array, such as `md0`. */
   readonly name: string;
   readonly problem: string;
-  /** `failed`: the array no longer works. `replace`: it needs a disk. `rebuilding`: it needs nothing but time. */
-  readonly state: 'failed' | 'replace' | 'rebuilding';
+  /**
+   * `failed`: the array no longer works. `replace`: it needs a disk. `rebuilding`: it needs nothing but time. `guest`: it
+   * may belong to a guest (guest-arrays.ts).
+   */
+  readonly state: 'failed' | 'replace' | 'rebuilding' | 'guest';
+  readonly members: readonly string[];
   /** Whether the array still lists a failed member. */
   readonly hasFailedMember: boolean;
   /** The progress of a running rebuild, rounded down so that the warning rarely changes. */
@@ -67,6 +71,7 @@ export function createRaidParser(): (mdstat: string) => readonly RaidFault[] {
         problem: `${name} ${summary}${details.length > 0 ? ` (${details.join('; ')})` : ''}`,
         state:
           status === 'broken' ? 'failed' : isRebuilding && failed.length === 0 ? 'rebuilding' : 'replace',
+        members: namesOf(members),
         hasFailedMember: failed.length > 0,
         percent: progress === undefined ? undefined : Number(progress) - (Number(progress) % PERCENT_STEP),
         container: / super external:[/-](md\w+)\//.exec(entry)?.[1],

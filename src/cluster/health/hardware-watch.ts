@@ -12,6 +12,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { mayBelongToGuest } from './guest-arrays.ts';
 import { createRaidParser, type RaidFault } from './hardware-raid.ts';
 import { createSensorWatch, type SensorWatch, type SensorWatchDeps } from './hardware-sensors.ts';
 
@@ -84,7 +85,9 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
    */
   async function check(): Promise<Millis> {
     try {
-      const faults: Fault[] = [...raidFaults(await read('/proc/mdstat'))];
+      const faults: Fault[] = [];
+      for (const fault of raidFaults(await read('/proc/mdstat')))
+        faults.push((await mayBelongToGuest(deps.ports, fault)) ? { ...fault, state: 'guest' } : fault);
       // The directory exists only while the bonding module is loaded.
       for (const bond of await files.list(BONDS).catch(() => []))
         faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));

@@ -4,12 +4,12 @@
  */
 
 import { COPY_FAULTS, type Unready } from '#src/agents/agent.ts';
-import { type Infer, object, oneOf, optional, record, text } from '#src/api/types/schema.ts';
+import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const reason = optional(text());
-const copy = optional(object({ resource: text(), fault: oneOf(COPY_FAULTS) }));
+const copy = optional(object({ resource: text(), fault: oneOf(COPY_FAULTS), isHeld: optional(onlyTrue()) }));
 
 /** The value of the record. A service that is not listed has all its prerequisites. */
 export type PrerequisiteRecord = Infer<typeof PrerequisiteRecord>;
@@ -64,7 +64,10 @@ export function arePrerequisitesStored(ledger: Ledger, node: NodeId, mine: Prere
 /** Omits a fault of the copy that only a newer version knows. */
 function inOrder(unready: Unready): Unready {
   const reasons = FIELDS.flatMap((field) => (unready[field] === undefined ? [] : [[field, unready[field]]]));
-  const { resource = '', fault } = unready.copy ?? {};
+  const { resource = '', fault, isHeld } = unready.copy ?? {};
   const known = COPY_FAULTS.find((one) => one === fault);
-  return { ...Object.fromEntries(reasons), ...(known && { copy: { resource, fault: known } }) };
+  return {
+    ...Object.fromEntries(reasons),
+    ...(known && { copy: { resource, fault: known, ...(isHeld && { isHeld }) } }),
+  };
 }

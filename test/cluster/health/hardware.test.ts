@@ -139,6 +139,15 @@ describe('in a cluster', () => {
     expect(world.services.starts).toHaveLength(2);
   });
 
+  test('no remedy writes to an array on a logical volume', async () => {
+    const world = await runningCluster(plan);
+    put(world, '/sys/class/block/dm-3/dm/uuid', 'LVM-abc\n');
+    put(world, '/proc/mdstat', mdstat('active raid1 dm-3[0] dm-4[1](F)', '[2/1] [U_]'));
+    await world.run(20_000);
+    expect(warnings(world).join()).toContain('mdadm --stop /dev/md1');
+    expect(warnings(world).join()).not.toMatch(/--add|--remove/);
+  });
+
   test('both nodes show a bond member that is down, until it is ignored', async () => {
     const world = await runningCluster(plan);
     put(world, '/proc/net/bonding/unused', bond());

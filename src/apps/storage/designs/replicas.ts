@@ -1,4 +1,5 @@
 /** Matches each DRBD resource with its backing volumes on the nodes. */
+import { DISK_BUSY, describeHolders } from '#src/agents/drbd/holders.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { type DrbdDefinition, type DrbdVolume, hasCopy } from '#src/preflight/drbd/definitions.ts';
@@ -87,7 +88,15 @@ export function replicationProblem(copies: readonly Pick<Copy, 'name' | 'status'
 export async function adjust(node: Node, name: string): Promise<void> {
   const command = ['drbdadm', 'adjust', name];
   for (let retries = 0; retries < 3; retries++) if ((await node.attempt(command)).code === 0) return;
-  await node.run(command);
+  await node.run(command).catch(async (error: unknown) => {
+    if (!DISK_BUSY.test(String(error))) throw error;
+    const holders = await describeHolders(
+      async (file, args) => (await node.attempt([file, ...args])).stdout,
+      name,
+    );
+    if (holders === undefined) throw error;
+    fail(`on ${node.name}, ${holders}`);
+  });
 }
 
 export function bringUp(nodes: readonly Node[], name: string): readonly Step[] {

@@ -1,0 +1,18 @@
+/** Detects md arrays that the host may have assembled from a guest's disk. Repairing one would write to that disk. */
+import { backingStacks } from '#src/agents/drbd/holders.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { type AskPorts, askForPartialOutput } from '#src/preflight/ask-host.ts';
+import type { RaidFault } from './hardware-raid.ts';
+
+type Ports = AskPorts & { readonly files: Pick<Files, 'read'> };
+
+export async function mayBelongToGuest(ports: Ports, { name, members }: RaidFault): Promise<boolean> {
+  for (const member of members) {
+    // kpartx puts its own prefix before the UUID of the volume.
+    const uuid = await readTextOrEmpty(ports.files, `/sys/class/block/${member}/dm/uuid`);
+    if (/^(drbd|nbd|zd)\d/.test(member) || /^(part\d+-)?LVM-/.test(uuid)) return true;
+  }
+  // lsblk fails if one of the disks is missing, but still lists the others.
+  const stacks = await backingStacks((file, args) => askForPartialOutput(ports, file, args), 'all');
+  return stacks.some(([, ...above]) => above.some((device) => device.name === `/dev/${name}`));
+}
