@@ -112,6 +112,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...BASE,
     'host/link-speed.ts',
     'host/remote-port.ts',
+    'agents/drbd/holders.ts',
     'agents/drbd/status-text.ts',
     'agents/mapped/block-device.ts',
     'api/client.ts',

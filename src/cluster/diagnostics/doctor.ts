@@ -10,6 +10,7 @@ import type {
   DoctorResult,
   KeyFacts,
   MemberLook,
+  StrayCopy,
   UnencryptedMigration,
 } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
@@ -23,7 +24,6 @@ import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
-import type { StrayWatch } from '#src/cluster/services/stray-watch.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
@@ -39,7 +39,9 @@ export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'>
   readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly status: () => StatusDocument;
-  readonly findStrays: StrayWatch['scan'];
+  readonly findStrays: (
+    limit: Millis,
+  ) => Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
   /** Tests the migration connections now. Absent on a node without libvirt. */
   readonly refreshConnections?: (() => Promise<unknown>) | undefined;

@@ -9,7 +9,7 @@ export interface RaidFault {
   readonly problem: string;
   /**
    * `failed`: the array no longer works. `replace`: it needs a disk. `rebuilding`: it needs nothing but time. `guest`: it
-   * may belong to a guest (guest-arrays.ts).
+   * may belong to a guest.
    */
   readonly state: 'failed' | 'replace' | 'rebuilding' | 'guest';
   readonly members: readonly string[];

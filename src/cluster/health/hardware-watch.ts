@@ -12,7 +12,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { mayBelongToGuest } from './guest-arrays.ts';
+import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
 import { createRaidParser, type RaidFault } from './hardware-raid.ts';
 import { createSensorWatch, type SensorWatch, type SensorWatchDeps } from './hardware-sensors.ts';
 

@@ -30,27 +30,26 @@ export async function sharedVolumes(files: Pick<Files, 'read' | 'list'>): Promis
   const tables = new Map<string, string>();
   for (const table of await list(GFS2))
     if (lockspaces.includes(table.split(':')[1] ?? '')) tables.set(await read(`${GFS2}/${table}/id`), table);
-  const found: SharedVolume[] = [];
-  for (const number of await list(DEVICES)) {
+  // Each read takes several turns of the event loop, which are slow while doctor's other checks run.
+  const found = (await list(DEVICES)).map(async (number): Promise<readonly SharedVolume[]> => {
     const at = `${DEVICES}/${number}`;
     const mapUuid = await read(`${at}/dm/uuid`);
     const mapName = mapUuid === '' ? '' : await read(`${at}/dm/name`);
     const [group, volume] = logicalVolumeOf({ mapName, mapUuid });
     const table = tables.get(number);
     const isShared = group !== undefined && lockspaces.includes(`lvm_${group}`);
-    if (!isShared && table === undefined) continue;
+    if (!isShared && table === undefined) return [];
     const size = Number(await read(`${at}/size`)) * SECTOR_BYTES;
     // A device-mapper device has the size 0 until its table is loaded.
-    if (!(size > 0)) continue;
+    if (!(size > 0)) return [];
     if (table === undefined || group !== undefined) {
       const name = `${group}/${volume}`;
-      found.push({ kind: 'lvm', name, size, refresh: [['lvchange', '--refresh', name]] });
-    } else {
-      const name = /^DEVNAME=(.+)$/m.exec(await read(`${at}/uevent`))?.[1] ?? `block/${number}`;
-      found.push({ kind: 'gfs2', name: table, size, refresh: rescan({ name, mapName, mapUuid }) });
+      return [{ kind: 'lvm', name, size, refresh: [['lvchange', '--refresh', name]] }];
     }
-  }
-  return found;
+    const name = /^DEVNAME=(.+)$/m.exec(await read(`${at}/uevent`))?.[1] ?? `block/${number}`;
+    return [{ kind: 'gfs2', name: table, size, refresh: rescan({ name, mapName, mapUuid }) }];
+  });
+  return (await Promise.all(found)).flat();
 }
 
 /** LVM joins the names of the group and the volume with a hyphen, and doubles the hyphens within them. */

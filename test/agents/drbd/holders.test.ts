@@ -3,11 +3,10 @@ import { expect, test } from 'vitest';
 import type { Operation } from '#src/agents/agent.ts';
 import { createDrbdAgent } from '#src/agents/drbd/drbd.ts';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
-import { mayBelongToGuest } from '#src/cluster/health/guest-arrays.ts';
-import type { RaidFault } from '#src/cluster/health/hardware-raid.ts';
 import { prerequisiteRecord } from '#src/cluster/ledger/prerequisite-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Commands } from '#src/host/ports.ts';
+import { mayBelongToGuest } from '#src/preflight/disks/guest-arrays.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 import { json9 } from './samples.ts';
@@ -78,6 +77,6 @@ test.each([
   ['that is a backing disk', false, device('md127', 'raid1')],
 ])('an array %s may belong to a guest: %s', async (_, expected, disk) => {
   const ports = { commands: host(disk), files: { read: async () => undefined } };
-  const fault = { name: 'md127', members: ['sdb'] } as unknown as RaidFault;
+  const fault = { name: 'md127', members: ['sdb'] };
   expect(await mayBelongToGuest(ports, fault)).toBe(expected);
 });

@@ -2,11 +2,13 @@
 import { backingStacks } from '#src/agents/drbd/holders.ts';
 import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import { type AskPorts, askForPartialOutput } from '#src/preflight/ask-host.ts';
-import type { RaidFault } from './hardware-raid.ts';
 
 type Ports = AskPorts & { readonly files: Pick<Files, 'read'> };
 
-export async function mayBelongToGuest(ports: Ports, { name, members }: RaidFault): Promise<boolean> {
+export async function mayBelongToGuest(
+  ports: Ports,
+  { name, members }: { readonly name: string; readonly members: readonly string[] },
+): Promise<boolean> {
   for (const member of members) {
     // kpartx puts its own prefix before the UUID of the volume.
     const uuid = await readTextOrEmpty(ports.files, `/sys/class/block/${member}/dm/uuid`);
