@@ -104,6 +104,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'config/',
     'fencing/agents/',
     'fencing/drivers/',
+    'fencing/watchdog-suitability.ts',
+    'host/watchdog-driver.ts',
     'cluster/fence-devices/',
     'preflight/link-use.ts',
   ],

@@ -3,6 +3,9 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Watchdog } from '#src/host/ports.ts';
 
+/** The identity that the driver reports. */
+const SOFTDOG = 'Software Watchdog';
+
 export interface WatchdogFlaw {
   readonly condition: Condition;
   /** Whether an operator may accept the risk. Otherwise the other nodes never rely on this watchdog. */
@@ -17,7 +20,6 @@ export function watchdogFlaw(
     return { condition: condition('watchdog.depends-on-bmc', {}), mayOverride: false };
   if (device.stopsOnCrash === true)
     return { condition: condition('watchdog.stops-on-crash', {}), mayOverride: false };
-  if (device.identity === 'Software Watchdog')
-    return { condition: condition('watchdog.softdog', {}), mayOverride: true };
+  if (device.identity === SOFTDOG) return { condition: condition('watchdog.softdog', {}), mayOverride: true };
   return undefined;
 }

@@ -91,6 +91,38 @@ export const PULLED_CORDS: Row<VirtualPair> = {
   },
 };
 
+/** The peer cannot distinguish this from a power loss. With `none`, the chip has no effect, and SysRq resets the host. */
+export function cutOff(action: 'reset' | 'none'): Row<VirtualPair> {
+  return {
+    number: 3,
+    fault: `a running host and its BMC are cut off from all networks${action === 'none' ? ', and its watchdog never fires' : ''}`,
+    guest: 'restarts',
+    async inject(pair, host) {
+      const peer = peerOf(host);
+      const own = await guestsOn(pair, peer);
+      await pair.lab.setWatchdogAction(host, action);
+      const machine = await pair.lab.machineEvents(host);
+      try {
+        await fenceAfter(pair, host, 'the reset', async () => {
+          await setCables(pair, host, 'down');
+          const cut = Date.now();
+          expect((await machine.wait('WATCHDOG', FENCE_MS)).data).toEqual({ action });
+          await machine.wait('RESET', FENCE_MS);
+          console.log(`figure: reset ${Date.now() - cut} ms after the cables were pulled`);
+          expect(await guestsOn(pair, peer), 'the guests of the peer after the reset').toEqual(own);
+        });
+      } finally {
+        machine.close();
+      }
+    },
+    async undo(pair, host) {
+      await pair.lab.setWatchdogAction(host, 'reset');
+      await setCables(pair, host, 'up');
+      await pair.lab.reach(host);
+    },
+  };
+}
+
 export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
   {
     number: 2,
@@ -113,31 +145,5 @@ export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
     },
     undo: (pair, host) => pair.powerOn(host),
   },
-  {
-    // The peer cannot distinguish this from a power loss.
-    number: 3,
-    fault: 'a running host and its BMC are cut off from all networks',
-    guest: 'restarts',
-    async inject(pair, host) {
-      const peer = peerOf(host);
-      const own = await guestsOn(pair, peer);
-      const machine = await pair.lab.machineEvents(host);
-      try {
-        await fenceAfter(pair, host, 'the reset', async () => {
-          await setCables(pair, host, 'down');
-          const cut = Date.now();
-          expect((await machine.wait('WATCHDOG', FENCE_MS)).data).toEqual({ action: 'reset' });
-          await machine.wait('RESET', FENCE_MS);
-          console.log(`figure: reset ${Date.now() - cut} ms after the cables were pulled`);
-          expect(await guestsOn(pair, peer), 'the guests of the peer after the reset').toEqual(own);
-        });
-      } finally {
-        machine.close();
-      }
-    },
-    async undo(pair, host) {
-      await setCables(pair, host, 'up');
-      await pair.lab.reach(host);
-    },
-  },
+  cutOff('reset'),
 ];
