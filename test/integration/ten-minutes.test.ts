@@ -128,7 +128,8 @@ test.skipIf(packages === undefined)(
         .toMatch(new RegExp(`Delivered-To: admin@lab.test.*TEST: alerts from ${node} reach you`, 's'));
     // Both hosts are idle, so the service starts on the first one.
     await type('n1', `picket service add web shop --address ${ADDRESS}/24 --yes`);
-    await type('n1', 'picket guest add web0 --set migrate_transport=tcp --yes');
+    // The hosts have accepted each other's SSH keys only for the first link, which is not the replication link.
+    await type('n1', 'picket guest add web0 --yes');
     await hosts.statusWhen('n2', 'both on n1', bothOn('n1'));
     expect(await servedHostname()).toBe('n1');
     await lab.kill('n1');

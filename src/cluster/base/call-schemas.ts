@@ -151,7 +151,7 @@ export const guestToFit = object({
   runningCpu: text(),
   drbd: texts,
   volumes: optional(texts),
-  peers: list(object({ node: text(), uri: text() })),
+  peers: list(object({ node: text(), uri: text(), fallbacks: optional(texts) })),
 });
 
 export const guestFit = object({

@@ -16,7 +16,7 @@ import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/mode
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type ConnectionTest, connectionRemedy } from '#src/preflight/guests/connection.ts';
+import { type ConnectionTest, connectionRemedy, createRouteTest } from '#src/preflight/guests/connection.ts';
 import { migratable } from '#src/resources/migratable.ts';
 
 export interface MigrationWatchDeps
@@ -72,24 +72,16 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   async function findFaults(to: NodeConfig): Promise<readonly MigrationFault[]> {
-    const tests = new Map<string, Promise<ConnectionTest>>();
-    async function firstFailure(uris: readonly string[]): Promise<ConnectionTest | undefined> {
-      const failures: ConnectionTest[] = [];
-      for (const uri of uris) {
-        const attempt = tests.get(uri) ?? deps.connect(uri);
-        tests.set(uri, attempt);
-        const result = await attempt;
-        failedUris.delete(uri);
-        if (result.why === '') return undefined;
-        failedUris.add(uri);
-        failures.push(result);
-      }
-      return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
-    }
+    const failureOf = createRouteTest(async (uri) => {
+      const result = await deps.connect(uri);
+      if (result.why === '') failedUris.delete(uri);
+      else failedUris.add(uri);
+      return result;
+    });
     const results = await Promise.all(
       migrants(config(), to.id).map(async ({ service, resource }) => ({
         service,
-        failure: await firstFailure(await deps.routes(resource, to)),
+        failure: await failureOf(await deps.routes(resource, to)),
       })),
     );
     const from = deps.nodeName(self);

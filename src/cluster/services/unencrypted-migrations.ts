@@ -54,9 +54,10 @@ export function createUnencryptedMigrations(deps: UnencryptedMigrationsDeps): Un
     const addresses = nodes.find(({ id }) => id === to)?.addresses ?? [];
     const link = addresses.find(({ ip }) => ip === canonicalIp(host))?.link;
     if (link === undefined || link === replicationLink || addresses.length < 2) return undefined;
-    return replicationLink === undefined
+    const preferred = addresses.find((address) => address.link === replicationLink);
+    return preferred === undefined
       ? 'set role="replication" on a private <link>'
-      : `check the replication link ${replicationLink}, and the libvirt connection over it`;
+      : `check the replication link ${replicationLink}, and that root on ${nodeName(self)} can log in to ${preferred.ip} without a prompt`;
   }
 
   async function assess(

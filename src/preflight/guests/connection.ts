@@ -49,6 +49,27 @@ export async function testConnection(ports: VirshPorts, uri: string): Promise<Co
     : { uri, why: `the SSH host key of ${changedKey} has changed`, timedOut: false, changedKey };
 }
 
+/**
+ * Returns a test of the URIs that a migration tries in turn. It resolves with undefined as soon as one works, and otherwise
+ * with the failure to report. Each URI is tested only once, because a test may be an SSH login.
+ */
+export function createRouteTest(
+  connect: (uri: string) => Promise<ConnectionTest>,
+): (uris: readonly string[]) => Promise<ConnectionTest | undefined> {
+  const tests = new Map<string, Promise<ConnectionTest>>();
+  return async (uris) => {
+    const failures: ConnectionTest[] = [];
+    for (const uri of uris) {
+      const attempt = tests.get(uri) ?? connect(uri);
+      tests.set(uri, attempt);
+      const result = await attempt;
+      if (result.why === '') return undefined;
+      failures.push(result);
+    }
+    return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
+  };
+}
+
 export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {
   const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
   const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];

@@ -11,7 +11,7 @@ import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
-import { type ConnectionTest, migrationUris, testConnection } from './connection.ts';
+import { createRouteTest, migrationUris, testConnection } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import {
@@ -46,9 +46,7 @@ export async function fitsHere(
 ): Promise<HostFits> {
   const local = await hostUri(ports.files);
   const virsh = virshAt(ports, local);
-  const reached = new Map<string, Promise<ConnectionTest>>();
-  const others = guests.flatMap(({ peers }) => peers).filter((peer) => peer.node !== node);
-  for (const { uri } of others) if (!reached.has(uri)) reached.set(uri, testConnection(ports, uri));
+  const failureOf = createRouteTest((uri) => testConnection(ports, uri));
   const late = new AbortController();
   const stopTimer = ports.clock.after(guests.length > 1 ? TRIALS_OF_ALL : TRIAL_OF_ONE, () => late.abort());
   const trials: TrialCache = new Map();
@@ -59,7 +57,11 @@ export async function fitsHere(
     const peers = await Promise.all(
       guest.peers
         .filter((peer) => peer.node !== node)
-        .map(async (peer) => ({ ...peer, why: '', ...(await reached.get(peer.uri)) })),
+        .map(async ({ fallbacks = [], ...peer }) => ({
+          ...peer,
+          why: '',
+          ...(await failureOf([peer.uri, ...fallbacks])),
+        })),
     );
     const { name } = domain;
     const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
@@ -186,7 +188,7 @@ function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDe
 type Peers = FitQuestion['guests'][number]['peers'];
 
 /**
- * Returns a function that lists each node's preferred migration URI for a guest's attributes. Nodes are assumed to run
+ * Returns a function that lists each node's migration URIs for a guest's attributes. Nodes are assumed to run
  * the same hypervisor as this host, unless the attributes specify one.
  */
 export async function findPeers(
@@ -195,10 +197,10 @@ export async function findPeers(
 ): Promise<(attributes: Readonly<Record<string, string>>) => Peers> {
   const here = await hostUri(files);
   return (attributes) =>
-    config.nodes.map((node) => ({
-      node: node.name,
-      uri: migrationUris(config, here, attributes, node)[0] ?? '',
-    }));
+    config.nodes.map((node) => {
+      const [uri = '', ...fallbacks] = migrationUris(config, here, attributes, node);
+      return { node: node.name, uri, fallbacks };
+    });
 }
 
 const LATE =

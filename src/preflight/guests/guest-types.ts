@@ -39,8 +39,12 @@ export interface FitQuestion {
     readonly drbd: readonly string[];
     /** See KeptGuest. Absent from older versions. */
     readonly volumes?: readonly string[];
-    /** The nodes and their libvirt URIs for migration. */
-    readonly peers: readonly { readonly node: string; readonly uri: string }[];
+    /** The nodes and their libvirt URIs for migration. Older versions neither send nor test `fallbacks`. */
+    readonly peers: readonly {
+      readonly node: string;
+      readonly uri: string;
+      readonly fallbacks?: readonly string[];
+    }[];
   }[];
 }
 
