@@ -217,7 +217,24 @@ test('a second run sets up the witness after an interruption, unless another clu
   const witnessFiles = { [KEY]: otherKey };
   const taken = await init({}, { ownFiles, witnessFiles });
   expect(Object.fromEntries(taken.witness.files)).toEqual(witnessFiles);
-  expect(taken.output).toContain('picket witness add 10.0.0.9');
+  expect(taken.output).toMatch(/pi has the files of another cluster.*picket witness add 10.0.0.9/s);
+});
+
+test.each([
+  { state: 'stopped', hasFiles: true, starts: '/var/lib/picket/starts' },
+  { state: 'reinstalled', hasFiles: false, starts: '/var/lib/picket/starts' },
+  { state: 'stopped before the first start', hasFiles: true, starts: '' },
+])('a second run does not start a witness that was $state', async ({ hasFiles, starts }) => {
+  const first = await init({});
+  const ownFiles = Object.fromEntries(first.n1.files);
+  const witnessFiles = hasFiles ? Object.fromEntries(first.witness.files) : {};
+  const { witness, output } = await init(
+    {},
+    { ownFiles, witnessFiles, n2: { starts }, witness: { unit: 'disabled inactive' } },
+  );
+  expect(Object.fromEntries(witness.files)).toEqual(witnessFiles);
+  expect(witness.scripts.join()).not.toMatch(/systemctl (enable|start|restart)/);
+  expect(output).toContain('picket witness add 10.0.0.9');
 });
 
 test('a witness with the name of this cluster is refused because of its key', () => {

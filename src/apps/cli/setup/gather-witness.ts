@@ -1,6 +1,7 @@
 /** Finds the host of the witness for `picket init` and `picket witness add`, and checks that it may be one. */
 import { type GivenHost, readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE, KEY_FILE } from '#src/apps/setup/cluster-files.ts';
+import { readFacts } from '#src/apps/setup/facts.ts';
 import { fetchFiles } from '#src/apps/setup/place-files.ts';
 import {
   FORGET_CLUSTER,
@@ -95,17 +96,41 @@ export function findConfiguredWitness(
   );
 }
 
-/** An interrupted `picket init` may have omitted the witness, which it sets up before it starts the nodes. */
+/**
+ * An interrupted `picket init` may have omitted the witness, which it sets up before it starts the nodes. Once a node has
+ * run or the witness has its files, an operator may have stopped or reinstalled the witness on purpose.
+ */
 export async function witnessToResume(
   open: OpenShell,
   { config, hosts, files }: Plan,
-): Promise<ReadyWitness | undefined> {
+): Promise<Witness | undefined> {
   const address = config.quorum.witness?.host;
-  const mayRun = hosts.some(({ inventory }) => inventory === undefined || inventory.picket === 'running');
-  if (address === undefined || mayRun) return undefined;
+  if (address === undefined || (await Promise.all(hosts.map(mayHaveRun))).includes(true)) return undefined;
   const keys = keysIn(files.find(({ path }) => path === KEY_FILE)?.text);
   const found = await findConfiguredWitness(open, address, { nodes: hosts, name: config.name, keys });
-  return 'shell' in found ? found : undefined;
+  if ('why' in found) return { address, remedy: 'See docs/witness.md', ...found };
+  if (found.facts.key === undefined || found.facts.cluster === undefined) return found;
+  const { unit } = await readFacts(found.shell, {
+    unit: 'systemctl is-enabled picket-witness; systemctl is-active picket-witness',
+  });
+  if (unit === 'enabled active') return found;
+  return {
+    address,
+    why: `picket-witness is stopped or disabled on ${found.name}`,
+    remedy: 'Unless that is intended, run there: systemctl enable --now picket-witness',
+  };
+}
+
+async function mayHaveRun({ shell, inventory }: SetupHost): Promise<boolean> {
+  if (shell === undefined || inventory?.picket === 'running') return true;
+  return (await readFacts(shell, { starts: 'ls /var/lib/picket/starts' })).starts !== '';
+}
+
+export function obstacleLines({ why, remedy }: WitnessObstacle): readonly string[] {
+  return [
+    'Warning: the witness cannot be set up now. No service fails over until it is running.',
+    `  ${why}. ${remedy}`,
+  ];
 }
 
 function addressesOf({ ips, inventory }: SetupHost): readonly string[] {
@@ -150,10 +175,7 @@ export async function gatherWitness(
   };
   if (witness !== undefined) {
     const found = await find(valid(readHost(witness), '--witness'));
-    if ('why' in found) {
-      report('Warning: the witness cannot be set up now. No service fails over until it is running.');
-      report(`  ${found.why}. ${found.remedy}`);
-    }
+    if ('why' in found) for (const line of obstacleLines(found)) report(line);
     return found;
   }
   if (asker === undefined || yes === true || nodes.length !== 2) return undefined;

@@ -23,13 +23,13 @@ import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summar
 import { awaitMembers, equip, type HostOutcome, start, testFences } from './finish.ts';
 import { gatherAnswers, gatherHosts } from './gather.ts';
 import { WITHOUT_FENCING } from './gather-bmcs.ts';
-import { gatherWitness, witnessToResume } from './gather-witness.ts';
+import { gatherWitness, obstacleLines, witnessToResume } from './gather-witness.ts';
 import { type SetupHost, type Witness, withShells } from './hosts.ts';
 import { ignoredOptionLines } from './ignored-options.ts';
 import type { InitOptions } from './options.ts';
 import { existingClusterPlan, firstPlan, has, type Plan } from './plan.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
-import { equipWitness, witnessPlan } from './start-witness.ts';
+import { equipWitness, testOmittedWitness, witnessPlan } from './start-witness.ts';
 
 /** The time allowed for the cluster to form. The daemons diagnose a network fault within this time. */
 const JOIN_TIMEOUT_MS: Millis = 40_000;
@@ -90,7 +90,8 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   // Only a running cluster records a fence test, so the test is repeated. Otherwise `picket status` would ask for one.
   const isNew = isTogether && apart.length === 0 && (started.areNew || hasWaited);
   if (isNew && fences.every(({ ok }) => ok)) await testFences(plan, picket);
-  const witnessProblem = witness?.failure ?? (isNew ? await witness?.test() : undefined);
+  const witnessProblem =
+    witness?.failure ?? (isNew ? await (witness?.test() ?? testOmittedWitness(plan)) : undefined);
   const errors = [...apart, ...(witnessProblem === undefined ? [] : [witnessProblem])];
   const succeeded =
     errors.length === 0 &&
@@ -118,11 +119,9 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   }
   if (started.nodes.length > 0) output(`Picket is running on ${listed(started.nodes)}.`);
   const hasWitness = witness !== undefined && witnessProblem === undefined;
-  if (witness !== undefined)
-    output(
-      witnessProblem ??
-        `The witness is running on ${witness.name}${isNew ? ', and responds to every node' : ''}.`,
-    );
+  if (witnessProblem !== undefined) output(witnessProblem);
+  if (hasWitness)
+    output(`The witness is running on ${witness.name}${isNew ? ', and responds to every node' : ''}.`);
   for (const line of nextSteps(plan, started.nodes, hasWitness)) output(line);
   return succeeded ? 0 : 1;
 }
@@ -134,10 +133,11 @@ async function makePlan(options: InitOptions, own: SetupHost, ports: SetupPorts)
   const resume = async (from: SetupHost, known: readonly SetupHost[]): Promise<Plan> => {
     const existing = await existingClusterPlan(from, known, open, random);
     const witness = await witnessToResume(open, existing);
-    for (const line of ignoredOptionLines(options, existing.config, witness !== undefined))
-      ports.report(line);
-    if (witness !== undefined) ports.report(witnessPlan(witness));
-    return withBmcWatchdogs({ ...existing, witness }, options, ports);
+    const isReady = witness !== undefined && 'shell' in witness;
+    for (const line of ignoredOptionLines(options, existing.config, isReady)) ports.report(line);
+    if (isReady) ports.report(witnessPlan(witness));
+    else if (witness !== undefined) for (const line of obstacleLines(witness)) ports.report(line);
+    return withBmcWatchdogs({ ...existing, witness, isResumed: true }, options, ports);
   };
   if (has(own, CLUSTER_FILE)) {
     output(

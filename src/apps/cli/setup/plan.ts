@@ -23,6 +23,8 @@ export interface Plan {
   readonly missing: readonly string[];
   /** The witness of a new cluster. */
   readonly witness?: Witness | undefined;
+  /** Whether an earlier run has written cluster.xml. */
+  readonly isResumed?: boolean;
   /** Whether the user's confirmation of the plan included the start. */
   readonly isStartConfirmed?: boolean;
 }

@@ -69,6 +69,18 @@ export async function equipWitness(
   };
 }
 
+/**
+ * Resolves with a message if a repeated `picket init` has left the running nodes without their witness. An obstacle alone
+ * does not prove that, because an operator may have started the witness manually with the key of the first run.
+ */
+export async function testOmittedWitness({ witness, hosts, isResumed }: Plan): Promise<string | undefined> {
+  if (isResumed !== true || witness === undefined || 'shell' in witness) return undefined;
+  const silent = await nodesWithoutWitness(hosts);
+  return silent.length === 0
+    ? undefined
+    : `the witness does not respond to ${listed(silent)}\n  Cause: ${witness.why}\n  Fix: ${witness.remedy}`;
+}
+
 /** Returns the nodes that get no response from their configured witness. A node without a shell is not tested. */
 export async function nodesWithoutWitness(nodes: readonly SetupHost[]): Promise<readonly string[]> {
   const clock = createClock();
