@@ -118,7 +118,11 @@ restart_daemons() {
     [ ! -f "/etc/systemd/system/$unit.service" ] || [ -L "/etc/systemd/system/$unit.service" ] ||
       say "/etc/systemd/system/$unit.service overrides the packaged unit. Unless that is intended, remove it and run: systemctl daemon-reload"
   done
-  ! should_run picket-witness || systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
+  if should_run picket-witness; then
+    systemctl restart picket-witness || say "the witness failed to start. See: journalctl -u picket-witness"
+  elif systemctl --quiet is-enabled picket-witness; then
+    say "the witness is enabled but not running. To start it, run: systemctl start picket-witness"
+  fi
   if ! should_run picket; then
     say_next
   elif [ "$(systemctl is-active picket)" = deactivating ]; then

@@ -221,6 +221,15 @@ test.skipIf(missing)('the witness starts and keeps running when installed as doc
     .toContain('picket-witness is ready');
 });
 
+test.skipIf(missing)('an installation reports a stopped witness, and does not start it', async () => {
+  const output = await hosts.shell(
+    'n2',
+    'systemctl stop picket-witness; /var/lib/dpkg*/info/picket.postinst configure 2>&1',
+  );
+  expect(output).toContain('systemctl start picket-witness');
+  expect(await hosts.unit('n2', 'picket-witness', 'ActiveState')).toEqual({ ActiveState: 'inactive' });
+});
+
 test.skipIf(missing)('a host stays off after poweroff', async () => {
   const { lab } = hosts;
   await hosts.shutDown('n2', 'poweroff');
