@@ -7,6 +7,7 @@ import { run } from './model/run.ts';
 import { GIB } from './model/state.ts';
 import {
   addVolume,
+  bareWorld,
   contentsOf,
   cutLink,
   disable,
@@ -37,6 +38,36 @@ describe('node rebuild', () => {
     const progress = output.filter((line) => line.includes('%'));
     expect(progress[0]).toMatch(/31 % of 2 GiB, 64 MiB\/s, 22 s remaining \(.* for all disks\)$/);
     expect(progress.at(-1)).toMatch(/93 % of 2 GiB, 64 MiB\/s, 2.* s remaining$/);
+  });
+
+  test('fails while the second copies belong to a removed node, and rebuilds them once they are reassigned', async () => {
+    const world = await populatedWorld();
+    replaceServer(world);
+    const [{ files }] = world.hosts;
+    const reassigned = [...files].filter(([path]) => path.endsWith('.res'));
+    for (const [path, file] of reassigned)
+      files.set(path, { ...file, content: file.content.replace('node2', 'old').replace('.2:', '.9:') });
+    expect(await run(world, nodeRebuild())).toMatchObject({
+      ok: false,
+      rebuilt: [],
+      message: expect.stringContaining('web.res assigns a copy to old, which is not a cluster node'),
+    });
+    for (const [path, file] of reassigned) files.set(path, file);
+    await succeed(world, nodeRebuild());
+    expect(contentsOf(world, 'web')).toEqual(['data of web', 'data of web']);
+  });
+
+  test('fails if no node has the definition of a disk that a service needs', async () => {
+    const world = await populatedWorld();
+    replaceServer(world);
+    world.hosts[0].files.delete('/etc/drbd.d/web.res');
+    expect(await run(world, nodeRebuild())).toMatchObject({ ok: false, rebuilt: ['db', 'spare'] });
+  });
+
+  test('does not report copies on a node that has none', async () => {
+    expect((await succeed(bareWorld(), nodeRebuild())).message).toContain(
+      'No DRBD resource has a copy on node2',
+    );
   });
 
   test('copies the CD images before a guest could fail over', async () => {

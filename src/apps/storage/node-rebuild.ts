@@ -22,6 +22,7 @@ import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts
 import { followResync } from './resync.ts';
 import { sectorSizeOf, sectorSizesIn } from './sector-sizes.ts';
 import { planSshTrust } from './ssh-trust.ts';
+import { MOVE_COPIES, strandedCopies, undefinedResources } from './stranded-copies.ts';
 import { copyProblem, hostOf, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
 import { groupOn, requireSpace, tagVolume } from './tools/lvm.ts';
 
@@ -58,7 +59,11 @@ export async function planNodeRebuild(
   const resources = replicatedResources(nodes).toSorted(
     (a, b) => priorityOf(cluster, b) - priorityOf(cluster, a) || a.name.localeCompare(b.name),
   );
-  const skipped: string[] = [];
+  const unknown = request.pending === true ? [] : undefinedResources(cluster.config, node.id, resources);
+  const skipped = unknown.map(
+    (name) =>
+      `DRBD ${name} cannot be rebuilt: no node has its definition. Check the DRBD module and /etc/drbd.d on the peer`,
+  );
   /** One part that needs an operator must not leave the other disks without a second copy. */
   function skip(what: string): (error: unknown) => readonly never[] {
     return (error) => {
@@ -90,7 +95,9 @@ export async function planNodeRebuild(
         ]
       : [],
   );
-  const done = `All ${request.pending === true ? 'new ' : ''}DRBD copies on ${node.name} are up to date`;
+  const done = resources.some(({ copies }) => copies.some(({ id }) => id === node.id))
+    ? `All ${request.pending === true ? 'new ' : ''}DRBD copies on ${node.name} are up to date`
+    : `No DRBD resource has a copy on ${node.name}, so no disk was rebuilt`;
   const message = skipped.length > 0 ? skipped.join('\n') : done;
   return {
     steps,
@@ -105,7 +112,12 @@ async function planJob(
   node: Node,
   request: RebuildRequest,
 ): Promise<readonly Job[]> {
-  const { name, copies } = resource;
+  const { name, copies, definition } = resource;
+  const [stranded] = strandedCopies(definition, cluster.config);
+  if (stranded !== undefined && copies.length < 2 && request.pending !== true)
+    fail(
+      `${definition.file} assigns a copy to ${stranded.names[0] ?? stranded.ips[0]}, which is not a cluster node; ${MOVE_COPIES}`,
+    );
   const target = copies.find(({ id }) => id === node.id);
   // A leftover of the same name on the target must not hide a single copy.
   const origin = copyTagged(resource, SINGLE);

@@ -1,6 +1,7 @@
 /** Derives the facts for the failover readiness that would hold after a change of cluster.xml. */
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
+import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { type DeviceFault, deviceFaults, devicesKey } from '#src/cluster/ledger/device-records.ts';
 import { fitnessKey, fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -12,12 +13,15 @@ import type { Ledger } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import type { VerdictInput } from './verdict.ts';
 
-/** The added and changed fence devices, for each node that has any. */
+/**
+ * The added and changed fence devices, for each node that has any. `picket node add` tests those of a new node itself,
+ * because the members do not have their passwords yet.
+ */
 export function changedDevices(
   active: ClusterConfig,
   next: ClusterConfig,
 ): readonly { readonly target: NodeConfig; readonly devices: readonly ListedDevice[] }[] {
-  return next.nodes.flatMap((target) => {
+  return nodeChanges(next, active).kept.flatMap((target) => {
     const before = active.nodes.filter(({ id }) => id === target.id).flatMap(fenceDevices);
     const devices = fenceDevices(target).filter(
       ({ device }) => !before.some((old) => sameJson(old.device, device)),
@@ -43,6 +47,19 @@ export function stoppedDependents(
         .filter(isDisabled)
         .map((other) => `${id} will be stopped, because it depends on ${other}, which is disabled`),
     );
+}
+
+/** Describes each service that runs on a removed node and is restricted to it. */
+export function strandedServices(
+  active: ClusterConfig,
+  next: ClusterConfig,
+  ledger: Ledger,
+): readonly string[] {
+  const { removed } = nodeChanges(active, next);
+  return next.services
+    .filter((service) => removed.some(({ id }) => id === serviceEntry(ledger, service.id)?.owner))
+    .filter((service) => !next.nodes.some(({ id }) => mayRunOn(service, next, id)))
+    .map(({ id }) => `${id} will be stopped, because its failover domain contains no remaining node`);
 }
 
 /** Replaces the members' records in a copy of the ledger with the results of their tests. */
@@ -74,16 +91,16 @@ export function afterChange(
     put(fitnessKey(from.id), fitness);
     put(devicesKey(from.id), { faults: faultsOf(from) });
   }
-  // An added service is assumed to run on the first member that can start it.
-  for (const service of config.services.filter(
-    ({ id }) => !now.config.services.some((old) => old.id === id),
-  )) {
+  // A service that is added or loses its node is assumed to run on the first member that can start it.
+  const { removed } = nodeChanges(now.config, config);
+  for (const service of config.services) {
+    const isAdded = service.autostart && !now.config.services.some(({ id }) => id === service.id);
+    if (!isAdded && !removed.some(({ id }) => id === serviceEntry(ledger, service.id)?.owner)) continue;
     const owner = members.find(
       ({ id, incarnation }) =>
         mayRunOn(service, config, id) && !(service.id in fitnessOf(ledger, id, incarnation.boot)),
     );
-    if (owner !== undefined && service.autostart)
-      put(service.id, { ...newEntry(service, 0), state: 'started', owner: owner.id });
+    if (owner !== undefined) put(service.id, { ...newEntry(service, 0), state: 'started', owner: owner.id });
   }
   return {
     ...now,

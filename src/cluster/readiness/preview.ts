@@ -6,6 +6,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { outageReasons } from '#src/cluster/config/host-check.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { fenceTestResult } from '#src/cluster/fence-devices/fence-test-report.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import type { FitnessWatch } from '#src/cluster/health/fitness-watch.ts';
@@ -16,7 +17,7 @@ import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { ListedDevice } from '#src/fencing/agents/device-list.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/host/ports.ts';
 import { createWitnessClient } from '#src/membership/witness-client.ts';
-import { afterChange, changedDevices, stoppedDependents } from './after-change.ts';
+import { afterChange, changedDevices, stoppedDependents, strandedServices } from './after-change.ts';
 import type { ReadinessWatch } from './watch.ts';
 
 export interface PreviewDeps extends NodeContext {
@@ -132,10 +133,15 @@ export function createPreview(deps: PreviewDeps): Preview {
       const witness = answers.flatMap(({ from, witness: ok }) =>
         ok === undefined ? [] : [{ from: from.name, ok }],
       );
-      const warnings = [...guests, ...stoppedDependents(active(), next, deps.ledger())];
+      const warnings = [
+        ...guests,
+        ...stoppedDependents(active(), next, deps.ledger()),
+        ...strandedServices(active(), next, deps.ledger()),
+      ];
       // The prediction assumes that these services run, so it would contradict the warnings.
+      // It also needs the results of every host, and an added node has no daemon yet.
       const after =
-        warnings.length > 0
+        warnings.length > 0 || nodeChanges(active(), next).added.length > 0
           ? undefined
           : readiness.predict((now) => afterChange(now, next, answers, fencing));
       const change = { active: active(), next, ledger: deps.ledger(), agents: node.agents, members: ids };

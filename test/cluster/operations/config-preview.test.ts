@@ -49,6 +49,20 @@ test('only a changed fence device is tested, and its failure makes the cluster n
   expect(statusOf(world, 1).warnings).toEqual([]);
 });
 
+test.each([
+  { from: 3, to: 2, lines: [READY] },
+  { from: 2, to: 3, lines: [] },
+])('only a node change goes from $from to $to nodes, and it has a preview', async ({ from, to, lines }) => {
+  const world = await runningCluster({ ...PAIR, nodes: from });
+  const next = clusterConfig({ ...PAIR, nodes: to });
+  expect((await apply(world, next, false)).problems.join()).toContain('picket node remove');
+  const operation = { kind: 'node-change', command: 'node', who: 'root', pid: 1, startTicks: 0 } as const;
+  const command = { text: configText(next), who: 'root', why: '', dryRun: true, operation };
+  const { plan } = await asked(world, world.host(1).daemon?.rolling.applyConfig(command));
+  expect(plan?.restarts).toEqual(['node1', 'node2']);
+  expect(previewLines({ ...plan?.preview, hosts: [] })).toEqual(lines);
+});
+
 test('a witness that does not respond is reported by each node', async () => {
   const world = await runningCluster(PAIR);
   const witness = { host: '10.0.0.251', port: 694, votes: 1 };

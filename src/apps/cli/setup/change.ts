@@ -71,9 +71,10 @@ export async function isAgreed(
   options: ChangeOptions,
   { asker }: Pick<SetupPorts, 'asker'>,
   details: object = {},
+  effects: readonly string[] = [],
 ): Promise<boolean> {
   const { json, dryRun } = options;
-  if (json !== true) print(['cluster.xml:', ...diff.map(oneLine)].join('\n'));
+  if (json !== true) print(['cluster.xml:', ...diff.map(oneLine), ...effects].join('\n'));
   if (dryRun === true) {
     if (json === true) print(JSON.stringify({ ok: true, diff, ...details }));
     return false;

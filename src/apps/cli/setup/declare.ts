@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import { type End, subcommand } from '#src/apps/cli/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
-import type { NodeOptions } from './node-command.ts';
+import type { NodeOptions, RemoveOptions } from './node-command.ts';
 import type { InitOptions } from './options.ts';
 import type { ServiceOptions } from './service-options.ts';
 
@@ -190,11 +190,12 @@ export function declareNode(program: Command, end: End): void {
   node
     .command('remove <node>')
     .description('remove a node permanently, after moving its services to other nodes')
+    .option('--force', 'remove the node even if it has DRBD copies')
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket node remove n3')
-    .action(async (name: string, options: ChangeOptions, command: Command) => {
+    .action(async (name: string, options: RemoveOptions, command: Command) => {
       const { nodeRemoveCommand } = await import('./node-command.ts');
       await end(command, (client) => nodeRemoveCommand(client, name, options));
     });

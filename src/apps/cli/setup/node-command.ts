@@ -1,10 +1,13 @@
 /** `picket node add|remove`: prepares the hosts over SSH, and then performs the steps of `picket config apply`. */
 
 import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
+import type { ConfigApplyResult } from '#src/api/types/rolling.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { readConfig } from '#src/apps/cli/given-file.ts';
 import { readHostname } from '#src/apps/cli/hostname.ts';
+import { planLines } from '#src/apps/cli/rolling/apply-command.ts';
 import { type Operation, withOperation } from '#src/apps/cli/rolling/operation.ts';
+import { previewLines } from '#src/apps/cli/rolling/preview-text.ts';
 import { refusalText, reportResult, runSteps } from '#src/apps/cli/rolling/steps.ts';
 import { CliError } from '#src/apps/cli/run.ts';
 import { print, printError } from '#src/apps/cli/terminal.ts';
@@ -18,9 +21,11 @@ import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
+import { MOVE_COPIES } from '#src/apps/storage/stranded-copies.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
+import { oneLine } from '#src/config/safe-text.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
 import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
@@ -29,6 +34,7 @@ import { compareTexts } from '#src/host/text-tools.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
+import { droppedCopies } from './dropped-copies.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
@@ -38,9 +44,11 @@ import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
 export type NodeOptions = FencingOptions & ChangeOptions;
+export type RemoveOptions = ChangeOptions & { readonly force?: boolean };
 
 const RESTART_WITHIN: Millis = 120_000;
 const JOIN_TIMEOUT_MS: Millis = 90_000;
+const REPLACE_HOST = 'To replace the hardware, keep the node and follow "Replace a host" in docs/runbooks.md';
 
 interface DaemonHost {
   readonly name: string;
@@ -64,6 +72,7 @@ interface NodeChange {
   readonly hosts: readonly DaemonHost[];
   /** Further fields for the JSON output. */
   readonly details?: object;
+  readonly warnings?: readonly string[];
   /** Runs after the confirmation, and before any cluster.xml of the existing nodes is changed. */
   prepare(): Promise<void>;
   /** Starts the added node, once the other daemons accept it. */
@@ -133,9 +142,10 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
 export function nodeRemoveCommand(
   client: ControlClient,
   name: string,
-  options: ChangeOptions,
+  options: RemoveOptions,
+  setupPorts?: SetupPorts,
 ): Promise<number> {
-  return inSession(client, `node remove ${name}`, options, async (session) => {
+  const remove = async (session: Session): Promise<number> => {
     const { config, text, ports } = session;
     const node = findNode(config.nodes, name);
     if (node === undefined)
@@ -144,9 +154,21 @@ export function nodeRemoveCommand(
       );
     if (isSameHost(node.name, await readHostname(createFiles())))
       throw new CliError(`${node.name} cannot remove itself. Run this command on another node`);
+    const { witness } = config.quorum;
+    const [last, second] = config.nodes.filter((one) => one !== node);
+    if (witness !== undefined && second === undefined && witness.votes >= (last?.votes ?? 0))
+      throw new CliError(
+        `${node.name} cannot be removed, because the witness requires two nodes\n  ${REPLACE_HOST}\n  Otherwise, while ${node.name} is online, first run picket node add or picket witness remove`,
+      );
     const edited = valid(removeNode(text, node.name));
     const hosts = await hostsOf(good(edited.text).nodes, ports);
     const leaving = await reachHost(ports.open, routeTo(node));
+    const checkCopies = async (): Promise<readonly string[]> => {
+      const shells = hosts.map(({ shell }) => shell);
+      const loss = await droppedCopies(config, node, shells, 'shell' in leaving ? leaving.shell : undefined);
+      return loss === undefined ? [] : [acceptLoss(loss, node.name, options)];
+    };
+    const warnings = await checkCopies();
     if ('why' in leaving && ['member', 'held', 'lost'].includes((await standingOf(client, node.name)) ?? ''))
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
@@ -155,14 +177,32 @@ export function nodeRemoveCommand(
       edited,
       why: `node ${node.name} was removed`,
       hosts,
+      warnings,
       async prepare() {
+        // A disk may have been created while the prompt was open.
+        await checkCopies();
         // A clean stop moves the node's services away and avoids a fence.
         if ('shell' in leaving)
           await runOnNode({ name: node.name, shell: leaving.shell }, 'systemctl disable --now picket');
         if (options.json !== true) print(`${node.name} left the cluster`);
       },
     });
-  });
+  };
+  return inSession(client, `node remove ${name}`, options, remove, setupPorts);
+}
+
+/** Returns the warning about the dropped copies, or throws CliError without --force. */
+function acceptLoss(loss: string, node: string, { force }: RemoveOptions): string {
+  const impact = `${loss}. The removal discards any writes that reached only ${node}. Until another node has a copy, the services on that storage cannot fail over, and may stay down after a reboot`;
+  if (force === true) return `warning: ${impact}; ${MOVE_COPIES}`;
+  throw new CliError(
+    [
+      `${node} was not removed`,
+      impact,
+      REPLACE_HOST,
+      `To remove it anyway, specify --force, and ${MOVE_COPIES}`,
+    ].join('\n  '),
+  );
 }
 
 function inSession(
@@ -170,9 +210,10 @@ function inSession(
   command: string,
   options: ChangeOptions,
   work: (session: Session) => Promise<number>,
+  setupPorts: SetupPorts = createSetupPorts(options.json !== true),
 ): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('only root can change the nodes of a cluster');
-  return withShells(createSetupPorts(options.json !== true), async (ports) => {
+  return withShells(setupPorts, async (ports) => {
     const standing = await currentConfig(client);
     if (standing.client === undefined) return work({ ...standing, ports, options });
     return withOperation(client, { kind: 'node-change', command }, options, async (operation) => {
@@ -191,31 +232,41 @@ function inSession(
 
 async function applyChange(session: Session, change: NodeChange): Promise<number> {
   const { client, operation, digest, options, ports } = session;
-  const { edited, why, hosts, details } = change;
+  const { edited, why, hosts, warnings = [] } = change;
   const file = fileOf(edited.text, session.text);
-  const isConfirmed = (): Promise<boolean> =>
-    isAgreed({ diff: edited.diff.map(withoutSecrets) }, options, ports, details);
+  const detailsOf = ({ plan }: Partial<ConfigApplyResult> = {}): object => ({
+    ...change.details,
+    ...(warnings.length > 0 && { warnings }),
+    ...(plan && { effects: plan.effects, restarts: plan.restarts, preview: plan.preview }),
+  });
+  function isConfirmed(planned: Partial<ConfigApplyResult> = {}): Promise<boolean> {
+    const { plan, problems = [] } = planned;
+    const predicted = plan === undefined ? [] : [...planLines(plan), ...previewLines(plan.preview)];
+    const effects = [...predicted, ...[...problems, ...warnings].map(oneLine)];
+    return isAgreed({ diff: edited.diff.map(withoutSecrets) }, options, ports, detailsOf(planned), effects);
+  }
   if (client === undefined || operation === undefined || digest === undefined) {
     if (!(await isConfirmed())) return 0;
     await change.prepare();
     for (const host of hosts) await place(host, [file]);
     const message =
       'All files were copied. Picket is not running on this host. Run systemctl enable --now picket on every node';
-    print(options.json === true ? JSON.stringify({ ok: true, ...details }) : message);
+    print(options.json === true ? JSON.stringify({ ok: true, ...detailsOf() }) : message);
     return 0;
   }
   const { node, view } = await client.status();
   const command = { text: edited.text, base: digest, who: `${user()} on ${node}`, why, ...operation.fields };
   // If the command was interrupted after restarting the only node, that node has no view until the added one runs.
   const startsFirst = view === null && hosts.length === 1 && edited === session.unfinished;
-  const check = async (): Promise<void> => {
+  const check = async (): Promise<Partial<ConfigApplyResult>> => {
     const planned = await runSteps(client, options, () =>
       client.rolling.applyConfig({ ...command, dryRun: true }),
     );
     if (planned.state === 'refused') throw new CliError(refusalText(planned));
+    return planned;
   };
-  if (!startsFirst) await check();
-  if (!(await isConfirmed())) return 0;
+  const checked = startsFirst ? {} : await check();
+  if (!(await isConfirmed(checked))) return 0;
   // The prompt may have been open for hours.
   if (!startsFirst) await check().then(() => operation.enter());
   await change.prepare();
@@ -235,7 +286,10 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     return { ...step, state: 'progress' as const, message: `picketd on ${name} uses the new node list` };
   });
   if (result.state === 'done' && !isStarted) await change.start?.();
-  return reportResult(result, options, { code: result.state === 'done' ? 'SUCCESS' : 'FAIL', ...details });
+  return reportResult(result, options, {
+    code: result.state === 'done' ? 'SUCCESS' : 'FAIL',
+    ...detailsOf(checked),
+  });
 }
 
 async function timerDriver(

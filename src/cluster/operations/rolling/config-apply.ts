@@ -98,7 +98,6 @@ export async function applyStep(
   const obstacle = await send('check', restarts.length > 0 ? capable : []);
   if (obstacle !== undefined) return obstacle;
   if (dryRun === true) {
-    if (changesNodes) return step('planned', `${nameOf(next)} can be applied`, next.warnings);
     const text = maskSecrets(next.text, secretAttributes(agents));
     const { outage, ...preview } = await deps.preview.of(next, command.name ?? 'cluster.xml');
     if (outage.length > 0) return step('refused', OUTAGE, outage);
