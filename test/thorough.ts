@@ -12,7 +12,7 @@ export function ifThorough<Define>(define: Define): Define | (() => void) {
 /** The tests with real components for each class of data loss. CI must run at least a part of each file. */
 export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'backup/interruptions': 'the disks in a backup are from different points in time',
-  'backup/restore': 'a rollback loses writes, or the UEFI and TPM state',
+  'backup/restore': 'a rollback or a repeated recovery loses writes, a newer disk, or the UEFI and TPM state',
   'guests-migration': 'a migration leaves a guest running on two hosts',
   'guests-torn-migration': 'a torn migration leaves two writers',
   'guest-migration': 'an incomplete copy is mistaken for the guest',

@@ -1,5 +1,6 @@
 /** The catalog of the problems that only `picket doctor` detects. Its other findings have the code of their condition. */
 export const FINDINGS = {
+  'backup.unsafe-retention': 'The command after a scheduled backup can delete the backups of other clusters.',
   'check.unavailable': 'A check timed out, failed, was not permitted, or needs a newer daemon.',
   'clock.not-synchronized': 'The clock of a host is not synchronized.',
   'config.unreadable': 'cluster.xml is missing or cannot be read.',

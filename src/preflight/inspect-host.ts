@@ -2,6 +2,7 @@
 import { probedAddress, probeProgram } from '#src/agents/mapped/duplicate-address.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
+import { BACKUP_SETTINGS, hasUnsafeRetention } from '#src/config/backup-recipes.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
@@ -64,8 +65,10 @@ export async function inspectHost(
       services,
     ),
   ]);
+  const backupSettings = await ports.files.read(BACKUP_SETTINGS).catch(() => undefined);
   return {
     ...(unit && { unit }),
+    ...(hasUnsafeRetention(new TextDecoder().decode(backupSettings)) && { unsafeRetention: true }),
     ...(clock && { clock }),
     ...(disk && { disk }),
     ...(missingProbes.length > 0 && { missingProbes }),

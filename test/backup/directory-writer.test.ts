@@ -8,7 +8,6 @@ import { openBackup, openStore } from '#src/apps/backup/open.ts';
 import type { NbdDisk } from '#src/apps/backup/store.ts';
 import { MIB } from '#src/apps/storage/values.ts';
 import { must } from '#test/lab/run.ts';
-import { commandsOf } from '#test/lab/systemd-hosts.ts';
 import { backUp, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
 
 const FIRST = '2026-01-31T020000Z';
@@ -64,21 +63,6 @@ test('the last of several backups of the same second is the newest', async () =>
     cpSync(`${to}/web0/${FIRST}`, `${to}/web0/${FIRST}-${count}`, { recursive: true });
   await backUp(store, []);
   expect((await openBackup(`${to}/web0`)).source).toBe(`${to}/web0/${FIRST}-10`);
-});
-
-test("the manual's command keeps the newest seven backups of each guest", async () => {
-  const { to, store, names } = await setUp();
-  for (let day = 1; day <= 8; day++) mkdirSync(`${to}/web0/2026-01-0${day}T020000Z`, { recursive: true });
-  await backUp(store, []);
-  const other = await backUp(store, [], { time: '2025-01-01T02:00:00.000Z' }, 'db');
-  const before = names();
-  const command = await commandsOf('backup.md', 'Back up to a directory');
-  expect(command).toContain(' /mnt/backup/');
-  const kept = '2020-01-01T020000Z.keep';
-  await must(['mkdir', `${to}/web0/${kept}`]);
-  await must(['sh', '-ec', command.replace('/mnt/backup', `"${to}"`)]);
-  expect(names()).toEqual([kept, ...before.slice(2)]);
-  await verify(other.source);
 });
 
 test("a guest's name cannot lead out of the target", async () => {

@@ -5,7 +5,10 @@ import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished } from 'vitest';
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { DEFINITION_FILE, type Description } from '#src/apps/backup/manifest.ts';
+import { applyRetention } from '#src/apps/backup/retention/apply.ts';
+import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
 import type { BackupStore, BackupSummary, NbdDisk } from '#src/apps/backup/store.ts';
 
 export const DESCRIPTION: Description = {
@@ -57,7 +60,7 @@ export async function backUp(
   changes: Partial<Description> = {},
   guest = 'web0',
 ): Promise<BackupSummary> {
-  const writer = await store.begin(guest, changes.cluster ?? DESCRIPTION.cluster);
+  const writer = await store.begin(guest, changes.cluster ?? DESCRIPTION.cluster, changes.clusterId);
   try {
     await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
     for (const disk of disks) await writer.addDisk(disk);
@@ -65,4 +68,30 @@ export async function backUp(
   } finally {
     await writer.discard();
   }
+}
+
+export const OWN = { clusterId: 'own' } as const;
+export const OTHER_UUID = '00000000-3b1d-4c7e-9a52-0d8e7f6b4a21';
+
+/** Applies `--keep` to web0, as the cluster OWN does. */
+export async function expire(
+  store: BackupStore,
+  keep: string,
+  saved: { readonly source?: string; readonly uuid?: string },
+  status: Pick<StatusDocument, 'operations'> = {},
+  dryRun = false,
+): Promise<{ readonly removed: readonly string[]; readonly warnings: readonly string[] }> {
+  const warnings: string[] = [];
+  const removed = await applyRetention(
+    store,
+    parsePolicy(keep) ?? expect.unreachable(),
+    [{ guest: 'web0', ...saved }],
+    {
+      status: { at: Date.parse(DESCRIPTION.time), cluster: DESCRIPTION.cluster, ...OWN, ...status },
+      dryRun,
+      warn: (text) => warnings.push(text),
+      signal: new AbortController().signal,
+    },
+  );
+  return { removed, warnings };
 }

@@ -20,7 +20,17 @@ import { readTar, tarHeader } from '#src/apps/backup/restic/tar.ts';
 import type { Backup, NbdDisk } from '#src/apps/backup/store.ts';
 import { readProcess } from '#src/host/process-table.ts';
 import { ifThorough } from '#test/thorough.ts';
-import { backUp, DEFINITION, DESCRIPTION, exportDisk, scratchDirectory, writeDisk } from './fixtures.ts';
+import {
+  backUp,
+  DEFINITION,
+  DESCRIPTION,
+  expire,
+  exportDisk,
+  OTHER_UUID,
+  OWN,
+  scratchDirectory,
+  writeDisk,
+} from './fixtures.ts';
 import { createRepository, documentedCommand, PASSWORD } from './restic-repository.ts';
 
 const MIB = 2 ** 20;
@@ -87,30 +97,38 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
   expect(readdirSync(`${repository}/locks`)).toEqual([]);
 });
 
-test('the documented retention keeps whole backups, and failed backups displace none', async () => {
+test('retention removes whole backups of its own cluster and guest, and failed backups displace none', async () => {
   const { store, disk, shell, snapshots, restore } = setUp();
   const [vda, vdb] = [await disk('vda', MIB), await disk('vdb', MIB)];
   const at = (time: string): void => void vi.setSystemTime(`2026-01-${time}:00:00Z`);
-  for (const time of ['04T02', '05T01', '05T02', '11T02', '11T03']) {
+  for (const [time, origin] of [
+    ['01T02', OWN],
+    ['02T02', {}],
+    ['03T02', { ...OWN, uuid: OTHER_UUID }],
+    ['04T02', OWN],
+    ['04T02', { clusterId: 'twin' }],
+  ] as const) {
     at(time);
-    await backUp(store, [vda, vdb]);
+    await backUp(store, [], origin);
+    if (time === '01T02') shell('restic tag --add keep --path /web0.tar');
   }
-  at('11T04');
-  await backUp(store, [vda], { cluster: 'other' });
+  at('11T03');
+  await backUp(store, [vda, vdb], OWN);
   at('11T05');
-  await expect(backUp(store, [vda, { ...vdb, exportName: 'gone' }])).rejects.toThrow(
+  await expect(backUp(store, [vda, { ...vdb, exportName: 'gone' }], OWN)).rejects.toThrow(
     'cannot read the disk vdb',
   );
   vi.useRealTimers();
+  await expect(openBackup('restic:#web0/2026-01-04')).rejects.toThrow('#twin:web0/2026-01-04T020000Z');
 
-  const command = documentedCommand('restic unlock');
-  expect(readFileSync('packaging/backup.env', 'utf8')).toContain(`AFTER="${command}"`);
-  shell(command);
+  expect((await expire(store, '1', {})).removed).toHaveLength(1);
   expect(snapshots()).toEqual(
-    ['01-04 pair', '01-05 pair', '01-11 other', '01-11 pair', '01-11 pair']
-      .flatMap((one) => [`${one} /web0.index`, `${one} /web0.tar`])
-      .sort(),
+    ['01', '02', '03', '04', '11'].flatMap((day) => [
+      `01-${day} pair /web0.index`,
+      `01-${day} pair /web0.tar`,
+    ]),
   );
+  expect((await openBackup('restic:#twin:web0')).manifest.clusterId).toBe('twin');
   const backup = await openBackup('restic:#pair:web0');
   expect(backup.isLatest).toBe(true);
   expect(backup.source).toMatch(/T030000Z$/);

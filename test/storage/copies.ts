@@ -57,6 +57,7 @@ export interface Contents {
   /** The beginning of its SOURCE. */
   readonly place?: string;
   readonly isLatest?: boolean;
+  readonly clusterId?: string;
 }
 
 function backupOf(local: Node, contents: Contents): Backup {
@@ -67,6 +68,7 @@ function backupOf(local: Node, contents: Contents): Backup {
   const manifest: Manifest = {
     format: 1,
     cluster: 'test',
+    ...(contents.clusterId !== undefined && { clusterId: contents.clusterId }),
     guest,
     uuid: guestUuid(guest),
     time: `2026-01-${day}T02:00:00.000Z`,

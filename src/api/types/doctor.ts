@@ -31,6 +31,7 @@ const hostFacts = schemaOf<HostFacts>()(
     clock: optional(object({ synchronised: flag(), by: text(), mend: list(text()) })),
     disk: optional(object({ path: text(), mount: text(), readOnly: flag(), free: number(), size: number() })),
     slowest: optional(object({ ms: duration(), at: time() }, 'The slowest write of the last hour')),
+    unsafeRetention: optional(flag('AFTER in backup.env also deletes the backups of other clusters')),
     missingProbes: optional(
       list(
         object({ program: text(), install: list(text()) }),

@@ -369,6 +369,9 @@ export const StatusDocument = object({
   witness: optional(WitnessStatus),
   operations: optional(list(OperationStatus, 'The long operations in progress; absent from older daemons')),
   backups: optional(described(BackupsStatus, 'Absent until a backup or a schedule has been recorded')),
+  clusterId: optional(
+    text('The random ID that marks the backups of this cluster; absent until the first backup'),
+  ),
   rollingReboot: optional(described(RollingRebootStatus, 'The last `picket reboot --all`')),
   locked: optional(described(Said, 'The cluster is locked: no service is started')),
   maintenance: optional(described(Said, 'Maintenance mode: no service is managed')),

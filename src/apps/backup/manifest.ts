@@ -50,6 +50,8 @@ export interface ServiceSettings {
 /** The part of the manifest that the command provides. The store adds the rest. */
 export interface Description {
   readonly cluster: string;
+  /** Absent if the command or the coordinator had version 0.2.0. */
+  readonly clusterId?: string;
   readonly uuid: string;
   /** The point in time, as from `Date.toISOString`. */
   readonly time: string;
@@ -85,6 +87,7 @@ const sha256 = matching(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits in lower
 const schema: v.GenericSchema<unknown, Manifest> = object({
   format: v.literal(FORMAT, `must be ${FORMAT}`),
   cluster: label,
+  clusterId: v.exactOptional(label),
   guest: v.pipe(label, v.excludes('/', 'must not contain a slash')),
   uuid: matching(/^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i, 'must be a UUID'),
   time: v.message(v.pipe(v.string(), v.check(isTime)), 'must be a time such as 2026-01-31T02:00:00.000Z'),

@@ -78,7 +78,7 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
   }
 
   return {
-    guest(guest, work) {
+    async guest(guest, work) {
       const subject = { guest, since: Math.floor(clock.wall()) };
       let shown = 0;
       let isOver = false;
@@ -90,7 +90,8 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
           percent === shown && !isOver ? deliver({ ...subject, state: 'running', percent }) : undefined,
         );
       }
-      void send({ ...subject, state: 'running' });
+      // The first report creates the cluster's ID, which the backup records.
+      await send({ ...subject, state: 'running' });
       const run = () =>
         work(progress).finally(() => {
           isOver = true;

@@ -21,7 +21,24 @@ export interface BackupStore {
   /** For messages and records. It contains no password. */
   readonly location: string;
   /** Verifies that the store is usable, so call it before touching the guest. Must be followed by `commit` or `discard`. */
-  begin(guest: string, cluster: string): Promise<BackupWriter>;
+  begin(guest: string, cluster: string, clusterId?: string): Promise<BackupWriter>;
+  /** Lists the backups that any cluster has made of guests with these names, except those that an operator has pinned. */
+  list(guests: readonly string[]): Promise<readonly ListedBackup[]>;
+  remove(backups: readonly ListedBackup[], signal: AbortSignal): Promise<void>;
+}
+
+export interface ListedBackup {
+  readonly source: string;
+  readonly guest: string;
+  /** Its directory, or the IDs of its snapshots. */
+  readonly parts: readonly string[];
+  /** Undefined if the backup is incomplete, or if damage is evident without reading its disks. */
+  readonly origin: Origin | undefined;
+}
+
+export interface Origin extends Pick<Description, 'cluster' | 'time'> {
+  readonly clusterId?: string | undefined;
+  readonly uuid?: string | undefined;
 }
 
 export interface BackupSummary {

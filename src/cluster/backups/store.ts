@@ -3,7 +3,14 @@ import type { BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { type Backups, backupValues, isBackupKey, readBackups } from '#src/cluster/ledger/backup-records.ts';
+import {
+  type Backups,
+  backupValues,
+  CLUSTER_ID,
+  isBackupKey,
+  readBackups,
+  readClusterId,
+} from '#src/cluster/ledger/backup-records.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
 import { heldGuests } from '#src/config/held-guests.ts';
 import { sameJson } from '#src/host/json.ts';
@@ -11,14 +18,14 @@ import { changedKeys } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { applyUpdates, dueGuests, rivalOf, type Services, withoutRemovedGuests } from './rules.ts';
 
-interface Deps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName'> {
+interface Deps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'ports'> {
   readonly mayAct: () => boolean;
   readonly configText: () => string;
 }
 
 /** `read` adds the failures of interrupted backups. Nothing is awaited before the write, so a claim is atomic. */
 export async function storeUpdate(
-  { config, configText, membership, nodeName, mayAct }: Deps,
+  { config, configText, membership, nodeName, mayAct, ports }: Deps,
   read: (ledger: Ledger) => Backups,
   services: Services,
   update: BackupUpdate | undefined,
@@ -38,6 +45,8 @@ export async function storeUpdate(
     if (!values.has(key)) changes.set(key, isComplete ? null : {});
   for (const { key, value } of isComplete ? ledger.values() : [])
     if (isBackupKey(key) && !values.has(key) && sameJson(value, {})) changes.set(key, null);
+  if (update !== undefined && readClusterId(ledger) === undefined)
+    changes.set(CLUSTER_ID, { id: Buffer.from(ports.random.bytes(8)).toString('hex') });
   if (!(await agreement.replicate(changes))) return result('AGAIN', 'the membership has changed; try again');
   if (update?.kind !== 'claim') return result('SUCCESS', 'recorded');
   const schedule = before.schedules.get(update.run.target);

@@ -49,6 +49,15 @@ export interface Backups {
 const GUEST = 'backup:';
 const SCHEDULE = 'backup-schedule:';
 
+/** The random ID distinguishes this cluster's backups. Names are not unique, and keys and nodes can be replaced. */
+export const CLUSTER_ID = 'cluster-id';
+const ClusterId = object({ id: text() });
+
+export function readClusterId(ledger: Ledger): string | undefined {
+  const value = ledger.get(CLUSTER_ID)?.value;
+  return conforms(ClusterId, value) ? value.id : undefined;
+}
+
 export function isBackupKey(key: string): boolean {
   return key.startsWith(GUEST) || key.startsWith(SCHEDULE);
 }

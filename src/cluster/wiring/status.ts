@@ -3,6 +3,7 @@ import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
 import { backupWarnings } from '#src/cluster/backups/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lastFailover } from '#src/cluster/events/last-failover.ts';
+import { readClusterId } from '#src/cluster/ledger/backup-records.ts';
 import { buildStatus } from '#src/cluster/status/builder.ts';
 import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
 import { failedWatchdogs } from '#src/cluster/status/planned-reboots.ts';
@@ -38,6 +39,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
   const { lockspaces, conditions: lockspaceWaits = [] } = parts.lockspaces.shown();
   const operations = parts.operations.current();
   const backups = parts.backups.status();
+  const clusterId = readClusterId(agreement.ledger);
   const document = buildStatus({
     running: operations.map(({ kind }) => kind),
     version: node.version,
@@ -114,6 +116,7 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
     ...(lockspaces.length > 0 && { lockspaces }),
     ...(backups && { backups }),
+    ...(clusterId !== undefined && { clusterId }),
     // Computed only on access.
     get conditions() {
       conditions ??= [

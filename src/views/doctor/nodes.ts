@@ -5,6 +5,7 @@ import { listed, times } from '#src/conditions/format.ts';
 import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Area } from '#src/conditions/types.ts';
+import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
@@ -75,7 +76,7 @@ function withoutReport({
 /** The host checks, which also work when the daemon is not running. */
 export function hostFindings(
   node: string,
-  { unit, clock, disk, slowest, silent, silentAreas, missingProbes = [] }: HostFacts,
+  { unit, clock, disk, slowest, silent, silentAreas, missingProbes = [], unsafeRetention }: HostFacts,
   now: Millis,
 ): readonly Finding[] {
   const found: Finding[] = [];
@@ -117,6 +118,10 @@ export function hostFindings(
     const by =
       clock.by === '' ? 'no NTP service is running' : `${clock.by} is running but has not set the time`;
     add('clock.not-synchronized', 'clocks', 'warning', `the clock is not synchronized: ${by}`, clock.mend);
+  }
+  if (unsafeRetention === true) {
+    const text = `AFTER in ${BACKUP_SETTINGS} also deletes the backups of any other cluster that uses the same target. Replace it with KEEP=7 or KEEP=within=2d,daily=7,weekly=4,monthly=6`;
+    add('backup.unsafe-retention', 'guests', 'warning', text, ['vi', BACKUP_SETTINGS]);
   }
   for (const { program, install } of missingProbes) {
     const text = `cannot detect duplicate service addresses without ${program}`;

@@ -175,3 +175,14 @@ test('the suggested command ends a schedule, and a node that was down does not b
   expect([codesOf(world, 1), codesOf(world, 2)]).toEqual([[], []]);
   expect(statusOf(world, 1).backups?.guests[0]?.lastGood).not.toBeNull();
 });
+
+test("the first backup gives all nodes the cluster's ID, which the next coordinator keeps", async () => {
+  const world = await cluster();
+  await command(world, 2).report({ guest: 'web', state: 'running' });
+  const { clusterId } = statusOf(world, 1);
+  expect(clusterId).toMatch(/^[\da-f]{16}$/);
+  await asked(world, world.host(1).leave());
+  await world.until('node2 coordinates', () => statusOf(world, 2).view?.coordinator === 'node2');
+  await poll(world, 2);
+  expect(statusOf(world, 2).clusterId).toBe(clusterId);
+});

@@ -57,7 +57,19 @@ beforeAll(async () => {
         `${lab.directory}/nodes/${node}/libvirt/etc/qemu.conf`,
         'swtpm_user = "root"\nswtpm_group = "root"\n',
       );
-    for (const name of ['db', 'db-disk2', 'db-r2', 'db-r2-disk2', 'win', 'win-r2', 'copy'])
+    for (const name of [
+      'db',
+      'db-disk2',
+      'db-r2',
+      'db-r2-disk2',
+      'newer',
+      'db-r3',
+      'db-r3-disk2',
+      'db-r3-disk3',
+      'win',
+      'win-r2',
+      'copy',
+    ])
       await addDisk(lab, name, Buffer.alloc(0), 4 << 20);
   });
   await installLibvirtUnits(hosts, await obtainLibvirtUnits());
@@ -80,7 +92,7 @@ afterEach(async ({ task }) => {
 });
 afterAll(() => hosts?.lab.destroy());
 
-test('an imported guest with two disks is rolled back while it runs on the peer', async () => {
+test('an imported guest is rolled back while it runs on the peer, and keeps a newer disk', async () => {
   await writeFile(shared('base'), guestDisk(await readFile(await assembleGuest(hosts.lab.directory)), {}));
   const second = `<disk type='file'><source file='${IMAGES}/data'/><target dev='vdb' bus='virtio'/></disk>`;
   const definition = domainXml('db', { disk: `${IMAGES}/top`, console: shared('console'), isFile: true }, {})
@@ -104,6 +116,7 @@ test('an imported guest with two disks is rolled back while it runs on the peer'
   await nextTick();
   const finish = `guest restore ${await shell(`ls -d ${shared('backups/db')}/2*`)}`;
   await picket(`guest backup db --to ${shared('backups')}`);
+  await picket('disk create newer --size 4M --attach db --yes');
   // A directory in place of the temporary file makes the rollback fail while the guest is out of cluster.xml.
   await shell(`mkdir -p ${DEFINITION_FILE}`);
   await expect(picket(`${finish} --yes`)).rejects.toThrow(`Correct the cause, and run: picket ${finish}`);
@@ -117,7 +130,9 @@ test('an imported guest with two disks is rolled back while it runs on the peer'
   await expect(picket(`guest restore ${shared('backups/db')} --yes`)).rejects.toThrow(
     `To continue that restore, run: picket ${finish}`,
   );
-  expect(await picket(`${finish} --yes`)).toMatch(/running on n2.*kept: db and db-disk2/s);
+  expect(await picket(`${finish} --yes`)).toMatch(
+    /running on n2.*newer is not in the backup.*kept: db and db-disk2\./s,
+  );
   await nextTick();
   const boot = (await lines()).findLast(({ word }) => word === 'UP')?.count;
   expect(boot).toBeGreaterThanOrEqual(imported);
@@ -125,7 +140,7 @@ test('an imported guest with two disks is rolled back while it runs on the peer'
   await shell(`cmp -n 1M ${IMAGES}/data /dev/luns/db-r2-disk2; picket relocate service:db`);
   await nextTick();
   for (const node of hosts.lab.nodes)
-    expect(await shell('virsh domblklist db', node)).toMatch(/db-r2\s.*db-r2-disk2/s);
+    expect(await shell('virsh domblklist db', node)).toMatch(/db-r2\s.*db-r2-disk2.*newer/s);
   await shell('picket disable service:db');
 });
 
@@ -171,4 +186,13 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
   const uuid = await shell('virsh domuuid copy', node);
   expect(uuid).not.toBe(guestUuid('win'));
   expect(await marks(node, NVRAM.replace('win', 'copy'), TPM.replace(guestUuid('win'), uuid))).toBe('oldold');
+});
+
+test("the peer's retention removes this cluster's backups, and a repeated recovery discards nothing", async () => {
+  const backup = `picket guest backup db --to ${shared('backups')} --keep 1 --json`;
+  expect(JSON.parse(await shell(backup, 'n2')).removed).toHaveLength(2);
+  await picket('guest remove db --yes');
+  const recover = `guest restore ${shared('backups/db')} --allow-host-access --yes`;
+  await picket(recover);
+  await expect(picket(recover)).rejects.toThrow('db was already recovered from this backup');
 });

@@ -65,7 +65,8 @@ test.skipIf(packages === undefined)(
       `RESTIC_REPOSITORY=${repository}`,
       'GUESTS=web0',
       dueSince(3_600_000),
-      `AFTER="${documentedCommand('restic unlock')} && hostname >> ${lab.shared}/runs"`,
+      'KEEP=1',
+      `AFTER="hostname >> ${lab.shared}/runs"`,
     ];
     const runs = async (): Promise<readonly string[]> =>
       (await readFile(`${lab.shared}/runs`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
@@ -86,6 +87,7 @@ test.skipIf(packages === undefined)(
     expect(await shell(owner, 'journalctl -o cat -u picket-backup')).toContain(
       `to restic:${repository}#pair:web0/`,
     );
+    expect(await readdir(`${repository}/snapshots`)).toHaveLength(2);
     await guest?.ticks();
 
     await shell(standby, 'systemctl start picket; systemctl start picket-backup.timer', SLOW);
@@ -116,6 +118,9 @@ test.skipIf(packages === undefined)(
     const boot = (await guest?.console())?.findLast(({ word }) => word === 'UP')?.count;
     expect(boot).toBeGreaterThan(0);
     expect(ticks).toBeGreaterThan(boot ?? Infinity);
+
+    await shell(owner, `echo 'AFTER="restic forget --tag=picket --keep-daily 7"' >> /etc/picket/backup.env`);
+    expect(await shell(standby, 'picket doctor --json || :', SLOW)).toContain('backup.unsafe-retention');
 
     await hosts.dpkg(standby, '--remove picket');
     expect(await shell(standby, "find /etc/systemd/system -name 'picket-backup*'")).toBe('');

@@ -27,6 +27,7 @@ export const LIBVIRT_QUERIES: Programs = {
   },
   'virsh snapshot-list': ({ host, value }) =>
     host.snapshots?.includes(value('--domain')) ? 'first\n' : '\n',
+  'virsh snapshot-dumpxml': () => '<domainsnapshot/>',
   'virsh dumpxml': ({ host, value, has }) =>
     (has('--inactive') ? undefined : liveXmlOf(host, value('--domain'))) ??
     host.definitions.get(value('--domain')) ??

@@ -31,7 +31,7 @@ export interface CaptureDeps {
   readonly interrupted: AbortSignal;
 }
 
-export interface Captured extends Pick<Export, 'consistency' | 'disks' | 'warnings'> {
+export interface Captured extends Pick<Export, 'uuid' | 'consistency' | 'disks' | 'warnings'> {
   readonly node: string;
   /** The argument for a restore, and the point in time. A dry run has neither. */
   readonly source?: string;
@@ -43,8 +43,8 @@ const SETTLE_MS: Millis = 300_000;
 const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
-  const { node, consistency, disks, warnings } = await withExport(deps, name, true, async () => {});
-  return { node, consistency, disks, warnings };
+  const { node, uuid, consistency, disks, warnings } = await withExport(deps, name, true, async () => {});
+  return { node, uuid, consistency, disks, warnings };
 }
 
 /** `progress` receives a fraction from 0 to 1. */
@@ -56,7 +56,8 @@ export async function captureGuest(
 ): Promise<Captured> {
   const { text, config } = await retryTemporary(deps.clock, deps.readConfig, deps.interrupted);
   const service = settingsOf(text, guestIn(config, name));
-  const writer = await store.begin(name, config.name);
+  const { clusterId } = await retryTemporary(deps.clock, () => deps.client.status(), deps.interrupted);
+  const writer = await store.begin(name, config.name, clusterId);
   try {
     const { node, uuid, time, consistency, disks, warnings } = await withExport(
       deps,
@@ -66,9 +67,16 @@ export async function captureGuest(
     );
     const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
     const onProgress = progressMeter(deps.clock, (line) => deps.report(`checksums: ${line}`), total);
-    const description = { cluster: config.name, uuid, time, consistency, service };
+    const description = {
+      cluster: config.name,
+      ...(clusterId !== undefined && { clusterId }),
+      uuid,
+      time,
+      consistency,
+      service,
+    };
     const { source } = await writer.commit(description, { onProgress, signal: deps.interrupted });
-    return { node, source, time, consistency, disks, warnings };
+    return { node, uuid, source, time, consistency, disks, warnings };
   } finally {
     await writer.discard();
   }

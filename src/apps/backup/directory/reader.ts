@@ -18,9 +18,9 @@ import {
   sha256Of,
   USE_ANOTHER,
 } from '../manifest.ts';
-import type { Backup, Transfer } from '../store.ts';
+import type { Backup, ListedBackup, Transfer } from '../store.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
-import { backupsIn, INCOMPLETE, namesIn } from './layout.ts';
+import { backupsIn, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
 
 const LARGEST_MANIFEST = 1 << 20;
 const MISMATCH = 'does not match its checksum';
@@ -47,6 +47,19 @@ export async function openDirectoryBackup(source: string): Promise<Backup> {
     fail(`${errorMessage(error)}${previous === undefined ? '' : `. The previous backup is ${previous}`}`),
   );
   return { ...backup, isLatest: true };
+}
+
+export async function listDirectory(
+  directory: string,
+  guests: readonly string[],
+): Promise<readonly ListedBackup[]> {
+  const listed: ListedBackup[] = [];
+  for (const guest of guests)
+    for (const source of await backupsIn(guestDirectory(directory, guest))) {
+      const backup = await openOne(source).catch(() => undefined);
+      listed.push({ source, guest, parts: [source], origin: backup?.manifest });
+    }
+  return listed;
 }
 
 async function whyNoBackup(directory: string): Promise<string> {

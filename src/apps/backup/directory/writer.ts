@@ -21,6 +21,7 @@ import { runProgram } from '../programs.ts';
 import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
 import { backupName, guestDirectory, INCOMPLETE, LOCK_FILE, namesIn } from './layout.ts';
+import { listDirectory } from './reader.ts';
 import { keepingReserve, requirePrivate, requireReserve, requireTarget, targetFull } from './target.ts';
 
 const BUSY = 75;
@@ -35,6 +36,14 @@ export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupSt
       explaining(directory, undefined, async () => {
         await requireTarget(directory, fstab);
         return begin(directory, guest);
+      }),
+    list: (guests) => listDirectory(directory, guests),
+    remove: (backups, signal) =>
+      explaining(directory, signal, async () => {
+        for (const path of backups.flatMap(({ parts }) => parts)) {
+          signal.throwIfAborted();
+          await remove(path);
+        }
       }),
   };
 }

@@ -22,7 +22,7 @@ const REMEDIES: readonly (readonly [pattern: RegExp, remedy: string])[] = [
   ],
   [
     /no space left|quota exceeded|insufficient storage/i,
-    'Free space in the repository with restic forget --prune, and verify that the temporary directory is not full',
+    'Free space in the repository with restic forget --prune SNAPSHOT..., and verify that the temporary directory is not full',
   ],
   [/dial tcp|ssh: connect|unable to start the sftp|timed out/, 'Verify that this node can reach the server'],
   [/\b40[13]\b|Access Denied/, 'Correct the login for the server'],

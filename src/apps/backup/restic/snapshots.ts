@@ -6,7 +6,8 @@
  * manifest. restic cannot seek, so a second snapshot with the same time, /GUEST.index, repeats that end. An index is
  * saved only after its archive, so any retention policy that keeps an archive also keeps its index.
  *
- * The host of both snapshots is the name of the cluster, whichever node saved them.
+ * The host of both snapshots is the name of the cluster, whichever node saved them. Since names are not unique, both have
+ * the tag cluster=ID, and the index also has uuid=UUID. Version 0.2.0 wrote neither tag.
  */
 import * as v from 'valibot';
 import { fail } from '#src/apps/storage/node.ts';
@@ -18,6 +19,8 @@ export type Part = 'archive' | 'index';
 
 export interface BackupName {
   readonly cluster: string;
+  readonly clusterId?: string | undefined;
+  readonly uuid?: string | undefined;
   readonly guest: string;
   readonly time: Date;
 }
@@ -26,6 +29,8 @@ export interface SavedBackup extends BackupName {
   /** The IDs of the snapshots. */
   readonly archive: string;
   readonly index: string | undefined;
+  /** An operator has added the tag `keep`. */
+  readonly isPinned?: boolean;
 }
 
 export interface Listing {
@@ -44,6 +49,7 @@ const Snapshots = v.nullable(
       time: v.string(),
       hostname: v.optional(v.string(), ''),
       paths: v.array(v.string()),
+      tags: v.nullish(v.array(v.string()), []),
     }),
   ),
 );
@@ -53,11 +59,16 @@ export function pathOf(guest: string, part: Part): string {
 }
 
 /** The options of `restic backup`. */
-export function snapshotOptions({ cluster, guest, time }: BackupName, part: Part): readonly string[] {
+export function snapshotOptions(
+  { cluster, clusterId, uuid, guest, time }: BackupName,
+  part: Part,
+): readonly string[] {
   return [
     `--stdin-filename=${pathOf(guest, part)}`,
     `--host=${cluster}`,
     `--tag=${TAG}`,
+    ...(clusterId === undefined ? [] : [`--tag=cluster=${clusterId}`]),
+    ...(uuid === undefined ? [] : [`--tag=uuid=${uuid}`]),
     `--time=${time.toISOString().slice(0, 19).replace('T', ' ')}`,
   ];
 }
@@ -81,15 +92,28 @@ export async function listBackups(repository: Repository): Promise<Listing> {
   if (!parsed.success)
     fail(`cannot list ${repository.location}: the output of restic snapshots is not valid`);
   const snapshots = parsed.output ?? [];
-  const keyOf = (host: string, path: string, time: string): string => `${host} ${path} ${Date.parse(time)}`;
-  const ids = new Map(
-    snapshots.map(({ id, hostname, paths, time }) => [keyOf(hostname, paths.join(), time), id]),
-  );
-  const backups = snapshots.flatMap(({ id, hostname, paths, time }): readonly SavedBackup[] => {
-    const guest = /^\/([^/]+)\.tar$/.exec(paths.join())?.[1];
+  const tagValue = (name: string, tags: readonly string[] = []): string | undefined =>
+    tags.find((tag) => tag.startsWith(`${name}=`))?.slice(name.length + 1);
+  // The timers of two clusters can start in the same second.
+  const keyOf = ({ hostname, time, tags }: (typeof snapshots)[number], path: string): string =>
+    [hostname, tagValue('cluster', tags), path, Date.parse(time)].join(' ');
+  const byKey = new Map(snapshots.map((one) => [keyOf(one, one.paths.join()), one]));
+  const backups = snapshots.flatMap((archive): readonly SavedBackup[] => {
+    const guest = /^\/([^/]+)\.tar$/.exec(archive.paths.join())?.[1];
     if (guest === undefined) return [];
-    const index = ids.get(keyOf(hostname, pathOf(guest, 'index'), time));
-    return [{ cluster: hostname, guest, time: new Date(time), archive: id, index }];
+    const index = byKey.get(keyOf(archive, pathOf(guest, 'index')));
+    return [
+      {
+        cluster: archive.hostname,
+        clusterId: tagValue('cluster', archive.tags),
+        uuid: tagValue('uuid', index?.tags),
+        guest,
+        time: new Date(archive.time),
+        archive: archive.id,
+        index: index?.id,
+        isPinned: [archive, index].some((one) => one?.tags.includes('keep')),
+      },
+    ];
   });
   return {
     backups: backups.toSorted((a, b) => a.time.getTime() - b.time.getTime()),
@@ -97,7 +121,10 @@ export async function listBackups(repository: Repository): Promise<Listing> {
   };
 }
 
-/** `selector` is `[CLUSTER:]GUEST[/TIME]`. TIME is the beginning of a UTC timestamp, and the latest match is selected. */
+/**
+ * `selector` is `[CLUSTER:]GUEST[/TIME]`. CLUSTER is a name or an ID. TIME is the beginning of a UTC timestamp, and the
+ * latest match is selected.
+ */
 export function selectBackup(
   repository: Repository,
   { backups, unreadable }: Listing,
@@ -107,7 +134,11 @@ export function selectBackup(
   const [name = '', ...rest] = selector.split('/');
   const digits = (text: string): string => text.replaceAll(/[-: TZ]/g, '');
   const time = digits(rest.join('/'));
-  const named = backups.filter(({ cluster, guest }) => name === guest || name === `${cluster}:${guest}`);
+  const named = backups.flatMap((backup) => {
+    const { cluster, clusterId = cluster, guest } = backup;
+    if (name === `${clusterId}:${guest}`) return { ...backup, cluster: clusterId };
+    return name === guest || name === `${cluster}:${guest}` ? backup : [];
+  });
   const matches = named.filter((backup) => digits(timestampOf(backup.time)).startsWith(time));
   // The command has reported a backup without an index as failed.
   const selected = matches.findLast(({ index }) => index !== undefined) ?? matches.at(-1);
@@ -124,9 +155,17 @@ export function selectBackup(
     fail(`${problem}. Write ${prefix}#GUEST with one of these guests: ${guests.join(', ')}`);
   }
   const clusters = new Set(named.map(({ cluster, guest }) => `${prefix}#${cluster}:${guest}`));
-  if (clusters.size > 1)
+  const twins = new Set(
+    matches.flatMap(({ clusterId: cluster, ...backup }) =>
+      cluster !== undefined && backup.time.getTime() === selected?.time.getTime()
+        ? sourceOf(repository, { ...backup, cluster })
+        : [],
+    ),
+  );
+  const choices = clusters.size > 1 ? clusters : twins;
+  if (choices.size > 1)
     fail(
-      `${location} contains backups of ${name} from several clusters. Specify one: ${[...clusters].join(', ')}`,
+      `${location} contains backups of ${name} from several clusters. Specify one: ${[...choices].join(', ')}`,
     );
   return (
     selected ??

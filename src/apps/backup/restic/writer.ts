@@ -14,8 +14,8 @@ import {
 import { type Environment, failureText, onAbort, startProgram } from '../programs.ts';
 import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
 import { type Repository, repositoryOf } from './location.ts';
-import { queryRestic } from './process.ts';
-import { snapshotOptions, sourceOf } from './snapshots.ts';
+import { checkRestic, queryRestic, startRestic } from './process.ts';
+import { listBackups, snapshotOptions, sourceOf } from './snapshots.ts';
 import { END_OF_ARCHIVE, tarHeader, tarPadding } from './tar.ts';
 import { startUpload, type Upload } from './upload.ts';
 
@@ -26,7 +26,7 @@ export function openResticStore(name: string, environment: Environment): BackupS
   const repository = repositoryOf(name, environment);
   return {
     location: repository.location,
-    async begin(guest, cluster) {
+    async begin(guest, cluster, clusterId) {
       const { code } = await startProgram(['nbdcopy', '--version'], ['ignore', 'ignore', 'pipe']).exited;
       if (code !== 0)
         fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
@@ -34,12 +34,34 @@ export function openResticStore(name: string, environment: Environment): BackupS
       await queryRestic(repository, ['unlock']);
       // This takes a lock, so it fails if the repository is read-only or is being pruned.
       await queryRestic(repository, ['cat', 'config']);
-      return createWriter(repository, guest, cluster);
+      return createWriter(repository, guest, cluster, clusterId);
+    },
+    list: async (guests) =>
+      (await listBackups(repository)).backups
+        .filter(({ guest, isPinned }) => guests.includes(guest) && !isPinned)
+        .map((saved) => ({
+          source: sourceOf(repository, saved),
+          guest: saved.guest,
+          parts: [saved.archive, saved.index ?? []].flat(),
+          origin: saved.index === undefined ? undefined : { ...saved, time: saved.time.toISOString() },
+        })),
+    async remove(backups, signal) {
+      await queryRestic(repository, ['unlock']);
+      signal.throwIfAborted();
+      const args = ['forget', '--prune', ...backups.flatMap(({ parts }) => parts)];
+      const restic = startRestic(repository, args, ['ignore', 'ignore', 'pipe']);
+      using _ = onAbort(signal, restic.kill);
+      await checkRestic(repository, 'remove old backups from', restic).finally(() => signal.throwIfAborted());
     },
   };
 }
 
-function createWriter(repository: Repository, guest: string, cluster: string): BackupWriter {
+function createWriter(
+  repository: Repository,
+  guest: string,
+  cluster: string,
+  clusterId: string | undefined,
+): BackupWriter {
   const files: StateFile[] = [];
   const disks: StoredDisk[] = [];
   /** The members that follow the disks in the archive, and that the index repeats. */
@@ -53,7 +75,7 @@ function createWriter(repository: Repository, guest: string, cluster: string): B
   async function archive(): Promise<Upload> {
     if (upload !== undefined) return upload;
     time = now();
-    upload = await startUpload(repository, snapshotOptions({ cluster, guest, time }, 'archive'));
+    upload = await startUpload(repository, snapshotOptions({ cluster, clusterId, guest, time }, 'archive'));
     return upload;
   }
 
@@ -85,7 +107,10 @@ function createWriter(repository: Repository, guest: string, cluster: string): B
       const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks };
       for (const [name, data] of closingFiles(manifest)) append(name, data);
       await uploading(await archive(), transfer, finish);
-      upload = await startUpload(repository, snapshotOptions({ cluster, guest, time }, 'index'));
+      upload = await startUpload(
+        repository,
+        snapshotOptions({ cluster, clusterId, uuid: manifest.uuid, guest, time }, 'index'),
+      );
       await uploading(upload, transfer, finish);
       isCommitted = true;
       return { source: sourceOf(repository, { cluster, guest, time }), manifest };

@@ -13,15 +13,24 @@ import { progressMeter } from '#src/apps/storage/progress.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
-import { diskImages } from '#src/libvirt/disk-images.ts';
 import { diskOf, isShareable, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import type { Backup } from '../store.ts';
+import { rollbackChanges } from './changes.ts';
 import { withLocalConsoles } from './consoles.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
-import { labelOf, leftoverNotes, publicSource, requireSameBackup, restoreCommand } from './repetition.ts';
-import { findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
+import { matchDisks, withRetainedDisks } from './present-disks.ts';
+import {
+  isRepeatedRecovery,
+  labelOf,
+  leftoverNotes,
+  publicSource,
+  recoveryTag,
+  requireSameBackup,
+  restoreCommand,
+} from './repetition.ts';
+import { diskAt, findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
 export interface RestoreRequest extends GuestSettings, Placement {
@@ -32,6 +41,10 @@ export interface RestoreRequest extends GuestSettings, Placement {
   /** The absolute path of a definition that replaces the one in the backup. */
   readonly definition?: string;
   readonly allowHostAccess?: boolean;
+  /** Confirms that the command is not the repetition of a recovery. */
+  readonly rollback?: boolean;
+  /** No operator confirms the plan. */
+  readonly yes?: boolean;
 }
 
 const REMEDY =
@@ -72,6 +85,26 @@ export async function planGuestRestore(
     (isFinishing || present?.isHeld
       ? await inventory.local.text(archived)
       : present && (present.stored ?? defined[0])) ?? '';
+  const targets = manifest.disks.map(({ target }) => target);
+  const presentDisks = matchDisks(
+    previous,
+    original,
+    targets,
+    (source) => diskAt(inventory, source)?.name ?? source,
+  );
+  const replaced = presentDisks.filter(({ saved }) => saved !== undefined);
+  const retained = presentDisks.filter(({ saved }) => saved === undefined);
+  const { domain: _, ...others } = request;
+  const discard = restoreCommand([
+    backup.source,
+    ...optionsOf({ ...others, attributes: {}, rollback: true }),
+  ]);
+  const isRepeated =
+    present?.isHeld === false && isRepeatedRecovery(backup, diskAt(inventory, replaced[0]?.source ?? ''));
+  if (isRepeated && request.yes === true && request.rollback !== true)
+    fail(
+      `${name} was already recovered from this backup, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
+    );
   if (
     present !== undefined &&
     !isFinishing &&
@@ -89,7 +122,6 @@ export async function planGuestRestore(
           hostAccess: [],
         };
 
-  const targets = manifest.disks.map(({ target }) => target);
   const nodes = nodesOfDomain(inventory, settings.domain);
   const guarded = guardedConsoles(present === undefined ? '' : await presentDefinition(inventory, present));
   const consoles =
@@ -97,9 +129,15 @@ export async function planGuestRestore(
       ? await withLocalConsoles(nodes, renamed, guarded)
       : { domain: renamed, warnings: [] };
   const shared = sharedSources(readTree(previous));
-  const { domain, warnings } = await withoutForeignDrives(
+  const unsaved = find(withoutDisks(original, targets), 'devices', 'disk').filter((disk) =>
+    retained.some(({ source }) => source === diskOf(disk).source),
+  );
+  const { domain: restored, warnings } = await withoutForeignDrives(
     nodes,
-    withoutGeneratedPaths(withNewGeneration(consoles.domain, seed)),
+    withoutDisks(
+      withoutGeneratedPaths(withNewGeneration(consoles.domain, seed)),
+      unsaved.map((disk) => diskOf(disk).target),
+    ),
     targets,
     isClone,
     request.allowHostAccess === true && !isClone ? sharedSources(original) : shared,
@@ -107,7 +145,7 @@ export async function planGuestRestore(
   const accepted = [previous, ...(isDefined ? defined : [])]
     .map(readTree)
     .flatMap((one) => (one ? hostAccessOf(one) : []));
-  const access = [...hostAccessOf(withoutDisks(domain, targets)), ...settings.hostAccess]
+  const access = [...hostAccessOf(withoutDisks(restored, targets)), ...settings.hostAccess]
     .filter((one) => !accepted.includes(one))
     .map((one) => shortened(oneLine(one), 200));
   if (access.length > 0 && request.allowHostAccess !== true)
@@ -115,16 +153,26 @@ export async function planGuestRestore(
       `${[`the backup gives ${name} access to the hosts:`, ...access].join('\n  ')}\nIf you trust the backup and no other guest uses these, specify --allow-host-access. ${REMEDY}`,
     );
 
-  const kept = keptDisks(inventory, previous, shared);
+  const { domain, notes } = withRetainedDisks(restored, readTree(previous), retained, unsaved);
+  const diskNotes = [
+    ...notes,
+    ...replaced
+      .filter(({ isUncertain }) => isUncertain)
+      .map(
+        (disk) =>
+          `The detached disk ${disk.name} may have no backup, because ${disk.target} was ${disk.saved?.source} at that time. Check its data before you delete it.`,
+      ),
+  ];
+  const kept = replaced.filter(({ element }) => !isShareable(element)).map((disk) => disk.name);
   const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
     present === undefined || isFinishing
       ? undefined
-      : planRollback(inventory, present, archive, {
+      : await planRollback(inventory, present, archive, {
           force,
           remedy: REMEDY,
           kept,
-          hasShared: shared.length > 0,
+          retained: [...retained.map(({ source }) => source), ...shared],
           args: [publicSource(backup), ...options],
         });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
@@ -146,9 +194,10 @@ export async function planGuestRestore(
     beforeCopy: rollback?.beforeCopy ?? [],
     afterCopy: rollback?.steps ?? [],
     service: rollback?.service,
+    ...(present === undefined && !isClone && { tag: recoveryTag(backup) }),
     ...(present !== undefined &&
       !isClone && {
-        unchanged: `${name} was not restored again. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo start it on these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${command}`,
+        unchanged: `${name} was not restored again. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo start it on these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${discard}`,
       }),
     warnings: [
       ...(present === undefined
@@ -156,11 +205,12 @@ export async function planGuestRestore(
         : [
             `${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`,
           ]),
-      ...(present === undefined && !isClone && manifest.cluster !== cluster.config.name
-        ? [
-            `The backup is from the cluster ${manifest.cluster}. Verify that ${name} no longer runs there, because its addresses are the same.`,
-          ]
+      ...(isRepeated
+        ? [`${name} was already recovered from this backup, so this command is a rollback.`]
         : []),
+      ...(isClone ? [] : await originWarnings(cluster, backup, present !== undefined)),
+      ...(rollback ? rollbackChanges(inventory, layout, presentDisks, readTree(previous), domain) : []),
+      ...diskNotes,
       ...(isClone && request.connect === true
         ? [
             `${name} has the host name and any static IP address of ${manifest.guest}, and may conflict with it.`,
@@ -180,11 +230,13 @@ export async function planGuestRestore(
       ...access.map((one) => `${name} has access to the hosts: ${one}`),
     ],
     notes: [
-      ...(mayHaveRun ? [] : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`]),
+      ...(mayHaveRun
+        ? []
+        : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`, ...diskNotes]),
       ...(kept.length === 0
         ? []
         : [
-            `Its previous disks are kept: ${listed(kept)}. To delete one, run: picket disk remove DISK`,
+            `Its previous disks are kept: ${listed(kept)}. They have the writes since the backup. To delete one, run: picket disk remove DISK`,
             `Its previous definition is in ${archive}.`,
           ]),
       ...leftoverNotes(layout),
@@ -202,9 +254,47 @@ export async function planGuestRestore(
   };
 }
 
+/** A guest keeps its UUID in another cluster, so the newest backup in a shared target may be from there. */
+async function originWarnings(
+  { client, config }: Cluster,
+  { manifest }: Backup,
+  isRollback: boolean,
+): Promise<readonly string[]> {
+  const { cluster, clusterId, guest } = manifest;
+  if (cluster === config.name && (clusterId === undefined || clusterId === (await client.status()).clusterId))
+    return [];
+  const advice = isRollback
+    ? `Verify that it has the data that you expect for ${guest}`
+    : `Verify that ${guest} no longer runs there, because its addresses are the same`;
+  return [
+    `The backup is from another cluster, ${cluster}${clusterId === undefined ? '' : ` (ID ${clusterId})`}. ${advice}.`,
+  ];
+}
+
 function optionsOf(request: RestoreRequest): readonly string[] {
-  const { as, definition, pool, link, domain, connect, allowHostAccess, force, attributes = {} } = request;
-  const given = { as, definition, pool, link, domain, connect, 'allow-host-access': allowHostAccess, force };
+  const {
+    as,
+    definition,
+    pool,
+    link,
+    domain,
+    connect,
+    allowHostAccess,
+    force,
+    rollback,
+    attributes = {},
+  } = request;
+  const given = {
+    as,
+    definition,
+    pool,
+    link,
+    domain,
+    connect,
+    'allow-host-access': allowHostAccess,
+    force,
+    rollback,
+  };
   const settings = Object.entries(attributes).map(([name, value]) => `${name}=${value}`);
   return [
     ...Object.entries(given).flatMap(([name, value]) =>
@@ -288,15 +378,4 @@ function requireReplaceable(
 /** A rollback stays in the pool of the present disks. */
 function poolOf({ disks, pools }: Inventory, [first]: readonly string[]): string | undefined {
   return pools.find((pool) => disks.some((disk) => disk.name === first && disk.pool === pool.name))?.name;
-}
-
-/** Returns the names of the disks in a definition, or the paths of those that Picket does not know. */
-function keptDisks(
-  { disks, local }: Inventory,
-  definition: string,
-  shared: readonly string[],
-): readonly string[] {
-  return diskImages(definition)
-    .filter(({ source }) => !shared.includes(source))
-    .map(({ source }) => disks.find((disk) => disk.pathsOn(local).includes(source))?.name ?? source);
 }

@@ -1,5 +1,7 @@
-/** The repetition of an interrupted restore. A newer backup may contain the very state that the operator is discarding. */
+/** The repetition of a restore. A newer backup may contain the very state that the operator is discarding. */
 import type { Layout } from '#src/apps/storage/copies/layout.ts';
+import type { Disk } from '#src/apps/storage/designs/design.ts';
+import { digestOf } from '#src/apps/storage/guest-disks.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -47,6 +49,20 @@ export function requireSameBackup(
       ...(unused.length === 0 ? [] : [`The interrupted restore has created ${listed(unused)}.`]),
     ].join('\n'),
   );
+}
+
+/** The disks of a recovery keep this tag, because its command line is also that of a rollback. */
+export function recoveryTag({ manifest, isLatest = false }: Backup): string {
+  return `picket_recovered_${digestOf([manifest.uuid, manifest.time, isLatest])}`;
+}
+
+/**
+ * An exact backup after a recovery from the latest one is a deliberate choice. The reverse is not, because an interrupted
+ * recovery is continued with the exact backup.
+ */
+export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {
+  const tags = [backup, { ...backup, isLatest: false }].map(recoveryTag);
+  return disk?.tags.flat().some((tag) => tags.includes(tag)) === true;
 }
 
 export function leftoverNotes({ interrupted, disks }: Layout): readonly string[] {

@@ -7,10 +7,11 @@ import {
   requireStopped,
   savedDefinition,
 } from '#src/apps/storage/copies/guest-copy.ts';
+import type { Disk } from '#src/apps/storage/designs/design.ts';
 import type { GuestDisks } from '#src/apps/storage/guest-disks.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { type Inventory, usersOf } from '#src/apps/storage/inventory.ts';
-import { fail } from '#src/apps/storage/node.ts';
+import { fail, type Node } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
 import { applyEdit, checkEdit, type Edit, shutdownStep } from '#src/apps/storage/services.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -28,6 +29,7 @@ import {
   releaseGuest,
   renewHold,
 } from './held-guest.ts';
+import { dataDisks } from './present-disks.ts';
 
 const DISK_RESOURCES: readonly string[] = ['drbd', 'clvm', 'lvm'];
 
@@ -78,8 +80,25 @@ export async function presentDefinition(
   return texts.find((text) => text.includes(' passwd=')) ?? (ok ? definition : texts.find(Boolean)) ?? '';
 }
 
-/** `kept` has the names of the present disks, apart from shared ones. `args` are those of the `Hold`. */
-export function planRollback(
+/** Returns the disk at a path, or at a link that a definition names. */
+export function diskAt({ disks, guests, local }: Inventory, source: string): Disk | undefined {
+  const image = guests.flatMap((guest) => guest.disks).find(({ paths }) => paths[0] === source)?.image;
+  return disks.find((disk) => disk.pathsOn(local).some((path) => path === source || path === image));
+}
+
+/** Returns a node that has the metadata of each snapshot. */
+async function snapshotsOf(nodes: readonly Node[], guest: string): Promise<ReadonlyMap<string, Node>> {
+  const found = new Map<string, Node>();
+  for (const node of nodes) {
+    // The guest may not be defined on this node.
+    const { stdout } = await node.attempt(['virsh', 'snapshot-list', '--name', '--domain', guest]);
+    for (const snapshot of stdout.match(/.+/g) ?? []) found.set(snapshot, node);
+  }
+  return found;
+}
+
+/** `kept` has the names of the replaced disks, and `retained` the sources of the others. `args` are those of the `Hold`. */
+export async function planRollback(
   inventory: Inventory,
   { name, service, isHeld, holder: earlier, stored }: PresentGuest,
   archive: string,
@@ -87,21 +106,21 @@ export function planRollback(
     force,
     remedy,
     kept,
-    hasShared,
+    retained,
     args,
   }: {
     readonly force: boolean;
     readonly remedy: string;
     readonly kept: readonly string[];
-    readonly hasShared: boolean;
+    readonly retained: readonly string[];
     readonly args: readonly string[];
   },
-): {
+): Promise<{
   readonly beforeCopy: readonly Step[];
   readonly steps: readonly Step[];
   readonly service: ExistingService;
   readonly warnings: readonly string[];
-} {
+}> {
   const { client, config, nodes, who } = inventory;
   const { id } = service;
   const resources = config.services.filter((one) => one.id === id).flatMap(startOrder);
@@ -114,18 +133,25 @@ export function planRollback(
   const own = inventory.disks.filter(
     (disk) => kept.includes(disk.name) && usersOf(inventory, disk).guests.every((user) => user === name),
   );
-  // The other resources may need a disk, for example for a file system. A shared disk stays in use too.
+  const staying = [...new Set(retained.flatMap((source) => diskAt(inventory, source) ?? []))];
+  // The other resources and the retained disks may need a resource, for example for a file system or a volume group.
   const replaced = resources.filter(
     (resource) =>
       DISK_RESOURCES.includes(resource.type) &&
-      ((others.length === 0 && !hasShared) || own.some((disk) => disk.isUsedBy(resource))),
+      !staying.some((disk) => disk.isUsedBy(resource)) &&
+      ((others.length === 0 && retained.length === 0) || own.some((disk) => disk.isUsedBy(resource))),
   );
   const affected = [...others, ...config.services.filter(({ depend }) => depend.includes(id))];
+  // An interrupted rollback to another backup may have taken a retained disk out of the service.
+  const missing = staying
+    .filter((disk) => isHeld && service.kind !== 'vm' && usersOf(inventory, disk).services.length === 0)
+    .flatMap((disk) => diskElements(disk.service.drbd, disk.service.volumes));
+  const snapshots = [...(await snapshotsOf(nodes, name)).keys()];
   const holder = { pid: process.pid, args };
   const hold: Edit = (text) => holdGuest(text, name, replaced, holder);
 
   function release({ service: { drbd, volumes, depend: storage } }: GuestDisks): Edit {
-    const elements = diskElements(drbd, volumes);
+    const elements = [...diskElements(drbd, volumes), ...missing];
     if (elements.length > 0 && service.kind === 'vm')
       fail(
         `${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or specify --as`,
@@ -161,9 +187,28 @@ export function planRollback(
     commits: true,
     async run() {
       // The guest may have been edited or moved during the copy.
+      const { ok, definition } = await client.guests.definition(name);
+      const sources = (xml: string): readonly string[] => dataDisks(xml).map(({ source }) => source);
+      if (ok && stored !== undefined && !sameJson(sources(definition), sources(stored)))
+        fail(
+          `the disks of ${name} have changed during the copy, so the plan is outdated. The copied disks are kept`,
+        );
       const text = await presentDefinition(inventory, { name, isHeld });
       for (const path of [replacedDefinition(name), savedDefinition(archive)])
         await settled(nodes.map((node) => node.write(path, text, 0o600)));
+      for (const [snapshot, source] of await snapshotsOf(nodes, name)) {
+        const xml = await source.run([
+          'virsh',
+          'snapshot-dumpxml',
+          '--security-info',
+          '--domain',
+          name,
+          '--snapshotname',
+          snapshot,
+        ]);
+        const path = `${archive}/snapshot-${snapshot.replaceAll('/', '%2F')}.xml`;
+        await settled(nodes.map((node) => node.write(path, xml, 0o600)));
+      }
     },
   };
   const shutdown = shutdownStep(inventory, id);
@@ -176,7 +221,7 @@ export function planRollback(
       },
     },
     {
-      text: `Take ${name} and its present disks out of cluster.xml`,
+      text: `Take ${listed([name, ...replaced.map((one) => one.id)])} out of cluster.xml`,
       async run() {
         await requireStopped(nodes, name);
         await moveSavedMemory(nodes, name, guest?.attributes);
@@ -192,11 +237,17 @@ export function planRollback(
     beforeCopy: isHeld && !sameJson(earlier, holder) ? [renew] : [],
     steps: [save, ...(isHeld ? [] : steps)],
     service: { id, check, add: (disks) => applyEdit(inventory, `${name} was restored`, release(disks)) },
-    warnings:
-      affected.length === 0
+    warnings: [
+      ...(snapshots.length === 0
+        ? []
+        : [
+            `The snapshots of ${name} are removed from libvirt: ${listed(snapshots)}. Their data stays in the present images, and their metadata is saved in ${archive}.`,
+          ]),
+      ...(affected.length === 0
         ? []
         : [
             `${listed(affected.map((one) => one.id))} may stop while ${id} is down, and will not be restored.`,
-          ],
+          ]),
+    ],
   };
 }

@@ -1,5 +1,6 @@
 /** `picket guest backup`: backs up guests one after another. A failure does not affect the remaining guests. */
 import type { ControlClient } from '#src/api/client.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
 import { runAfterCommand } from '#src/apps/backup/after-command.ts';
 import {
   type CaptureDeps,
@@ -10,9 +11,12 @@ import {
 import { openStore } from '#src/apps/backup/open.ts';
 import { createBackupReporter, reportMisconfigured } from '#src/apps/backup/reporter.ts';
 import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
+import { applyRetention } from '#src/apps/backup/retention/apply.ts';
+import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
+import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { heldGuests } from '#src/config/held-guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -28,6 +32,7 @@ export interface BackupOptions {
   readonly to: string;
   readonly scratch: string;
   readonly schedule?: string;
+  readonly keep?: string;
   readonly after?: string;
   readonly dryRun?: boolean;
   readonly json?: boolean;
@@ -55,13 +60,18 @@ export async function backUpGuests(
       printError(
         `Warning: ${name} is not backed up, because its rollback has not finished. If that was interrupted, run: ${restoreCommand(args)}`,
       );
-  const { period, store } = await readSettings(options).catch(async (error: unknown) => {
+  const { period, store, policy } = await readSettings(options).catch(async (error: unknown) => {
     if (schedule !== undefined && !dryRun) await reportMisconfigured(client, error);
     throw error;
   });
+  const warn = (text: string): void => printError(`Warning: ${text}`);
+  if (isUnsafeRetention(after ?? ''))
+    warn(
+      'the command of --after also deletes the backups of any other cluster that uses this target. Replace it with --keep, or with KEEP in /etc/picket/backup.env',
+    );
   const reporter = createBackupReporter(client, {
     target: store.location,
-    warn: (text) => printError(`Warning: ${text}`),
+    warn,
   });
   const interrupted = interruption();
 
@@ -94,16 +104,31 @@ export async function backUpGuests(
   const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
   const failures = (): string =>
     `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
+  let removed: readonly string[] = [];
+
+  async function finish(guests: readonly string[]): Promise<void> {
+    // A run without results repeats a removal that has failed.
+    const saved = results.length === 0 ? guests.map((guest) => ({ guest })) : results.filter((one) => one.ok);
+    try {
+      if (policy === undefined || saved.length === 0 || interrupted.aborted) return;
+      const status = await retryTemporary(createClock(), () => client.status(), interrupted);
+      removed = await applyRetention(store, policy, saved, { status, dryRun, warn, signal: interrupted });
+      for (const source of json ? [] : removed) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
+    } finally {
+      if (after && !dryRun) await runAfterCommand(after, results, interrupted);
+    }
+  }
+
   if (period === undefined || dryRun) {
     for (const guest of selectGuests(config, names)) results.push(await backUp(guest));
     if (results.length === 0 && !json) print('The cluster has no guests');
     if (results.length > 1 && failed().length > 0 && !json) printError(failures());
-    if (after && !dryRun) await runAfterCommand(after, results, interrupted);
+    await finish([]);
   } else {
     const guests = selectGuests(config, []).filter((guest) => names.length === 0 || names.includes(guest));
     const { turn, message } = await reporter.scheduled({ ...period, guests }, async (due) => {
       for (const guest of due) results.push(await backUp(guest));
-      if (after) await runAfterCommand(after, results, interrupted);
+      await finish(guests);
       if (failed().length > 0) throw new CliError(failures());
       // The name of a removed guest is an error, but must not prevent the backups of the others.
       selectGuests(config, names);
@@ -111,13 +136,16 @@ export async function backUpGuests(
     if (turn === 'taken' && !json) print(`No backup is due: ${message}`);
   }
   const ok = failed().length === 0;
-  if (json) print(JSON.stringify({ ok, dryRun, target: store.location, guests: results }));
+  if (json)
+    print(
+      JSON.stringify({ ok, dryRun, target: store.location, guests: results, ...(policy && { removed }) }),
+    );
   return ok ? 0 : 1;
 }
 
-async function readSettings({ schedule, to }: BackupOptions) {
+async function readSettings({ schedule, to, keep = '' }: BackupOptions) {
   const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
-  return { period, store: openStore(to) };
+  return { period, store: openStore(to), policy: parsePolicy(keep) };
 }
 
 /** No names select all guests. */

@@ -26,6 +26,10 @@ export function declareBackup(program: Command, end: End): void {
       '--schedule <calendar>',
       'skip the guests that any node has backed up since this systemd calendar event',
     )
+    .option(
+      '--keep <policy>',
+      'keep only these backups of each guest: a number, or rules such as daily=7,weekly=4',
+    )
     .option('--after <command>', 'run this shell command after the backups, unless all of them failed')
     .option('--dry-run', 'show what would be backed up, and change nothing')
     .action(async (names: readonly string[], options: BackupOptions, command: Command) => {

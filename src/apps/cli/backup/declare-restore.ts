@@ -19,6 +19,7 @@ export function declareRestore(guest: Command, run: Run): void {
   )
     .argument('<source>', "directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST")
     .option('--as <name>', 'create a clone with this name, a new UUID and new MAC addresses', newName)
+    .option('--rollback', 'with --yes, roll a guest back to the backup that it was recovered from')
     .option('--connect', 'connect the network interfaces of the clone')
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
     .option(
@@ -31,6 +32,8 @@ export function declareRestore(guest: Command, run: Run): void {
     .action(async (source: string, options: RestoreRequest & GuestAddOptions, command: Command) => {
       if (options.connect === true && options.as === undefined)
         throw new CliError('--connect requires --as', 2);
+      if (options.rollback === true && options.as !== undefined)
+        throw new CliError('specify either --rollback or --as', 2);
       const request = { ...options, attributes: guestAttributes(options) };
       const { openBackup } = await import('#src/apps/backup/open.ts');
       const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');

@@ -45,6 +45,8 @@ export interface GuestCopy {
   readonly service?: ExistingService | undefined;
   /** The error if an interrupted command has already added the guest. Without it, that guest is started. */
   readonly unchanged?: string;
+  /** A tag that remains on the disks. */
+  readonly tag?: string;
   readonly warnings: readonly string[];
   /** Further lines of the result. */
   readonly notes: readonly string[];
@@ -139,6 +141,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
       async run() {
         await requireStillAbsent(inventory);
         await disks.setTag(layout.startingTag, true);
+        if (copy.tag !== undefined) await disks.setTag(copy.tag, true);
         await disks.release();
         await (service?.add(disks) ?? addition.add());
       },

@@ -1,0 +1,40 @@
+/** The value of `--keep`. Its rules have the meaning of restic's `--keep-*` options, in UTC. */
+import { fail } from '#src/apps/storage/node.ts';
+import type { Millis } from '#src/host/ports.ts';
+
+/** Selects the times to keep from distinct times, which are sorted newest first. */
+export type Policy = (times: readonly Millis[]) => readonly Millis[];
+
+const DAY: Millis = 86_400_000;
+
+const PERIODS = new Map<string, (time: Millis) => number | string>([
+  ['last', (time) => time],
+  ['daily', (time) => Math.floor(time / DAY)],
+  // Weeks begin on Monday, and 1970 began on a Thursday.
+  ['weekly', (time) => Math.floor((time / DAY + 3) / 7)],
+  ['monthly', (time) => new Date(time).toISOString().slice(0, 7)],
+  ['yearly', (time) => new Date(time).getUTCFullYear()],
+]);
+
+/** An empty text is no policy. Every rule keeps the newest backup. */
+export function parsePolicy(text: string): Policy | undefined {
+  const rules = text
+    .replace(/^\s*(\d+)\s*$/, 'last=$1')
+    .match(/[^\s,]+/g)
+    ?.map(parseRule);
+  return rules && ((times) => rules.flatMap((rule) => rule(times)));
+}
+
+function parseRule(rule: string): Policy {
+  const [, name = '', digits, unit] = /^([a-z]+)=([1-9]\d*)(d?)$/.exec(rule) ?? [];
+  const count = Number(digits);
+  if (name === 'within' && unit === 'd')
+    return (times) => times.filter((time) => time > (times[0] ?? 0) - count * DAY);
+  const periodOf = PERIODS.get(name);
+  if (periodOf === undefined || unit !== '')
+    fail(
+      `"${rule}" is not a valid rule for --keep (KEEP). Specify a number of at least 1, or rules such as last=3,within=2d,daily=7,weekly=4,monthly=6,yearly=2`,
+    );
+  return (times) =>
+    [...Map.groupBy(times, periodOf).values()].slice(0, count).flatMap((period) => period.slice(0, 1));
+}

@@ -1,0 +1,170 @@
+/** What a rollback keeps and reports, and how it differs from a repeated recovery. */
+import { describe, expect, test } from 'vitest';
+import { drivesOf, withDevice } from '#src/apps/storage/managed-guest.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { diskAttach, diskRemove, guestRemove } from './commands.ts';
+import { type Contents, diskElement, guestRestore } from './copies.ts';
+import { configOf } from './model/daemon.ts';
+import { run } from './model/run.ts';
+import type { World } from './model/state.ts';
+import { DESIGNS, populatedWorld, succeed } from './worlds.ts';
+
+const definitionOf = ({ hosts }: World): string => hosts[0].definitions.get('web') ?? '';
+const sourceOf = (world: World, target: string): string | undefined =>
+  drivesOf(definitionOf(world)).find((drive) => drive.target === target)?.source;
+const drbdOf = ({ clusterXml }: World) => guestsOf(configOf(clusterXml)).get('web')?.drbd.toSorted();
+
+function edit(world: World, change: (definition: string) => string): void {
+  const text = change(definitionOf(world));
+  for (const { definitions } of world.hosts) definitions.set('web', text);
+}
+
+/** The guest has the definition of the backup. */
+async function recovered(design = DESIGNS[0], contents: Contents = {}): Promise<World> {
+  const world = await populatedWorld(design);
+  await succeed(world, guestRemove('web', 'web'));
+  await succeed(world, guestRestore({}, contents));
+  return world;
+}
+
+async function interrupt(world: World, contents: Contents): Promise<void> {
+  const { changes } = await succeed(structuredClone(world), guestRestore({}, contents));
+  const crashAfter = changes.findIndex((change) => change.includes('virsh define'));
+  await run(world, guestRestore({}, contents), { crashAfter });
+}
+
+describe('a disk that is not in the backup', () => {
+  test.each(DESIGNS)('stays in the guest and in its service (%s)', async (design) => {
+    const world = await recovered(design);
+    await succeed(world, diskAttach('spare', 'web'));
+    const source = sourceOf(world, 'vdb');
+    const { message, warnings } = await succeed(world, guestRestore());
+    expect(sourceOf(world, 'vdb')).toBe(source);
+    expect(world.clusterXml.includes('name="spare"')).toBe(design !== 'gfs2');
+    expect(warnings?.join()).toContain('Disk spare is not in the backup, and stays attached as vdb');
+    expect(message).toContain('kept: web.');
+    expect((await run(world, diskRemove('spare'))).ok).toBe(false);
+    await succeed(world, diskRemove('web'));
+  });
+
+  test('stays if it has taken the target and the device number of a disk in the backup', async () => {
+    const world = await recovered();
+    await succeed(world, diskAttach('spare', 'web'));
+    const { message } = await succeed(world, guestRestore({}, { targets: ['vda', 'vdb'] }));
+    expect(sourceOf(world, 'vdc')).toBe('/dev/drbd2');
+    expect(message).toMatch(/as vdc instead of vdb.*kept: web\./s);
+  });
+
+  test('returns to the service if an interrupted rollback to another backup has removed it', async () => {
+    const contents = { targets: ['vda', 'vdb'] };
+    const world = await recovered('drbd', contents);
+    const source = sourceOf(world, 'vdb');
+    await interrupt(world, contents);
+    await succeed(world, guestRestore({}, { day: 30 }));
+    expect([sourceOf(world, 'vdb'), drbdOf(world)]).toEqual([source, ['web-disk2', 'web-r3']]);
+  });
+
+  test('stays if it is added during the copy', async () => {
+    const world = await recovered();
+    const observe = (): void => {
+      if (!sourceOf(world, 'vdb')) edit(world, (xml) => withDevice(xml, diskElement('vdb', '/dev/sdc')));
+    };
+    expect((await run(world, guestRestore(), { observe })).message).toContain('changed during the copy');
+    expect(world.hosts[0].running.has('web')).toBe(true);
+    expect((await succeed(world, guestRestore())).changes.join()).not.toContain('convert');
+    expect(sourceOf(world, 'vdb')).toBe('/dev/sdc');
+  });
+
+  test('keeps its controller, and its address unless the backup uses that', async () => {
+    const world = await recovered();
+    const slot = (number: number): string => `<address type='pci' bus='0x00' slot='0x0${number}'/>`;
+    const added = [
+      diskElement('vdb', '/dev/sdc', 'raw', `<boot order='1'/>${slot(5)}`),
+      diskElement('vdc', '/dev/sdd', 'raw', `<shareable/>${slot(6)}`),
+      diskElement('sda', '/dev/sde').replace('virtio', 'scsi'),
+      "<controller type='scsi' index='0' model='virtio-scsi'/>",
+    ];
+    edit(world, (xml) => withDevice(xml, added.join('')));
+    await succeed(world, guestRestore({}, { devices: `<sound>${slot(5)}</sound>` }));
+    expect(
+      definitionOf(world)
+        .match(/0x0[56]|<boot|virtio-scsi|\/dev\/sd./g)
+        ?.join(' '),
+    ).toBe('0x05 virtio-scsi /dev/sdc /dev/sdd 0x06 /dev/sde');
+  });
+});
+
+test('a disk that has moved to another bus is replaced, and not attached twice', async () => {
+  const world = await recovered();
+  edit(world, (xml) => xml.replace("dev='vda' bus='virtio'", "dev='sda' bus='sata'"));
+  await succeed(world, guestRestore());
+  expect([sourceOf(world, 'sda'), drbdOf(world)]).toEqual([undefined, ['web-r2']]);
+});
+
+test('a replaced disk that may be another one is not offered for deletion without a warning', async () => {
+  const contents = { targets: ['vda', 'vdb'] };
+  const world = await recovered('drbd', contents);
+  edit(world, (xml) => xml.replace(sourceOf(world, 'vdb') ?? '', '/dev/sdc'));
+  expect((await succeed(world, guestRestore({}, contents))).message).toContain('/dev/sdc may have no backup');
+});
+
+test('the plan shows each change, without passwords, and the snapshots are saved', async () => {
+  const world = await recovered();
+  const devices = "<graphics type='vnc' passwd='hunter2'/>";
+  edit(world, (xml) => withDevice(xml, devices).replace('>1024<', '>2048<').replace('br0', 'br1'));
+  world.hosts[0].snapshots = ['web'];
+  const { warnings = [] } = await succeed(world, guestRestore({}, { devices: "<sound model='ich9'/>" }));
+  expect(warnings.slice(2)).toEqual([
+    'Disk vda changes from web (1 GiB) to web-r2 (1 GiB).',
+    'Definition: <memory>2048</memory> becomes <memory>1024</memory>',
+    "Definition (devices/interface 52:54:00:11:22:33): <source bridge='br1'/> becomes <source bridge='br0'/>",
+    "Definition (devices): <graphics type='vnc'/> is removed",
+    "Definition (devices): <sound model='ich9'/> is added",
+    expect.stringContaining('The snapshots of web are removed from libvirt: first.'),
+  ]);
+  for (const { files } of world.hosts)
+    expect(files.get('/var/lib/libvirt/images/picket/web/before-web-r2/snapshot-first.xml')).toBeDefined();
+});
+
+test('the plan names another cluster of the same name as the origin', async () => {
+  const { warnings } = await succeed(await recovered(), guestRestore({}, { clusterId: 'abc' }));
+  expect(warnings?.join()).toContain('from another cluster, test (ID abc)');
+});
+
+describe('after a recovery', () => {
+  const LATEST = { isLatest: true };
+
+  test.each([
+    ['drbd', LATEST, LATEST],
+    ['clvm', {}, {}],
+    ['gfs2', {}, LATEST],
+  ] as const)('a repetition with --yes changes nothing (%s)', async (design, first, second) => {
+    const world = await recovered(design, first);
+    for (const request of [{ yes: true }, { yes: true, attributes: { priority: '1' } }])
+      expect(await run(world, guestRestore(request, second))).toMatchObject({
+        ok: false,
+        changes: [],
+        message: expect.stringMatching(
+          /already recovered.*restore \/backup\/2026-01-31T020000Z --rollback$/s,
+        ),
+      });
+  });
+
+  test.each([
+    ['at the prompt', {}, LATEST],
+    ['with --rollback', { yes: true, rollback: true }, LATEST],
+    ['to a backup that is now named exactly', { yes: true }, {}],
+    ['to another backup', { yes: true }, { ...LATEST, day: 30 }],
+  ])('a rollback %s works, and can be repeated', async (_, request, contents) => {
+    const world = await recovered('drbd', LATEST);
+    await succeed(world, guestRestore(request, contents));
+    await succeed(world, guestRestore({ yes: true }, contents));
+    expect(drbdOf(world)).toEqual(['web-r3']);
+  });
+
+  test('an interrupted rollback is finished with --yes', async () => {
+    const world = await recovered();
+    await interrupt(world, {});
+    await succeed(world, guestRestore({ yes: true }));
+  });
+});
