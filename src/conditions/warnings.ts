@@ -149,7 +149,7 @@ export const WARNINGS = {
     impact: () => 'its services may have run twice, and no services are started until it is off',
     render: ({ node }: Named<'node' | 'cause'>) => ({
       remedies: [
-        advise`reset ${node} manually if fencing fails, and check its fence device and the data of its services`,
+        advise`reset ${node} manually if fencing fails, and check its fence device or watchdog, and the data of its services`,
       ],
     }),
   },
@@ -159,9 +159,9 @@ export const WARNINGS = {
     meaning: 'Within the last 24 hours, a node kept running after it was recorded as off.',
     title: ({ node }) => `the services that failed over from ${node} may have run twice`,
     render: ({ node }: Named<'node'>) => ({
-      cause: `a fence device or an operator falsely reported that ${node} was off`,
+      cause: `${node} kept running after a fence or a confirmation that it was off`,
       remedies: [
-        advise`check their data and the fence device of ${node}. This warning expires after 24 hours`,
+        advise`check their data, and the fence device or watchdog of ${node}. This warning expires after 24 hours`,
       ],
     }),
   },
@@ -188,7 +188,7 @@ export const WARNINGS = {
     impact: ({ node }) =>
       `${node} pauses its guests, stops its other services, and cannot rejoin until it reboots`,
     render: ({ node, by, failures }: Named<'node' | 'by'> & { failures: readonly string[] }) => ({
-      cause: [`${by} relied on a false report from a fence device or an operator`, ...failures].join('; '),
+      cause: [`${by} relied on a fence device, a watchdog or an operator to stop it`, ...failures].join('; '),
       remedies: [
         advise`reset ${node} manually if fencing fails. Never resume its guests, because that corrupts their disks`,
       ],

@@ -78,6 +78,8 @@ export interface HostDeps extends WorldParts {
   readonly began: () => void;
   /** Called with each new daemon before it starts. */
   readonly made: (daemon: Node) => void;
+  /** The watchdog has expired, but nothing resets the host. A fence by timeout is then a false proof. */
+  readonly resetMissed: () => void;
   /** The watchdog resets the host now. */
   readonly bitten: () => void;
   /** Called when a power loss terminates everything on the host. */
@@ -115,6 +117,7 @@ export function createHost(deps: HostDeps): SimHost {
       host.powerOn();
     },
     () => hostGate.still,
+    deps.resetMissed,
   );
   const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;

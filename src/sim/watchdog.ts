@@ -40,11 +40,15 @@ export interface SimWatchdog extends BmcWatchdog {
   powerLost(): void;
 }
 
-/** `onExpire` is called when the watchdog is not fed in time. While the host `isPaused`, so are its processes. */
+/**
+ * `onExpire` is called when the watchdog is not fed in time, or `onMissed` if no reset works. While the host `isPaused`, so
+ * are its processes.
+ */
 export function createSimWatchdog(
   timeline: Timeline,
   onExpire: (by: 'hardware' | 'software') => void,
   isPaused: () => boolean,
+  onMissed: () => void = () => {},
 ): SimWatchdog {
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
@@ -60,6 +64,7 @@ export function createSimWatchdog(
 
   function expire(by: 'hardware' | 'software'): void {
     if (resets === 'both' || resets === by) onExpire(by);
+    else if (resets === 'nothing') onMissed();
   }
 
   function resetAfter(delay: Millis): void {

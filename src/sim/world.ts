@@ -391,6 +391,7 @@ export function createWorldFrom(
         // The fence method `self` relies on elapsed time, so the check uses the real power loss as proof.
         if (self.fence.some((method) => method.self === true)) invariants.nodeProven(self.id);
       },
+      resetMissed: () => invariants.excuse(self.id),
       bitten() {
         stops.watchdogExpired(self.id);
         counter.bitten();

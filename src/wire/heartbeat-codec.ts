@@ -41,6 +41,8 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
       ...(echo.off === 'incarnation' && { off: true }),
       ...(echo.off === 'boot' && { bootOff: true }),
       ...(echo.off === 'earlier' && { earlierOff: true }),
+      ...(echo.off === 'idle' && { idle: true }),
+      ...(echo.off === 'earlier-idle' && { earlierIdle: true }),
     })),
     pausedMs: heartbeat.pausedMs,
     ready: heartbeat.ready,
@@ -157,5 +159,7 @@ function readEcho(wire: picket.Echo.$Properties): Echo {
   if (wire.off === true) echo.off = 'incarnation';
   else if (wire.bootOff === true) echo.off = 'boot';
   else if (wire.earlierOff === true) echo.off = 'earlier';
+  else if (wire.idle === true) echo.off = 'idle';
+  else if (wire.earlierIdle === true) echo.off = 'earlier-idle';
   return echo;
 }

@@ -684,6 +684,12 @@ export namespace picket {
         /** Echo earlierOff. */
         earlierOff: boolean;
 
+        /** Echo idle. */
+        idle: boolean;
+
+        /** Echo earlierIdle. */
+        earlierIdle: boolean;
+
         /**
          * Encodes the specified Echo message. Does not implicitly {@link picket.Echo.verify|verify} messages.
          * @param message Echo message or plain object to encode
@@ -737,6 +743,12 @@ export namespace picket {
 
             /** Echo earlierOff */
             earlierOff?: (boolean|null);
+
+            /** Echo idle */
+            idle?: (boolean|null);
+
+            /** Echo earlierIdle */
+            earlierIdle?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

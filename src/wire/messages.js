@@ -1787,6 +1787,8 @@ export const picket = $root.picket = (() => {
          * @property {boolean|null} [off] Echo off
          * @property {boolean|null} [bootOff] Echo bootOff
          * @property {boolean|null} [earlierOff] Echo earlierOff
+         * @property {boolean|null} [idle] Echo idle
+         * @property {boolean|null} [earlierIdle] Echo earlierIdle
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -1898,6 +1900,22 @@ export const picket = $root.picket = (() => {
          */
         Echo.prototype.earlierOff = false;
 
+        /**
+         * Echo idle.
+         * @member {boolean} idle
+         * @memberof picket.Echo
+         * @instance
+         */
+        Echo.prototype.idle = false;
+
+        /**
+         * Echo earlierIdle.
+         * @member {boolean} earlierIdle
+         * @memberof picket.Echo
+         * @instance
+         */
+        Echo.prototype.earlierIdle = false;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
@@ -1943,6 +1961,10 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 9, wireType 0 =*/72).bool(message.bootOff);
             if (message.earlierOff != null && $Object.hasOwnProperty.call(message, "earlierOff") && message.earlierOff !== false)
                 writer.uint32(/* id 10, wireType 0 =*/80).bool(message.earlierOff);
+            if (message.idle != null && $Object.hasOwnProperty.call(message, "idle") && message.idle !== false)
+                writer.uint32(/* id 11, wireType 0 =*/88).bool(message.idle);
+            if (message.earlierIdle != null && $Object.hasOwnProperty.call(message, "earlierIdle") && message.earlierIdle !== false)
+                writer.uint32(/* id 12, wireType 0 =*/96).bool(message.earlierIdle);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2070,6 +2092,24 @@ export const picket = $root.picket = (() => {
                             message.earlierOff = value;
                         else
                             delete message.earlierOff;
+                        continue;
+                    }
+                case 11: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.idle = value;
+                        else
+                            delete message.idle;
+                        continue;
+                    }
+                case 12: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.earlierIdle = value;
+                        else
+                            delete message.earlierIdle;
                         continue;
                     }
                 }

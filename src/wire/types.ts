@@ -199,8 +199,9 @@ export interface Echo {
   /**
    * The cluster has recorded that incarnation as off, or another one in the same boot. `earlier` covers both,
    * but the sender has rebooted or left since it took over, so its record may be outdated. Absent in older versions.
+   * `idle` and `earlier-idle` follow a fence by timeout or a storage fence, which a host may survive without its services.
    */
-  readonly off?: 'incarnation' | 'boot' | 'earlier';
+  readonly off?: 'incarnation' | 'boot' | 'earlier' | 'idle' | 'earlier-idle';
 }
 
 /** An independent resource of a running service that is down; its state is one of ServicePart's. */

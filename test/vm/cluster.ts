@@ -46,6 +46,8 @@ export interface VmCluster extends Hardware {
   readonly later?: boolean;
   /** Adds a third host, which stays off and is not in cluster.xml. */
   readonly witness?: boolean;
+  /** Changes the generated cluster.xml. */
+  readonly edit?: (xml: string) => string;
 }
 
 /** Creates two powered-off hosts that start Picket with this configuration at every boot. */
@@ -59,6 +61,7 @@ export async function createVmCluster({
   files = {},
   agent = 'fence_ipmilan',
   later = false,
+  edit = (xml) => xml,
   ...hardware
 }: VmCluster): Promise<VmLab> {
   const xml = clusterXml({
@@ -98,7 +101,7 @@ export async function createVmCluster({
     ...hardware,
     password: PASSWORD,
     files: () => ({
-      [later ? LATER : 'picket.conf/cluster.xml']: xml,
+      [later ? LATER : 'picket.conf/cluster.xml']: edit(xml),
       'picket.conf/authkey': key,
       ...files,
     }),

@@ -31,7 +31,7 @@ const echo: fc.Arbitrary<Echo> = fc.record(
     incarnation,
     sequence: number,
     up: fc.boolean(),
-    off: fc.constantFrom('incarnation', 'boot', 'earlier'),
+    off: fc.constantFrom('incarnation', 'boot', 'earlier', 'idle', 'earlier-idle'),
     keptUs: fc.integer({ min: 1, max: 2 ** 32 - 1 }),
   },
   { requiredKeys: ['node', 'incarnation', 'sequence'] },

@@ -1,5 +1,11 @@
 /** Sabotages of fencing: when a node is confirmed off, and which node may fence. */
-import type { Sabotage } from './sabotage.ts';
+import type { Patch, Sabotage } from './sabotage.ts';
+
+const NOT_CONTAINED: Patch = {
+  file: 'cluster/fencing/refutation.ts',
+  find: '&& containment.hasActiveServices())',
+  replace: '&& containment.hasActiveServices() && peer.id < 0)',
+};
 
 export const FENCING: readonly Sabotage[] = [
   {
@@ -14,9 +20,33 @@ export const FENCING: readonly Sabotage[] = [
     name: 'false-off-not-fenced-again',
     what: 'A node stays recorded as off although it responds.',
     rules: ['L1'],
-    patches: [{ file: 'cluster/fencing/refutation.ts', find: '?? Infinity) < offFor;', replace: '?? Infinity) < 0;' }],
+    patches: [{ file: 'cluster/fencing/refutation.ts', find: 'return hasRespondedSinceFence(id);', replace: 'return false;' }],
     seeds: 0,
     scenario: 'device-keeps-lying',
+  },
+  {
+    name: 'survivor-of-a-fence-not-contained',
+    what: 'A node keeps the services that have survived a storage fence or a fence by timeout.',
+    rules: ['S1'],
+    patches: [NOT_CONTAINED],
+    seeds: 0,
+    scenario: 'storage-fence-leaves-a-service-running',
+  },
+  {
+    name: 'stale-primary-claims-a-fence',
+    what: 'A node that has survived its fence rejoins, and its stale Primary has the peer fenced.',
+    rules: ['S6'],
+    patches: [NOT_CONTAINED, { file: 'cluster/drbd/decision.ts', find: 'facts.overtaken !== undefined', replace: "facts.overtaken === ''" }],
+    seeds: 0,
+    scenario: 'watchdog-fails-and-the-node-returns',
+  },
+  {
+    name: 'copies-trusted-after-a-missed-reset',
+    what: 'A node trusts its DRBD copies although its watchdog should have reset it.',
+    rules: ['S6'],
+    patches: [{ file: 'cluster/drbd/copy-tracker.ts', find: '< LOSS_DETECTION_MS;', replace: '< -LOSS_DETECTION_MS;' }],
+    seeds: 0,
+    scenario: 'watchdog-fails-and-the-survivor-dies',
   },
   {
     name: 'start-before-fenced',

@@ -37,7 +37,8 @@ export function createCallDecider(
       noteFences(call, membership().agreement, peer.id);
       call.liveSince = isLiveMember(deps, peer.id) ? (call.liveSince ?? clock.now()) : undefined;
       const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
-      return decideDrbd(drbdFacts(deps, { ...call, peer, copy }, drbd));
+      const overtaken = copies.whyOvertaken(call.note.resource);
+      return decideDrbd({ ...drbdFacts(deps, { ...call, peer, copy }, drbd), overtaken });
     }
     const { resource } = call.note;
     const isBack =

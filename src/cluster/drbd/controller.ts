@@ -50,7 +50,7 @@ export interface DrbdControllerDeps
     Pick<OpenCallsDeps, 'suspect'>,
     Pick<CallRunnerDeps, 'readsOn' | 'nextChange'>,
     Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
-    Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready'>,
+    Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready' | 'overdueAt'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly operators: () => ReturnType<DrbdClaimingDeps['operators']> &

@@ -104,7 +104,7 @@ function isDoubtful(copies: Copies, state: ReplicaState, previous: ReplicaState 
 
 /**
  * This node's record when it returns to the cluster. DRBD keeps running after a node has left, so the copy may have been
- * Outdated and then connected to a diskless peer while no daemon observed it.
+ * Outdated and then connected to a diskless peer while no daemon observed it. After a missed reset, the peer may have taken over.
  */
 export function afterAbsence(record: CopyRecord, boot: string): CopyRecord {
   return record.boot === boot && record.diverged === undefined
@@ -121,6 +121,23 @@ export function rivalOf(copies: Copies): Copy | undefined {
   return copies.peers.find(
     (peer) => divergenceOf(copies, peer) !== undefined && !prevails(copies, copies.own, peer),
   );
+}
+
+/**
+ * Why a suspended Primary may lack writes, although DRBD reports UpToDate. A peer can overtake a Primary only after a fence
+ * that the Primary has survived, or by an operator's choice. Any other mark of a peer is a precaution, and must not keep the
+ * I/O suspended.
+ */
+export function whyOvertaken(copies: Copies, hasSurvivedFence: boolean): string | undefined {
+  const rival = rivalOf(copies);
+  if (rival === undefined) return undefined;
+  return hasSurvivedFence || isChosen(divergenceOf(copies, rival)) ? rivalText(copies, rival) : undefined;
+}
+
+function rivalText(copies: Copies, rival: Copy): string {
+  return isChosen(divergenceOf(copies, rival))
+    ? `an operator chose the copy on ${rival.node}`
+    : `${rival.node} has used its copy alone`;
 }
 
 /**
@@ -193,9 +210,7 @@ export function whyStale(copies: Copies, action: 'start' | 'move' = 'start'): st
   }
   const rival = rivalOf(copies);
   if (rival !== undefined) {
-    const cause = isChosen(divergenceOf(copies, rival))
-      ? `an operator chose the copy on ${rival.node}`
-      : `${rival.node} has used its copy alone`;
+    const cause = rivalText(copies, rival);
     return `the local copy of DRBD ${resource} needs a resync because ${cause}; ${remedy(rival.node, rival.memberBoot === undefined)}`;
   }
   if (isVerified(copies)) return undefined;

@@ -4,6 +4,7 @@
 
 import type { ReplicaState, Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { wasFencedInBoot } from '#src/cluster/fencing/false-fence.ts';
 import {
   type CopyRecord,
   copyRecordsOf,
@@ -35,6 +36,7 @@ import {
   observeDown,
   pendingMark,
   splitBrain,
+  whyOvertaken,
   whyStale,
 } from './copy-rules.ts';
 import { createCopyWarnings } from './copy-warnings.ts';
@@ -47,6 +49,8 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
   readonly unready: ServicePrerequisites['unready'];
   readonly sendReport: SendReport;
+  /** See WatchdogController.overdueAt. */
+  readonly overdueAt: () => Millis | undefined;
   /** Resolves at the next ledger change, or after `longest` ms. */
   readonly nextChange: (longest: Millis) => Promise<void>;
 }
@@ -56,6 +60,8 @@ export interface CopyTracker {
   follow(): void;
   /** Why no service may start on this node's copy; undefined if one may. */
   whyStale(resource: string): string | undefined;
+  /** Why this node's copy may lack writes although it is Primary; undefined if it may continue. */
+  whyOvertaken(resource: string): string | undefined;
   /** The agents' reasons why each service cannot run on this node, extended with the reasons from `whyStale`. */
   unready(): ReadonlyMap<string, Unready>;
   /**
@@ -89,6 +95,8 @@ export interface CopyTracker {
 }
 
 const STORE_MS: Millis = 20_000;
+/** After a stall of the host, DRBD can report a lost connection as established for this long. */
+const LOSS_DETECTION_MS: Millis = 30_000;
 
 export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const { self, boot, clock, known } = deps;
@@ -147,7 +155,10 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     });
   }
 
+  const isOverdue = (): boolean => clock.now() - (deps.overdueAt() ?? -Infinity) < LOSS_DETECTION_MS;
+
   function follow(): void {
+    if (isOverdue()) for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
     for (const { name, replica, mayBeUp } of known()) {
       const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
       if (missing !== undefined) records.set(name, missing);
@@ -169,6 +180,13 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       if (!known().some(({ name }) => name === resource)) return undefined;
       const unchecked = `the local copy of DRBD ${resource} is not attached or has not been checked yet`;
       return whyStale(copiesOf(resource)) ?? (unobserved.has(resource) ? unchecked : undefined);
+    },
+    whyOvertaken(resource) {
+      if (!known().some(({ name }) => name === resource)) return undefined;
+      if (isOverdue()) follow();
+      const why = whyOvertaken(copiesOf(resource), wasFencedInBoot(agreement().ledger, self.id, boot));
+      const isUncompared = deps.overdueAt() !== undefined && records.get(resource)?.needsComparison === true;
+      return why ?? (isUncompared ? 'the watchdog has failed to reset this node' : undefined);
     },
     unready() {
       const restricted = new Map(deps.unready());

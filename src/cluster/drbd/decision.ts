@@ -21,6 +21,8 @@ export interface DrbdFacts {
   readonly drbd: DrbdResource | { readonly problem: string } | undefined;
   /** An operator has chosen this copy, although the peer may have newer data (use-data.ts). */
   readonly chosen: boolean;
+  /** See CopyTracker.whyOvertaken. */
+  readonly overtaken?: string | undefined;
   /** Whether the connection to the peer is established. */
   readonly connected: boolean;
   /** Quorum of this node's active view; undefined if there is none, or if it is unconfirmed after a stall. */
@@ -82,6 +84,10 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
   if (!hasAllData(drbd) && !(facts.chosen && isConsistent(drbd))) {
     const disks = drbd.disks.length === 0 ? 'no disk' : `a disk that is ${drbd.disks.join(', ')}`;
     return decision('refuse', `this node has ${disks} and needs the data of ${peer.name}`, reconnected);
+  }
+  if (isFrozen(drbd) && facts.overtaken !== undefined) {
+    const why = `${peer.name} may have newer data, because ${facts.overtaken}`;
+    return decision('wait', why, `${reconnected}, or you reset this node`);
   }
   if (quorum === undefined)
     return decision('wait', 'this node has not joined a view', 'this node joins a view');

@@ -38,6 +38,8 @@ export interface Containment {
    * outdated after a false proof.
    */
   mayRunServices(): boolean;
+  /** Like `mayRunServices`, but an inconclusive probe of a service that was not started here is no evidence. */
+  hasActiveServices(): boolean;
   /** Whether a service was found running at startup, and is still running. */
   runsInheritedServices(): boolean;
   /** Reports the services that were started before `before` (monotonic ms) instead of halting them. */
@@ -146,6 +148,10 @@ export function createContainment(deps: ContainmentDeps): Containment {
     },
     covers: (service) => note !== undefined && movable().some(({ id }) => id === service),
     mayRunServices: () => config().services.some(({ id }) => mayRun(id)),
+    hasActiveServices: () =>
+      config().services.some(
+        ({ id }) => local.localState(id) === 'running' || (mayRun(id) && local.hasBegun(id)),
+      ),
     runsInheritedServices: () =>
       config().services.some(
         ({ id }) => local.localState(id) === 'running' && local.startedAt(id) === -Infinity,

@@ -4,6 +4,7 @@
  * refutation.ts has the node fenced again.
  */
 
+import { fenceRecords } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -27,6 +28,13 @@ export function wasFenced(ledger: Ledger, id: NodeId): boolean {
   const record = nodeRecord(ledger, id);
   const last = record.standing === 'lost' ? record.before : record;
   return last?.standing === 'fenced';
+}
+
+/** Whether the fence history has a successful fence of that boot of the node. */
+export function wasFencedInBoot(ledger: Ledger, id: NodeId, boot: string | undefined): boolean {
+  return fenceRecords(ledger).some(
+    ({ record }) => record.node === id && record.state === 'fenced' && record.boot === boot,
+  );
 }
 
 /** Whether this exact incarnation is lost because it responded after it had been confirmed off. */

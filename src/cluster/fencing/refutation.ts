@@ -1,6 +1,8 @@
 /**
  * Acts on a proof of "off" that turns out to be false. Heartbeats notify the node, which then contains its services
  * (containment.ts), and the coordinator forms a view in which the node is lost again.
+ *
+ * A host may survive a fence by timeout or a storage fence, so it is contained only if one of its services has survived too.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
@@ -18,7 +20,7 @@ import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { currentFence } from './being-fenced.ts';
 import type { Containment } from './containment.ts';
-import { isConfirmedOff, isFencedAgain, wasFenced } from './false-fence.ts';
+import { isConfirmedOff, isFencedAgain, wasFenced, wasFencedInBoot } from './false-fence.ts';
 import type { FenceTimes } from './fence-times.ts';
 
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
@@ -26,7 +28,10 @@ export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership
   readonly fenceTimes: Omit<FenceTimes, 'follow'>;
   /** See QuorumController. */
   readonly mayAct: () => boolean;
-  readonly containment: Pick<Containment, 'contain' | 'report' | 'mayRunServices' | 'runsInheritedServices'>;
+  readonly containment: Pick<
+    Containment,
+    'contain' | 'report' | 'mayRunServices' | 'hasActiveServices' | 'runsInheritedServices'
+  >;
 }
 
 export interface Refutation {
@@ -105,11 +110,11 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     return cutsPower(id, ({ state, repeats }) => state === 'fenced' || repeats === undefined);
   }
 
-  /** Whether the node is lost only because a startup distrusted the record that it was off. */
-  function wasOffUntilStartup(id: NodeId): boolean {
+  /** Whether the node is lost only because a startup distrusted the record that it was fenced. */
+  function wasFencedUntilStartup(id: NodeId): boolean {
     const { standing } = nodeRecord(ledger(), id);
     if (standing !== 'lost' || currentFence(ledger(), id)?.refuted === true) return false;
-    return wasFenced(ledger(), id) && cutsPower(id, ({ state }) => state === 'fenced');
+    return wasFenced(ledger(), id);
   }
 
   /** Whether the last such fence of the node was meant to power it off. */
@@ -125,7 +130,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
    * service. One of two nodes needs no view for this, because its peer must power it off in order to continue.
    */
   function isRecordCurrent(peer: NodeId): boolean {
-    if (wasOffUntilStartup(peer)) return false;
+    if (wasFencedUntilStartup(peer)) return false;
     if (isPair()) return !wasAbsent();
     return mayFence() && membership().stallCheck.since === undefined;
   }
@@ -133,25 +138,35 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   function recordedOff(peer: Member): Echo['off'] {
     const isOff =
       shouldBeOff(peer.id) ||
-      wasOffUntilStartup(peer.id) ||
+      (wasFencedUntilStartup(peer.id) && cutsPower(peer.id, ({ state }) => state === 'fenced')) ||
       currentFence(ledger(), peer.id)?.refuted === true;
-    if (!isOff || membership().isContained) return undefined;
+    if (!(isOff || wasFenced(ledger(), peer.id)) || membership().isContained) return undefined;
     const { incarnation } = nodeRecord(ledger(), peer.id);
     if (incarnation?.boot !== peer.incarnation.boot) return undefined;
-    if (!isRecordCurrent(peer.id)) return hasTakenOver(peer.id) ? 'earlier' : undefined;
+    if (!isRecordCurrent(peer.id)) {
+      if (!hasTakenOver(peer.id)) return undefined;
+      return isOff ? 'earlier' : 'earlier-idle';
+    }
+    if (!isOff) return 'idle';
     return sameIncarnation(incarnation, peer.incarnation) ? 'incarnation' : 'boot';
   }
 
   function isRefuted(id: NodeId): boolean {
-    if (!shouldBeOff(id)) return false;
+    const { standing, byTime } = nodeRecord(ledger(), id);
+    // A storage fence is still effective, so repeating it would change nothing.
+    if (standing !== 'fenced' || !(byTime === true || shouldBeOff(id))) return false;
     const peer = membership().peer(id);
     const incarnation = heardAs(peer);
     if (peer === undefined || incarnation === undefined) return false;
     if (peer.heartbeat?.contained !== true && !isConfirmedOff(ledger(), { id, incarnation })) return false;
     const offFor = fenceTimes.offFor(id) ?? 0;
     if (lastFenceOf(ledger(), id)?.record.refuted === true && offFor < REPEAT_AFTER_MS) return false;
-    // A delayed or replayed heartbeat cannot echo one that this node sent after the proof.
-    return (peer.unheardFor ?? Infinity) < offFor;
+    return hasRespondedSinceFence(id);
+  }
+
+  /** A delayed or replayed heartbeat cannot echo one that this node sent after the proof. */
+  function hasRespondedSinceFence(id: NodeId): boolean {
+    return (membership().peer(id)?.unheardFor ?? Infinity) < (fenceTimes.offFor(id) ?? 0);
   }
 
   /**
@@ -181,10 +196,29 @@ export function createRefutation(deps: RefutationDeps): Refutation {
 
   /** Whether this node has rejoined after a false proof in this boot. An absent peer may have missed that. */
   function hasRejoinedAfterFence(): boolean {
-    return fenceRecords(ledger()).some(
-      ({ record }) =>
-        record.node === self.id && record.state === 'fenced' && record.boot === self.incarnation.boot,
-    );
+    return wasFencedInBoot(ledger(), self.id, self.incarnation.boot);
+  }
+
+  /** Whether this node may have started its services after the fence that the peer has recorded. */
+  function mayHaveContinued(peer: NodeId): boolean {
+    const { standing, incarnation } = nodeRecord(ledger(), peer);
+    if (fenceTimes.firstOf(peer) !== undefined || wasFencedInBoot(ledger(), peer, incarnation?.boot))
+      return true;
+    return !hasOnePeer() && (standing === 'left' || hasRejoinedAfterFence());
+  }
+
+  function followIdle(peer: Member, { highestEpoch }: Heartbeat): void {
+    const { view } = membership().agreement;
+    // A heartbeat may have been delayed until this node has rejoined. The view of a node that has stalled is older.
+    const hasRejoined = view?.members.some(({ id }) => id === peer.id) && view.epoch.number >= highestEpoch;
+    if (isProbed && !hasRejoined && containment.hasActiveServices()) containment.contain(peer.id);
+  }
+
+  /** If two nodes have recorded each other as fenced, a proof of "off" prevails, and then the lower ID. */
+  function prevailsOver(peer: Member, received: Echo['off']): boolean {
+    const sent = isPair() && isRecordCurrent(peer.id) ? recordedOff(peer) : undefined;
+    if (sent === undefined) return false;
+    return (sent === 'idle') === (received === 'idle') ? self.id < peer.id : received === 'idle';
   }
 
   /** Contains this node if the peer's latest heartbeat requires it. */
@@ -199,8 +233,11 @@ export function createRefutation(deps: RefutationDeps): Refutation {
       followEarlier(peer);
       return;
     }
-    // If two nodes have recorded each other as off, the one with the lower ID continues.
-    if (isPair() && self.id < id && isRecordCurrent(id) && recordedOff(peer) !== undefined) return;
+    if (off === 'earlier-idle' ? mayHaveContinued(id) : prevailsOver(peer, off)) return;
+    if (off === 'idle' || off === 'earlier-idle') {
+      followIdle(peer, heartbeat);
+      return;
+    }
     // A new daemon may rejoin if no service has survived. Once it has, the notice is outdated.
     const hasRejoined = membership().agreement.view?.members.some((member) => member.id === id) === true;
     if (off === 'incarnation' || (!hasRejoined && containment.runsInheritedServices()))
@@ -212,6 +249,8 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     isRefuted,
     bars(peer) {
       if (membership().peer(peer.id)?.heartbeat?.contained === true) return true;
+      // Until the peer has received the notice, it is unknown whether any of its services has survived.
+      if (recordedOff(peer) === 'idle' && !hasRespondedSinceFence(peer.id)) return true;
       if (wasAbsent() && reliesOnNotice(peer.id)) return false;
       const stored = membership().agreement.ledger;
       return isConfirmedOff(stored, peer) || isFencedAgain(stored, peer);

@@ -327,7 +327,7 @@ function nodeChanges(input: Merge, context: MergeContext, base: Ledger): Readonl
       context.heard(id) ?? latest(known.filter((member) => member.id === id)) ?? before.incarnation;
     const cause = standing === 'held' ? whyHeld(id, context) : { why: whyLost(id, input, context, base) };
     const { predecessors } = before;
-    const wasOff = before.standing === 'fenced' && before.byTime !== true;
+    const wasOff = before.standing === 'fenced';
     const isDistrusted = input.startUp && wasOff && incarnation?.boot === before.incarnation?.boot;
     const past = { ...(predecessors && { predecessors }), ...(isDistrusted && goneBefore(id, base)) };
     changes.set(id, { standing, incarnation, since, ...cause, ...past });
@@ -378,11 +378,12 @@ function isLostToSilence(id: NodeId, input: Merge, context: MergeContext, base: 
 
 function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledger): string | undefined {
   const { startUp, whyVoid } = input;
-  if (isRefuted(id, input, context, base)) return `it kept running after it was ${nodeRecord(base, id).why}`;
+  const { standing, unwritable, byTime, why } = nodeRecord(base, id);
+  if (isRefuted(id, input, context, base))
+    return byTime ? 'its watchdog has failed to reset it' : `it kept running after it was ${why}`;
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
   if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
-  const { standing, unwritable } = nodeRecord(base, id);
   if (standing === 'held' && unwritable !== true) return 'its daemon did not restart in time';
   return context.missing?.(id);
 }

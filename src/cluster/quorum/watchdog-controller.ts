@@ -76,6 +76,8 @@ export interface WatchdogController extends OwnTimer {
   armed(): boolean;
   /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
   isTakingOver(): boolean;
+  /** When this host was last found running although it should have been reset, in monotonic ms. */
+  overdueAt(): Millis | undefined;
   /** Whether a feeder process holds the device. */
   hasFeeder(): boolean;
   /** See WatchdogTerms. */
@@ -114,6 +116,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
   let { resetTimer } = deps.watchdogs;
+  let resetAt: Millis | undefined;
+  let overdueAt: Millis | undefined;
   let lastSupport: Millis | undefined;
   let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
@@ -167,8 +171,16 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   function postponeReset(): void {
     const { settings } = state;
     if (note === undefined || settings.guardsDisks !== true || isReleased()) return;
-    if (selfFenceFlaw(state)?.mayOverride === false) resetTimer?.cancel();
-    else resetTimer?.set(settings.device, softwareResetAt(state, observe(settings)));
+    if (selfFenceFlaw(state)?.mayOverride === false) {
+      resetTimer?.cancel();
+      return;
+    }
+    const input = observe(settings);
+    const at = softwareResetAt(state, input);
+    resetTimer?.set(settings.device, at);
+    if (input.now > (resetAt ?? Infinity)) overdueAt = input.now;
+    // The previous daemon's time is unknown, so the longest one is assumed.
+    resetAt = at ?? resetAt ?? input.now + settings.lease + 4 * settings.timeout;
   }
 
   function observe({ lease, strict }: FeedingRules): FeedingInput {
@@ -337,6 +349,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     guardsDisks: () =>
       (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
+    overdueAt: () => overdueAt,
     usesBmc: () => usesBmc,
     feedsBmc: gaps.feedsBmc,
     feedBeforeFence: gaps.feedBeforeFence,

@@ -44,6 +44,7 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
     quorum: () => parts.quorum().now(),
+    overdueAt: () => parts.quorum().watchdog?.overdueAt(),
     async cutOff() {
       const { sign } = await parts.quorum().cutOff();
       const isLocal = (id: string): boolean => serviceEntry(ledger(), id)?.owner === node.self.id;

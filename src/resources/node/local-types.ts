@@ -73,6 +73,8 @@ export interface LocalServices {
   /** Stops monitoring. A running service becomes `may-run`, and the configuration it started with is discarded. */
   release(serviceId: string): void;
   localState(serviceId: string): LocalState;
+  /** Whether a start has begun in this boot, and no stop has succeeded since. This survives a daemon restart. */
+  hasBegun(serviceId: string): boolean;
   /** When this daemon last began to start or receive the service, in monotonic ms; -Infinity if it never has. */
   startedAt(serviceId: string): Millis;
   /** Must be called when `hasDeadline` becomes true, so that the queued operations begin. */

@@ -59,3 +59,25 @@ test("the lab's DRBD reports the handshake of a split brain, which is never read
   const states = seen.flatMap((text) => parseStatusText(text) ?? []).map(replicaState);
   expect(states.filter((state) => state?.connected)).toEqual([]);
 });
+
+test("the lab's DRBD keeps a stale Primary suspended and disconnected, like the kernel", async () => {
+  let isReachable = true;
+  const resource = createResource('r0', ['n1', 'n2'], {
+    reachable: () => isReachable,
+    isOpen: async () => false,
+    apply: async () => {},
+    callHandler: async (node) => (node === 'n2' ? 7 : 1),
+    changed: () => {},
+    resyncTime: () => 1,
+  });
+  for (const node of ['n1', 'n2']) await resource.adjust(node);
+  await resource.primary('n1');
+  isReachable = false;
+  for (const node of ['n1', 'n2']) resource.lose(node);
+  await resource.primary('n2');
+  isReachable = true;
+  resource.meet();
+  await expect
+    .poll(() => resource.side('n1'), { timeout: 10_000 })
+    .toMatchObject({ link: 'StandAlone', disk: 'UpToDate', suspended: new Set(['fencing']) });
+});

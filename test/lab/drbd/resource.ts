@@ -122,7 +122,7 @@ export function createResource(
   const first = ++generations;
   const sides = nodes.map((node): Draft => fresh(node, first)) as [Draft, Draft];
   let resync: { readonly source: Draft; readonly begun: number; readonly timer: NodeJS.Timeout } | undefined;
-  /** Set while a handshake that will find a split brain is in progress. */
+  /** Set while a handshake that will fail is in progress. */
   let handshake: NodeJS.Timeout | undefined;
   const draft = (node: string): Draft => (sides[0].node === node ? sides[0] : sides[1]);
   const peerOf = (side: Draft): Draft => (sides[0] === side ? sides[1] : sides[0]);
@@ -211,7 +211,8 @@ export function createResource(
     for (const side of sides) if (peerOf(side).link === 'Connecting') lose(side);
     if (a.link !== 'Connecting' || b.link !== 'Connecting') return;
     const source = newer(a, b);
-    if (source === 'split-brain' && !hasCompared) {
+    const isRefused = source === 'split-brain' || (source !== undefined && refusesResync(peerOf(source)));
+    if (isRefused && !hasCompared) {
       handshake ??= setTimeout(() => {
         handshake = undefined;
         meet(true);
@@ -220,7 +221,7 @@ export function createResource(
       surroundings.changed();
       return;
     }
-    if (source === 'split-brain' || a.allowTwoPrimaries !== b.allowTwoPrimaries) {
+    if (isRefused || a.allowTwoPrimaries !== b.allowTwoPrimaries) {
       for (const side of sides) {
         if (source === 'split-brain') void surroundings.callHandler(side.node, 'split-brain');
         side.link = 'StandAlone';
@@ -508,6 +509,11 @@ function fresh(node: string, generation: number): Draft {
 
 function worse(one: Disk, other: Disk): boolean {
   return DISKS.indexOf(one) < DISKS.indexOf(other);
+}
+
+/** drbd_sync_handshake(): "I shall become SyncTarget, but I am primary!" */
+function refusesResync({ role, disk }: Draft): boolean {
+  return role === 'Primary' && !worse(disk, 'Consistent');
 }
 
 /** drbd_sync_handshake(): the side from which the other is brought up to date; undefined when both have the same data. */
