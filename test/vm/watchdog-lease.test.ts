@@ -79,7 +79,6 @@ test('a drill passes if the chip resets the host', async () => {
   expect(await shell('picket status || :')).toContain('never tested on n1 and n2');
   const tested = await lab.machineEvents('n2');
   const outcome = await drill().finally(tested.close);
-  console.log(outcome);
   expect(outcome).toMatchObject({ code: 0, stdout: expect.stringContaining('n2 passed the watchdog drill') });
   expect(tested.seen.find(({ event }) => event === 'WATCHDOG')?.data).toEqual({ action: 'reset' });
 });
@@ -89,13 +88,11 @@ test('a drill fails if the chip has no effect, and the host rejoins without a re
   const before = await boot();
   await lab.setWatchdogAction('n2', 'none');
   const { code, stdout, stderr } = await drill();
-  console.log(code, stdout, stderr);
   expect(code).not.toBe(0);
   expect(stdout + stderr).toMatch(/n2 failed the watchdog drill.*firmware/s);
   const status = await statusWhen(lab, 'n1', 'the warning', ({ conditions = [] }) =>
     conditions.some((one) => one.code === 'watchdog.drill-failed'),
   );
-  console.log(await shell('picket status || :'));
   expect([await boot(), status.fences, ownerOf(status, 'web')]).toEqual([before, [], 'n1']);
 });
 
