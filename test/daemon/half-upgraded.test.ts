@@ -13,13 +13,16 @@ const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({
 const OTHER_ROLES = [
   ['member', 'eb1dfd59', 'n2'],
   ['coordinator', 'd5b010b7', 'n1'],
+  ['coordinator', '9313c084', 'n1'],
 ] as const;
 
 test.each([
   ['coordinator', 'eb1dfd59', 'n1'],
   ['member', 'd5b010b7', 'n2'],
+  ['member', '9313c084', 'n2'],
   ...(thorough ? OTHER_ROLES : []),
 ] as const)('the %s runs release %s', async (_, release, old) => {
+  const isVersion010 = release !== '9313c084';
   const cluster = await createCluster();
   const failing = `${cluster.directory}/failing`;
   const script = `${cluster.directory}/health`;
@@ -48,15 +51,16 @@ test.each([
   const onUpgraded = (...args: string[]) =>
     run([`${PICKET_HOME}/bin/picket`, '--socket', cluster.socket(upgraded), ...args]);
   const versions = /^Versions: +(.*)$/m.exec((await onUpgraded('status')).stdout)?.[1];
-  expect(versions?.split('; ').toSorted()).toEqual(
-    [`${old} runs 0.1.0`, `${upgraded} runs ${(await onUpgraded('--version')).stdout.trim()}`].toSorted(),
-  );
+  if (isVersion010)
+    expect(versions?.split('; ').toSorted()).toEqual(
+      [`${old} runs 0.1.0`, `${upgraded} runs ${(await onUpgraded('--version')).stdout.trim()}`].toSorted(),
+    );
   // A busy machine can cause other warnings, such as late heartbeats.
   const { stdout: check } = await onUpgraded('status', '--check');
   expect(check).toMatch(/^PICKET (OK|WARNING)/);
   expect(check).not.toMatch(/0\.1\.0|build|upgrad|older/i);
 
-  // An older node could neither accept nor revoke a link, so picket-web must issue a local one.
+  // A 0.1.0 node could neither accept nor revoke a link, so picket-web must issue a local one.
   const { webLinks } = (old === 'n1' ? n2 : n1).client;
   const link = {
     id: '0123abcd',
@@ -65,10 +69,9 @@ test.each([
     by: 'root',
     tokenHash: 'a'.repeat(64),
   } as const;
-  expect(await webLinks.issue({ ...link, expires: Date.now() + 60_000 })).toMatchObject({
-    code: 'FAIL',
-    message: `Picket is not upgraded yet on ${old}`,
-  });
+  expect(await webLinks.issue({ ...link, expires: Date.now() + 60_000 })).toMatchObject(
+    isVersion010 ? { code: 'FAIL', message: `Picket is not upgraded yet on ${old}` } : { code: 'SUCCESS' },
+  );
   expect(await webLinks.revoke({ by: 'root' })).toMatchObject({ code: 'SUCCESS' });
 
   // The member forwards these commands to the coordinator.
@@ -95,7 +98,7 @@ test.each([
     const { nodes } = await client.guests.look([]);
     expect(nodes.map(({ absence }) => absence)).toEqual([undefined, undefined]);
   }
-  for (const { node, client } of release === 'd5b010b7' ? [n1, n2] : []) {
+  for (const { node, client } of release === 'eb1dfd59' ? [] : [n1, n2]) {
     const other = node === 'n1' ? 'n2' : 'n1';
     const collected = await client.report.ask(other, { from: Date.now() - 60_000, to: Date.now() });
     const part = 'part' in collected ? collected.part : expect.unreachable(JSON.stringify(collected));
@@ -153,27 +156,29 @@ test.each([
     for (const args of [['key', 'rotate'], ['shutdown'], ['reboot', '--all']])
       expect((await current(old, ...args, '--dry-run')).stderr).toContain('the running daemon is too old');
   } else for (const node of ['n1', 'n2']) await picket(node, 'shutdown', '--dry-run');
-  for (const [node, message] of [
-    [newer, `${old} runs a version of Picket without alerts`],
-    [old, 'the running daemon is too old'],
-  ] as const)
-    expect(await current(node, 'notify', 'add', 'program', notify)).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining(message),
-    });
-  // A release would ignore the relation as coordinator, so it must never get this version.
-  const yielding = text
-    .replace('config_version="1"', 'config_version="3"')
-    .replace('<service name="b"', '$& yields_to="service:a"');
-  await writeFile(next, yielding);
-  const refused = await current(newer, 'config', 'apply', next);
-  expect(refused.code).toBe(1);
-  expect(refused.stdout + refused.stderr).toMatch(new RegExp(`${old}: .*unknown attribute "yields_to"`));
-  expect(await picket(newer, 'config', 'show')).not.toContain('yields_to');
+  if (isVersion010) {
+    for (const [node, message] of [
+      [newer, `${old} runs a version of Picket without alerts`],
+      [old, 'the running daemon is too old'],
+    ] as const)
+      expect(await current(node, 'notify', 'add', 'program', notify)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining(message),
+      });
+    // Version 0.1.0 would ignore the relation as coordinator, so it must never get this version.
+    const yielding = text
+      .replace('config_version="1"', 'config_version="3"')
+      .replace('<service name="b"', '$& yields_to="service:a"');
+    await writeFile(next, yielding);
+    const refused = await current(newer, 'config', 'apply', next);
+    expect(refused.code).toBe(1);
+    expect(refused.stdout + refused.stderr).toMatch(new RegExp(`${old}: .*unknown attribute "yields_to"`));
+    expect(await picket(newer, 'config', 'show')).not.toContain('yields_to');
+  }
   await writeFile(next, `${text}<!-- A comment. -->\n`);
   expect(await current(newer, 'config', 'apply', next)).toMatchObject({ code: 0 });
 
-  // Only a new coordinator records backups. The release ignores the record, and passes it on.
+  // A 0.1.0 coordinator records no backups. A 0.1.0 member ignores the record, and passes it on.
   const backup = {
     target: '/backup',
     pid: process.pid,
@@ -184,12 +189,12 @@ test.each([
     guests: ['g1'],
   };
   const claim = (newer === 'n1' ? n1 : n2).client.backups.claim(backup);
-  if (newer === 'n2') await expect(claim).rejects.toThrow('does not record backups');
+  if (isVersion010 && newer === 'n2') await expect(claim).rejects.toThrow('does not record backups');
   else {
     await claim;
     await n1.event('backup.failed');
     expect(await picket('n1', 'status')).toContain('/backup');
-    expect(await picket('n2', 'status')).not.toContain('/backup');
+    if (isVersion010) expect(await picket('n2', 'status')).not.toContain('/backup');
   }
 
   for (const daemon of [n1, n2]) expect(daemon.stdout()).not.toMatch(/an invalid (request|reply|report)/);
