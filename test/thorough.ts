@@ -16,6 +16,7 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guests-migration': 'a migration leaves a guest running on two hosts',
   'guests-torn-migration': 'a torn migration leaves two writers',
   'guest-migration': 'an incomplete copy is mistaken for the guest',
+  'guest-cpu': 'a guest crashes after a migration onto a CPU that lacks its features',
   'guest-snapshots': 'a guest starts from the image below its snapshot',
   'guest-definitions': 'a guest starts with an outdated definition, TPM or UEFI state',
   'guest-agent': 'saved memory is resumed on a newer disk, or a stray QEMU keeps writing',

@@ -1,8 +1,10 @@
 /** The catalog of warnings, from which `npm run reference` generates docs/conditions.md. */
+
 import { took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise, joined } from './advise.ts';
 import { failedBackup, interruptedRollback, misconfiguredBackup, overdueBackup } from './backups.ts';
+import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';
 import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
@@ -763,6 +765,20 @@ export const WARNINGS = {
     title: ({ node }) => `Live migration from ${node} would fail`,
     impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
     render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
+  },
+  'migration.cpu-differs': {
+    severity: 'warning',
+    area: 'guests',
+    meaning:
+      'A running guest has CPU features that another node lacks, so it cannot migrate live to that node.',
+    title: ({ node }) => `A guest on ${node} cannot migrate live`,
+    impact: () => 'the guest can move to that node only with a restart, as in a failover',
+    render: (
+      facts: Named<'node' | 'target' | 'guest'> & Record<'guests' | 'features', readonly string[]>,
+    ) => ({
+      cause: `${lacksFeatures(facts.target, facts.features)}, which affects ${firstOf(facts.guests, 3)}`,
+      remedies: [commonCpuRemedy(facts.guest), restartRemedy(facts.guests[0] ?? '', facts.target)],
+    }),
   },
   'network.down': {
     area: 'guests',

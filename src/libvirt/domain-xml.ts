@@ -2,7 +2,7 @@
  * Extracts a guest's host requirements from its domain XML (https://libvirt.org/formatdomain.html). Elements that do
  * not affect whether a host can run the guest are ignored.
  */
-import { find, memoized, readTree, textAt, type XmlNode } from '../config/xml/tree.ts';
+import { find, memoized, readTree, renderTree, textAt, type XmlNode } from '../config/xml/tree.ts';
 import { type HostPath, hostPathsOf } from './host-paths.ts';
 
 export interface DomainDefinition {
@@ -88,7 +88,7 @@ function readDefinition(xml: string): DomainDefinition | undefined {
     memoryKiB: memoryOf(find(root, 'memory')[0]),
     hugePages: find(root, 'memoryBacking', 'hugepages').length > 0,
     vcpus: Number.parseInt(textAt(root, 'vcpu'), 10) || 1,
-    cpu: cpuOf(root, xml),
+    cpu: cpuOf(root),
     disks: find(root, 'devices', 'disk').map(diskOf),
     networks: find(root, 'devices', 'interface').map(networkOf),
     files: filesOf(root),
@@ -105,10 +105,9 @@ export function memoryOf(node: Pick<XmlNode, 'text' | 'attributes'> | undefined)
   return Math.max(0, Math.round(Number(node?.text) * (KIB[node?.attributes['unit'] ?? 'KiB'] ?? 1)) || 0);
 }
 
-function cpuOf(root: XmlNode, xml: string): DomainDefinition['cpu'] {
+function cpuOf(root: XmlNode): DomainDefinition['cpu'] {
   const node = find(root, 'cpu')[0];
-  // `hypervisor-cpu-compare` needs the element exactly as libvirt wrote it.
-  const text = node === undefined ? '' : (/<cpu[\s>][\s\S]*?<\/cpu>|<cpu[^>]*\/>/.exec(xml)?.[0] ?? '');
+  const text = node === undefined ? '' : renderTree(node);
   return { mode: node?.attributes['mode'] ?? '', model: textAt(node, 'model'), xml: text };
 }
 

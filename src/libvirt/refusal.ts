@@ -36,6 +36,11 @@ export function isActive(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.invalid, /already active/);
 }
 
+/** For a start: the definition requires a CPU feature that this host lacks. */
+export function isOtherCpu(refusal: Refusal): boolean {
+  return is(refusal, REFUSAL.otherCpu, /CPU is incompatible/);
+}
+
 /** For a shutdown: the domain is already off. */
 export function isOff(refusal: Refusal): boolean {
   return is(refusal, REFUSAL.invalid, /not running/);

@@ -88,6 +88,7 @@ test.each(['utf8', 'utf16le'] as const)('a file from virt-v2v is imported (%s)',
   putFile(files, '/var/tmp/old.xml', Buffer.from(`\uFEFF${CONVERTED}`, encoding).toString('latin1'));
   const { warnings } = await succeed(world, guestImport('/var/tmp/old.xml'));
   expect(warnings).toEqual([
+    expect.stringContaining('--cpu common'),
     expect.stringContaining('repeat it'),
     expect.stringContaining('No UEFI variables'),
   ]);

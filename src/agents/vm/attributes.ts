@@ -117,6 +117,11 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
     { type: 'boolean', default: 'no', ...LIVE },
   ),
   attribute(
+    'ignore_cpu_features',
+    'Comma-separated CPU features that a `host-passthrough` guest may lose in a migration. The guest crashes if it uses one of them.',
+    LIVE,
+  ),
+  attribute(
     'shutdown_timeout',
     'How long to wait for the guest to shut down, from the first power button press until it is destroyed.',
     {

@@ -1,6 +1,8 @@
 /** Defines a guest in libvirt before it starts, from the configured file. */
+
 import { HostError, type Millis, readText } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { DEFINE_MS } from '#src/libvirt/virsh.ts';
 import { candidateFiles, drbdDiskProblem } from './definition-files.ts';
 import type { Guest } from './guest.ts';
@@ -66,6 +68,16 @@ export async function defineGuest(guest: Guest, known: boolean): Promise<string 
   }
   const answer = await guest.call(['autostart', '--disable', guest.name]);
   return answer.kind === 'silent' ? answer.message : undefined;
+}
+
+/** Allows a guest that Picket has created to boot without some CPU features. Returns whether its definition has changed. */
+export async function relaxCpu(guest: Guest, reason: string): Promise<boolean> {
+  const defined = await guest.call(['dumpxml', '--inactive', '--security-info', guest.name]);
+  if (defined.kind !== 'done') return false;
+  const relaxed = withRelaxedCpu(defined.stdout);
+  if (relaxed === defined.stdout) return false;
+  guest.operation.log.warn({ reason }, 'starting the guest without the CPU features that this host lacks');
+  return (await guest.call(['define', '/dev/stdin'], DEFINE_MS, relaxed)).kind === 'done';
 }
 
 /**

@@ -16,6 +16,7 @@ import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
 import type { MigrationTarget, Operation, OperationResult } from '../agent.ts';
 import { endBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
+import { cpuObjection } from './cpu-check.ts';
 import { kindOf, stateText } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
 import { type Guest, isHere, openGuest } from './guest.ts';
@@ -42,12 +43,15 @@ export async function migrateGuest(
   context: JobContext,
 ): Promise<OperationResult> {
   const guest = await openGuest(operation);
+  // The check can take a while, so the guest's state is read afterward.
+  const objection = await cpuObjection(guest, target);
   const observation = await guest.observe();
   if (observation.kind === 'silent')
     return failed(`cannot query the guest on the source node ${operation.nodeName}: ${observation.message}`);
   if (observation.kind === 'absent') return failed('the guest is not defined in libvirt on this node');
   if (!isHere(observation))
     return failed(`the guest is not running on this node: ${stateText(observation.domain)}`);
+  if (objection !== undefined) return failed(objection);
   const state = kindOf(observation.domain) === 'running' ? 'running' : 'paused';
   await writeHandoverNote(operation, { role: 'source', guest: state });
   // The note prevents a new backup. A guest that migrated while frozen would never be thawed.

@@ -8,6 +8,7 @@ import { agentEnvironment } from '#src/agents/environment.ts';
 import { type Files, HostError, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { endBackup } from './backup.ts';
+import { lostByRestore, saveFeatures } from './cpu-check.ts';
 import { kindOf } from './domain-state.ts';
 import { uncancelled } from './end-migration.ts';
 import type { Guest } from './guest.ts';
@@ -39,6 +40,14 @@ export async function restoreGuest(guest: Guest): Promise<true | undefined | str
     log.warn(
       { image: used },
       'the guest has run here since it was saved, so the image no longer matches its disk; booting instead',
+    );
+    return undefined;
+  }
+  const lost = await lostByRestore(guest, image);
+  if (lost.length > 0) {
+    log.warn(
+      { image: used, features: lost },
+      'this host lacks CPU features of the saved guest; booting instead',
     );
     return undefined;
   }
@@ -75,6 +84,7 @@ export async function saveGuest(guest: Guest, limit: Millis): Promise<void> {
   const snapshot = snapshotDirectory(guest);
   if (snapshot === undefined) return;
   const image = `${snapshot}/${guest.name}`;
+  await saveFeatures(guest, image);
   // A guest that was saved while frozen would still be frozen after its restore.
   if (!(await endBackup(guest, 'the guest is being saved'))) return;
   const answer = await guest.call(['save', guest.name, image], limit);

@@ -5,10 +5,10 @@ import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskUsesAtBoot } from '#src/libvirt/disk-uses.ts';
 import { lockKindOf } from '#src/libvirt/image-locks.ts';
-import { isActive } from '#src/libvirt/refusal.ts';
+import { isActive, isOtherCpu } from '#src/libvirt/refusal.ts';
 import { type LockConflict, lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
-import { defineGuest } from './definition.ts';
+import { defineGuest, relaxCpu } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
 import { type Guest, type Observation, openGuest, queryWithRetry } from './guest.ts';
@@ -124,6 +124,7 @@ async function boot(guest: Guest): Promise<Launch> {
     if (answer.kind === 'silent') return answer.message;
     const conflict = lockConflict(answer.stderr);
     if (conflict !== undefined) return locked(guest.operation, conflict);
+    if (isOtherCpu(answer) && attempt <= 2 && (await relaxCpu(guest, answer.message))) continue;
     if (!isActive(answer) || attempt > 2) return answer.message;
     // Either the guest was started concurrently, or a migration copy is in the way and could still disappear.
     const observation = await clearObstacles(guest, await guest.observe());

@@ -2,6 +2,7 @@
  * `picket guest create`. A repeated command recognizes its own work: the disk by a tag until the guest is defined, and
  * afterward the guest by a marker in its definition.
  */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -9,6 +10,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { absentNodes, withAbsentNodes } from './absent-nodes.ts';
 import { defineGuest, planAddition } from './guest-addition.ts';
+import { COMMON } from './guest-cpu.ts';
 import {
   bootsUnsigned,
   completeDefinition,
@@ -73,7 +75,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
       parseDomain(definition.xml) ?? fail('cannot parse the output of virt-install');
     if (type !== 'kvm') warnings.push('KVM is not available, so the guest will be emulated and slow.');
     const absent = absentNodes(cluster, request.domain);
-    if (absent.length > 0 && request.cpu === undefined)
+    if (absent.length > 0 && (request.cpu ?? COMMON) === COMMON)
       warnings.push(
         `The CPU model was selected without ${namesOf(absent)}. If the nodes have different CPUs, select a common model with --cpu.`,
       );

@@ -1,6 +1,9 @@
 /** Generates the libvirt definition of a new guest with virt-install, for hardware that all of its nodes provide. */
+
 import { listed } from '#src/conditions/format.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import type { Cpu } from '#src/libvirt/cpu-features.ts';
+import { COMMON, commonCpu } from './guest-cpu.ts';
 import { type Drives, drivesXml } from './guest-drives.ts';
 import type { Firmware } from './images/firmware.ts';
 import { fail, type Node, namesOf } from './node.ts';
@@ -45,8 +48,6 @@ const RESERVED = [
   'transient',
 ];
 
-const CPU_FILE = '/run/picket-storage.xml';
-
 /** virt-install selects a bus for this disk, which it neither opens nor registers in a storage pool. */
 const SAMPLE_DISK = 'source.protocol=nbd,source.host.transport=unix,source.host.socket=/nonexistent';
 
@@ -80,6 +81,7 @@ export async function generateDefinition(
   const [machine = family] = capabilities
     .map((one) => textAt(one, 'machine'))
     .sort(new Intl.Collator('en', { numeric: true }).compare);
+  const isCommon = (hardware.cpu ?? COMMON) === COMMON && !given.includes('cpu');
   const defaults = {
     name,
     memory: String(memory / MIB),
@@ -87,7 +89,7 @@ export async function generateDefinition(
     osinfo,
     machine,
     'virt-type': types[0] ?? 'kvm',
-    cpu: hardware.cpu ?? (await commonCpu(local, reports)),
+    cpu: isCommon ? cpuOption(await commonCpu(local, reports)) : hardware.cpu,
     disk: SAMPLE_DISK,
     graphics: 'vnc,listen=127.0.0.1',
     // libvirt stops a guest that reports a panic, and Picket then recovers it.
@@ -113,7 +115,9 @@ export async function generateDefinition(
   // virt-install assumes that an unknown system lacks virtio drivers, but a cloud image may have no others.
   const bus =
     hardware.bus ?? (system === undefined || sample?.attributes['bus'] === 'virtio' ? 'virtio' : 'sata');
-  const diskless = output.replace(/<disk\b[\s\S]*?<\/disk>\s*/, '');
+  // The guest must still boot after an update has removed a feature from the hosts.
+  const relaxed = isCommon ? output.replace(/<cpu (?![^>]*check=)/, '<cpu check="none" ') : output;
+  const diskless = relaxed.replace(/<disk\b[\s\S]*?<\/disk>\s*/, '');
   const xml = system?.startsWith('http://microsoft.com/') ? withOneSocket(diskless, domain) : diskless;
   const definition = { ...withFirmware(xml, domain, hardware.firmware, detected), bus };
   const lacking = nodes.filter((_, index) => !supportsUefi(capabilities[index]));
@@ -165,20 +169,13 @@ export function bootsUnsigned({ xml, firmware }: Definition): boolean {
   return firmware === 'bios' || features.some(({ attributes }) => attributes['enabled'] === 'no');
 }
 
-/** Returns the value of `--cpu` for the best model and features that all nodes support. */
-async function commonCpu(local: Node, reports: readonly string[]): Promise<string> {
-  const remedy = 'Select a model with --cpu, such as qemu64';
-  const baseline = ['virsh', 'hypervisor-cpu-baseline', '--migratable', '--file', CPU_FILE];
-  await local.write(CPU_FILE, reports.join('\n'));
-  const { code, stdout, stderr } = await local.attempt(baseline);
-  const cpu = readTree(stdout);
-  if (code !== 0 || textAt(cpu, 'model') === '')
-    fail(`libvirt found no CPU model that all nodes support (${stderr.trim()}). ${remedy}`);
+function cpuOption({ model, required, disabled }: Cpu): string {
   return [
-    textAt(cpu, 'model'),
+    model,
     // virt-install would otherwise add the security features of this host, which a peer may lack.
     'secure=off',
-    ...find(cpu, 'feature').map(({ attributes }) => `${attributes['policy']}=${attributes['name']}`),
+    ...required.map((name) => `require=${name}`),
+    ...disabled.map((name) => `disable=${name}`),
   ].join(',');
 }
 

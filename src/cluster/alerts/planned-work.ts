@@ -99,6 +99,8 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
   }
   if (hasCode(one, 'service.yielded'))
     return away.length > 0 || nodes.some(({ standby }) => standby !== undefined);
+  // A node that has been updated first may offer more CPU features than the node whose turn it is.
+  if (hasCode(one, 'migration.cpu-differs')) return nodes.some(({ standby }) => standby !== undefined);
   if (isResync(one, status)) return true;
   if (one.area === 'cluster.xml') return kinds.includes('config-apply') || kinds.includes('node-change');
   if (hasCode(one, 'node.other-key') && kinds.includes('key-rotate')) return true;

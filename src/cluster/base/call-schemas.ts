@@ -149,6 +149,7 @@ export const hostGuests = object({ problem: text(), guests: list(hostGuest), hos
 export const guestToFit = object({
   definition: text(),
   runningCpu: text(),
+  ignoredFeatures: optional(texts),
   drbd: texts,
   volumes: optional(texts),
   peers: list(object({ node: text(), uri: text(), fallbacks: optional(texts) })),
@@ -167,6 +168,7 @@ export const guestFit = object({
     }),
   ),
   cpu: text(),
+  features: optional(object({ host: text(), guest: text() })),
   trial: optional(text()),
   peers: list(
     object({
@@ -317,4 +319,6 @@ export const MigrationFault = object({
   services: list(text()),
   cause: text(),
   fix: object({ text: text(), steps }),
+  /** The connection works, so the fault does not affect other guests. */
+  isConnected: optional(flag()),
 });

@@ -208,10 +208,14 @@ export const CALLS = {
   ),
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
-  /** Tests the member's migration connections now. Each address of a node may take 10 s. */
+  /** Tests the member's migration connections and compares the CPUs now. Each address of a node may take 10 s. */
   'check-migration': member(
     none,
-    object({ faults: list(schemas.MigrationFault), unencrypted: optional(list(UnencryptedMigration)) }),
+    object({
+      faults: list(schemas.MigrationFault),
+      oneWay: optional(list(schemas.MigrationFault)),
+      unencrypted: optional(list(UnencryptedMigration)),
+    }),
     45_000,
   ),
   /** Returns why the member cannot abort its migration of the service, if it cannot. libvirt may take 15 s. */

@@ -28,6 +28,8 @@ export interface PlanContext
   readonly hasGuest: (service: ServiceConfig) => boolean;
   /** A fault of the node that placement ignores, because the finding can be wrong. */
   readonly hostFault: (service: string, node: NodeId) => string | undefined;
+  /** Warns about the guests that could not return after these moves. */
+  readonly oneWay: (moves: readonly PlannedMove[]) => readonly string[];
 }
 
 export async function planMove(
@@ -177,6 +179,6 @@ function planOf(
     ...result('SUCCESS', moves.length === 0 ? 'No running service would move' : `Would affect ${count}`),
     moves,
     stays,
-    warnings: [...faults, ...starts],
+    warnings: [...faults, ...context.oneWay(moves), ...starts],
   };
 }

@@ -2,6 +2,7 @@
  * Routes the plans of moves and the rebalance to the coordinator. Each plan is a call of its own, so that an older
  * coordinator refuses it instead of executing the command.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
@@ -18,6 +19,7 @@ import { type BalanceInput, planBalance } from '#src/cluster/readiness/balance.t
 import { createSurvey } from '#src/cluster/readiness/survey.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -71,6 +73,16 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
         const fault = faults?.find((one) => one.to === to && one.services.includes(service));
         return fault && `${fault.cause} (${fault.fix.text})`;
       },
+      oneWay: (moves) =>
+        replies
+          .flatMap((reply) => (reply instanceof Error ? [] : (reply.oneWay ?? [])))
+          .flatMap((fault) => {
+            const node = nodeName(fault.to);
+            const moved = fault.services.filter((id) =>
+              moves.some(({ service, to }) => service === id && to === node),
+            );
+            return moved.length === 0 ? [] : oneWayText(moved, node, fault);
+          }),
       hostFault(service, node) {
         const boot = members.find(({ id }) => id === node)?.incarnation.boot;
         return fitnessOf(deps.ledger(), node, boot)[service]?.find(({ unknown }) => !unknown)?.cause;
@@ -112,7 +124,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     return why === undefined ? undefined : result('FAIL', `Cannot rebalance: ${why}`);
   }
 
-  function planRebalance({ coordinator, migrationFault }: PlanContext): MovePlan {
+  function planRebalance({ coordinator, migrationFault, oneWay }: PlanContext): MovePlan {
     const faults = new Set<string>();
     const affected = new Set<string>();
     function brokenPath(id: string, from: NodeId, to: NodeId): string | undefined {
@@ -144,7 +156,12 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     if (isPrevented && moves.length === 0)
       return { ...result('FAIL', `Cannot rebalance: ${causes.join('. ')}`), moves, stays, warnings };
     // The plan itself succeeds, so that a client executes the remaining moves.
-    const plan = { ...result('SUCCESS', message), moves, stays, warnings: [...warnings, ...causes] };
+    const plan = {
+      ...result('SUCCESS', message),
+      moves,
+      stays,
+      warnings: [...warnings, ...causes, ...oneWay(moves)],
+    };
     if (!isPrevented) return plan;
     return { ...plan, prevented: `Cannot migrate ${firstOf(blocked, SHOWN)}: ${causes.join('. ')}` };
   }

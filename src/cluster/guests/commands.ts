@@ -23,8 +23,10 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
 import type { Files, Host } from '#src/host/ports.ts';
+import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
+import type { CpuNotes } from '#src/libvirt/running-cpu.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
@@ -44,7 +46,7 @@ export interface GuestCommandsDeps
   readonly self: NodeId;
   readonly standby: Pick<StandbyCheck, 'adopt'>;
   readonly disks: Pick<DiskManager, 'checker'>;
-  readonly node: Pick<NodeDeps, 'checkHost'>;
+  readonly node: Pick<NodeDeps, 'checkHost'> & CpuNotes;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
@@ -142,7 +144,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const attributes = kept?.resource.attributes ?? added?.attributes ?? {};
       const drbd = planned.length > 0 ? [] : (kept?.drbd ?? added?.drbd ?? []);
       const volumes = kept?.volumes ?? added?.volumes?.map((volume) => `/dev/${volume}`) ?? [];
-      return [{ definition, runningCpu: runningCpu ?? '', drbd, volumes, peers: peers(attributes) }];
+      const cpu = { runningCpu: runningCpu ?? '', ignoredFeatures: ignoredFeatures(attributes) };
+      return [{ definition, ...cpu, drbd, volumes, peers: peers(attributes) }];
     });
     const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
     const checkDisks = await deps.disks.checker();
@@ -245,7 +248,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
       'guests-fit-here': (question) =>
         deps.standby.adopt((trial) =>
-          fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo, trial),
+          fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo, trial, deps.node),
         ),
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;

@@ -39,6 +39,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     reset: directives.reboots.handleAsCoordinator,
     'check-migration': async () => ({
       faults: (await parts.connections?.refresh()) ?? [],
+      oneWay: parts.connections?.oneWay() ?? [],
       unencrypted: await parts.unencrypted.predict(),
     }),
     async 'check-cancel'({ service }) {

@@ -1,23 +1,36 @@
-/** Constructs the watch of the migration connections, and the warnings about unencrypted migrations. */
+/** Constructs the watches of the migration connections and the CPUs, and the warnings about unencrypted migrations. */
+
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { combined } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { createMigrationWatch, type MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
+import { type CpuWatch, createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
+import {
+  createMigrationWatch,
+  type MigrationWatch,
+  type MigrationWatchDeps,
+} from '#src/cluster/guests/migration-watch.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import {
   createUnencryptedMigrations,
   type UnencryptedMigrations,
 } from '#src/cluster/services/unencrypted-migrations.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
+import { virshAt } from '#src/libvirt/virsh.ts';
 import { migrationRoutes, migrationUris, testConnection } from '#src/preflight/guests/connection.ts';
+import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
+
+/** A slow comparison must not cost a plan the results of the connection tests. */
+const COMPARE_MS: Millis = 15_000;
 
 /** Undefined on a node without libvirt. */
 export function wireMigrationWatch(
   context: NodeContext,
-  { agents, ports, guestsDirectory }: NodeDeps,
+  { agents, ports, guestsDirectory, runDirectory }: NodeDeps,
   redact: (text: string) => string,
-): MigrationWatch | undefined {
+): (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined {
   if (guestsDirectory === undefined) return undefined;
-  return createMigrationWatch({
+  const deps: MigrationWatchDeps = {
     ...context,
     agents,
     redact,
@@ -25,7 +38,25 @@ export function wireMigrationWatch(
     routes: async ({ attributes }, to) =>
       migrationUris(context.config(), await hostUri(ports.files), attributes, to),
     connect: (uri) => testConnection(ports, uri),
+  };
+  const connections = createMigrationWatch(deps);
+  const cpus = createCpuWatch({
+    ...deps,
+    notes: { runDirectory, ports },
+    candidates: connections.candidates,
+    localUri: ({ attributes }) => libvirtUri(ports, attributes),
+    virshAt: (uri) => virshAt(ports, uri),
   });
+  return {
+    ...combined([connections, cpus]),
+    candidates: connections.candidates,
+    oneWay: cpus.oneWay,
+    async refresh() {
+      const faults = await connections.refresh();
+      await waitAtMost(ports.clock, COMPARE_MS, cpus.refresh());
+      return [...faults, ...cpus.faults()];
+    },
+  };
 }
 
 export function wireUnencryptedMigrations(

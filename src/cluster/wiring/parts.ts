@@ -1,6 +1,7 @@
 /** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
 
 import type { PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
+import type { CpuWatch } from '#src/cluster/guests/cpu-watch.ts';
 import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
@@ -69,7 +70,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly disks: DiskManager;
   readonly guests: GuestManager;
   /** Absent on a node without libvirt. */
-  readonly connections: MigrationWatch | undefined;
+  readonly connections: (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined;
   readonly unencrypted: UnencryptedMigrations;
   readonly doctor: NodeDoctor;
   readonly replication: Replication;

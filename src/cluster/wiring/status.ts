@@ -150,7 +150,9 @@ export function nodeStatus(parts: NodeParts, state: NodeState): StatusDocument {
     get rebalance() {
       const suggestion = document.view?.mayStart === true ? parts.moves.suggestion() : undefined;
       const isBroken = document.conditions?.some(
-        (one) => one.code === 'migration.unreachable' && one.node === suggestion?.node,
+        (one) =>
+          ['migration.unreachable', 'migration.cpu-differs'].includes(one.code) &&
+          one.node === suggestion?.node,
       );
       return isBroken ? undefined : suggestion;
     },

@@ -1,12 +1,29 @@
 /** Implements `guests-fit-here`, which checks whether this host can run guests that are defined elsewhere. */
+
 import type { ClusterConfig } from '#src/config/model.ts';
-import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
+import {
+  capabilitiesQuery,
+  featuresOf,
+  guestFeatures,
+  hostModel,
+  isComparable,
+  queryHostCpu,
+} from '#src/libvirt/cpu-features.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
+import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import { type Answer, QUERY_MS, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import {
+  type Answer,
+  memoizedVirsh,
+  QUERY_MS,
+  type Virsh,
+  type VirshPorts,
+  virshAt,
+} from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Provided } from '../provided.ts';
@@ -26,7 +43,7 @@ import {
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
-import { CPU_FIX, HOW_TO_EDIT, remedyFor } from './trial-errors.ts';
+import { HOW_TO_EDIT, remedyFor } from './trial-errors.ts';
 import { mergeFindings, type TrialCache, type TrialVerdict, trialStart } from './trial-start.ts';
 
 /** Without arguments, `picket doctor` waits 60 s for all guests. It waits longer for a single guest. */
@@ -43,10 +60,12 @@ export async function fitsHere(
   node: string,
   providedTo: (guest: string) => Provided | undefined = () => undefined,
   trial: typeof trialStart = trialStart,
+  notes?: CpuNotes,
 ): Promise<HostFits> {
   const local = await hostUri(ports.files);
   const virsh = virshAt(ports, local);
   const failureOf = createRouteTest((uri) => testConnection(ports, uri));
+  const cached = memoizedVirsh(virsh);
   const late = new AbortController();
   const stopTimer = ports.clock.after(guests.length > 1 ? TRIALS_OF_ALL : TRIAL_OF_ONE, () => late.abort());
   const trials: TrialCache = new Map();
@@ -66,19 +85,18 @@ export async function fitsHere(
     const { name } = domain;
     const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
     const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided, node);
-    const capable = await virsh(['domcapabilities', ...hypervisorArgs(domain, 'emulatorbin')]);
+    const capable = await virsh(capabilitiesQuery(domain));
     const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
     const verdict = isOff
       ? await trial(ports, local, guest.definition, provided, late.signal, trials)
       : undefined;
     fits.push({
       name,
-      findings: [
-        ...(await machineFindings(virsh, domain, capable, guest.runningCpu)),
-        ...withVerdict(name, findings, verdict),
-      ],
+      findings: [...machineFindings(capable), ...withVerdict(name, findings, verdict)],
       disks,
-      cpu: capable.kind === 'done' ? hostCpu(readTree(capable.stdout)) : '',
+      cpu: capable.kind === 'done' ? hostCpu(capable.stdout) : '',
+      ...(capable.kind === 'done' &&
+        (await cpuFeatures(cached, domain, guest.ignoredFeatures, isOff ? undefined : notes))),
       peers,
       ...trialNote(verdict),
     });
@@ -270,30 +288,27 @@ async function inspectUse(
   return { findings: [...readOnly, ...(await accessFindings(ports, tree, files))], written };
 }
 
-function hypervisorArgs(
-  { type, arch, machine, emulator }: DomainDefinition,
-  emulatorOption: string,
-): readonly string[] {
-  const given = { virttype: type || undefined, arch, machine, [emulatorOption]: emulator };
-  return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, value]));
+function machineFindings(capable: Answer): readonly GuestFinding[] {
+  if (capable.kind === 'done') return [];
+  const cause = capable.message.replace(/^invalid argument: /, '');
+  return [error(cause, capable.kind === 'silent' && capable.late ? LATE : remedyFor(cause))];
 }
 
-/** A running guest may have CPU features that are not in its definition (`host-model`), which a trial start cannot know. */
-async function machineFindings(
+/** `notes` is given if the guest runs here, because its CPU may then differ from its definition. */
+async function cpuFeatures(
   virsh: Virsh,
   domain: DomainDefinition,
-  capable: Answer,
-  runningCpu: string,
-): Promise<readonly GuestFinding[]> {
-  if (capable.kind !== 'done') {
-    const cause = capable.message.replace(/^invalid argument: /, '');
-    return [error(cause, capable.kind === 'silent' && capable.late ? LATE : remedyFor(cause))];
-  }
-  if (!runningCpu.includes('<model')) return [];
-  const args = ['hypervisor-cpu-compare', ...hypervisorArgs(domain, 'emulator'), '/dev/stdin'];
-  const compared = await virsh(args, runningCpu);
-  if (compared.kind === 'done' || !/incompatible/.test(compared.message)) return [];
-  return [error('the running guest uses CPU features that this host lacks', CPU_FIX, 'migration')];
+  ignored: readonly string[] | undefined,
+  notes: CpuNotes | undefined,
+): Promise<Pick<GuestFit, 'features'>> {
+  if (!isComparable(domain)) return {};
+  const here = await queryHostCpu(virsh, domain);
+  const running = notes && (await runningCpu(notes, virsh, domain.name));
+  if (here instanceof Error || running instanceof Error) return {};
+  const host = await featuresOf(here);
+  const guest = await guestFeatures(running?.domain ?? domain, running?.host ?? here, ignored);
+  if (host instanceof Error || guest instanceof Error) return {};
+  return { features: { host: host.join(' '), guest: guest.join(' ') } };
 }
 
 async function fileFindings(
@@ -372,9 +387,7 @@ function mebi(kib: number): number {
   return Math.round(kib / 1024);
 }
 
-function hostCpu(capabilities: XmlNode | undefined): string {
-  const mode = find(capabilities, 'cpu', 'mode').find(
-    ({ attributes }) => attributes['name'] === 'host-model',
-  );
+function hostCpu(capabilities: string): string {
+  const mode = hostModel(capabilities);
   return mode === undefined ? '' : `${textAt(mode, 'vendor')} ${textAt(mode, 'model')}`.trim();
 }

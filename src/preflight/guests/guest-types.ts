@@ -33,8 +33,10 @@ export interface HostGuests {
 export interface FitQuestion {
   readonly guests: readonly {
     readonly definition: string;
-    /** The `<cpu>` element of the running guest; empty if the guest is off. */
+    /** See HostGuest. Only older versions read it. */
     readonly runningCpu: string;
+    /** The value of `ignore_cpu_features`. Absent from older versions. */
+    readonly ignoredFeatures?: readonly string[];
     /** DRBD resources that must back the guest's disks. */
     readonly drbd: readonly string[];
     /** See KeptGuest. Absent from older versions. */
@@ -59,6 +61,8 @@ export interface GuestFit {
   readonly disks: readonly HostDisk[];
   /** The host's CPU as guests would see it: model and vendor. */
   readonly cpu: string;
+  /** The CPU features of the host, and those that the guest gets there, separated by spaces. Absent if unknown. */
+  readonly features?: { readonly host: string; readonly guest: string };
   readonly peers: readonly PeerReach[];
   /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
   readonly trial?: string;

@@ -1,4 +1,5 @@
 /** Combines the replies of all hosts to determine where a guest can start and migrate. */
+import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -51,11 +52,18 @@ export function judge(
   // If no node has the guest, only the nodes that did not respond can be reported.
   const reportable = fits.filter((fit) => definition !== undefined || problemOf(fit, hosts) !== '');
   const nodes = reportable.map((fit): GuestNode => {
-    const findings = nodeFindings(name, reference?.node, definition, fit, hosts, fits);
+    const ofCpu = cpuFindings(name, fit.node, fits, known);
+    const findings = [...nodeFindings(name, reference?.node, definition, fit, hosts, fits), ...ofCpu];
     const errors = findings.filter(({ severity }) => severity === 'error');
     const starts = errors.every(({ stops }) => stops !== 'start');
     const trial = fit.guests?.find((one) => one.name === name)?.trial;
-    return { node: fit.node, starts, migrates: errors.length === 0, findings, ...(trial && { trial }) };
+    return {
+      node: fit.node,
+      starts,
+      migrates: errors.length + ofCpu.length === 0,
+      findings,
+      ...(trial && { trial }),
+    };
   });
   return {
     name,
@@ -178,6 +186,27 @@ function nodeFindings(
   ];
 }
 
+/** Reports each node from which the guest could not migrate to `node`, even if the guest does not run there now. */
+function cpuFindings(
+  name: string,
+  node: string,
+  fits: readonly NodeFits[],
+  known: readonly Known[],
+): readonly GuestFinding[] {
+  const all = new Map(fits.map((fit) => [fit.node, fit.guests?.find((one) => one.name === name)?.features]));
+  const offered = all.get(node)?.host.split(' ');
+  if (offered === undefined) return [];
+  return [...all].flatMap(([from, features]) => {
+    const lost = features?.guest.match(/\S+/g)?.filter((one) => !offered.includes(one)) ?? [];
+    if (from === node || lost.length === 0) return [];
+    const text = `the guest cannot migrate live from ${from}, because ${lacksFeatures(node, lost)}`;
+    // A guest without a fixed model boots on any host, so `picket guest add` accepts it.
+    const hasModel = known.some((one) => one.node === from && one.runningCpu.includes('<model'));
+    const fix = commonCpuRemedy(name).text;
+    return hasModel ? error(text, fix, 'migration') : warning('migration', text, fix);
+  });
+}
+
 function nfs3Warning({ target, source }: HostDisk): GuestFinding {
   const text = `disk ${target} is on NFSv3, whose server keeps the locks of a failed host until that host boots again, which can prevent a failover`;
   return warning('start', text, `mount the file system of ${source} with vers=4.1 or later on every host`);
@@ -213,7 +242,8 @@ function compare(own: GuestFit, first: GuestFit, reference: string | undefined):
     const same = first.disks.find(({ target }) => target === disk.target);
     if (same !== undefined) found.push(...compareDisks(disk, same, reference));
   }
-  if (own.cpu !== first.cpu && own.cpu !== '' && first.cpu !== '')
+  const hasFeatures = own.features !== undefined && first.features !== undefined;
+  if (!hasFeatures && own.cpu !== first.cpu && own.cpu !== '' && first.cpu !== '')
     found.push({
       severity: 'warning',
       stops: 'migration',

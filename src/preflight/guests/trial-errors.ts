@@ -10,8 +10,8 @@ export type TrialFailure =
   /** libvirt did not respond, a hook failed, or the trial was canceled. */
   | { readonly kind: 'inconclusive'; readonly why: string };
 
-export const CPU_FIX =
-  'choose a CPU model that all nodes support; virsh hypervisor-cpu-baseline computes one';
+const CPU_FIX =
+  "choose a CPU model that all nodes support, which virsh hypervisor-cpu-baseline computes, or set check='none' in <cpu> to boot without missing features";
 
 export const HOW_TO_EDIT = 'with picket guest edit, or with virsh edit before the guest is added';
 

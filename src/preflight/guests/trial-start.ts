@@ -2,11 +2,13 @@
  * Lets libvirt and QEMU judge whether a guest can start on this host, by creating a paused, transient stand-in and
  * destroying it. libvirt destroys the stand-in when picketd's connection closes, so it outlives only a crash of libvirt.
  */
+
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { type Commands, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { createQueue, type Queue } from '#src/host/queue.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
+import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { SCRATCH, STAND_IN, STAND_IN_UUID } from '#src/libvirt/stand-in-name.ts';
 import { callVirsh, QUERY_MS, type VirshPorts } from '#src/libvirt/virsh.ts';
@@ -73,7 +75,7 @@ export async function trialStart(
   cancel?: AbortSignal,
   cache: TrialCache = new Map(),
 ): Promise<TrialVerdict> {
-  const domain = readTree(definition);
+  const domain = readTree(withRelaxedCpu(definition));
   if (domain?.name !== 'domain') return { kind: 'unproven', why: "the guest's definition is not valid" };
   const { type = '' } = domain.attributes;
   if (['xen', 'kvm', 'qemu'].includes(type) && (type === 'xen') !== uri.startsWith('xen')) {

@@ -115,7 +115,7 @@ describe('the target', () => {
     const world = scriptLibvirt(script, { migrate_timeout: '3m' }, { timeout: 240_000 });
     // The migration runs until its own timeout.
     expect((await migrate(world)).result).toMatchObject({
-      reason: expect.stringMatching(/^the migration timed out after 180 s/),
+      reason: expect.stringMatching(/^the migration timed out after 179\.9 s/),
     });
   });
 });

@@ -222,7 +222,7 @@ describe('a migration', () => {
     const result = migrate(world, {}, ({ until = 0 }) => deadlines.add(Math.round(until / 1_000)));
     await world.advance(21 * MINUTE);
     expect(await result).toMatchObject({
-      reason: expect.stringMatching(/^the migration timed out after 1200 s .*postcopy="yes"/),
+      reason: expect.stringMatching(/^the migration timed out after 1199\.9 s .*postcopy="yes"/),
     });
     expect([...deadlines]).toEqual([20 * 60]);
   });

@@ -187,3 +187,15 @@ test('the report about a new guest warns about the faults of each host', () => {
   ]);
   expect(findings).toEqual([{ ...fault, severity: 'warning', text: 'n2: libvirt-guests is enabled' }]);
 });
+
+test('CPUs are compared by the features of the guest, and by name if a node runs an older version', () => {
+  const lesser = { cpu: 'Intel Haswell', features: { host: 'aes', guest: 'aes' } };
+  const better = (guest: string) => ({ features: { host: 'aes pku', guest } });
+  expect(judged({}, lesser, better('aes'))).toMatchObject({ migrates: true, output: [] });
+  expect(judged({}, lesser, better('aes pku'))).toMatchObject({
+    starts: true,
+    migrates: false,
+    output: ['the guest cannot migrate live from n1, because the CPU of n2 lacks the feature pku'],
+  });
+  expect(judged({}, lesser)).toMatchObject({ migrates: true, output: [expect.stringContaining('Haswell')] });
+});

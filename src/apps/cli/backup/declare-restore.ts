@@ -54,6 +54,7 @@ export function declareRestore(guest: Command, run: Run): void {
     'guest import web0',
   ).argument('<source>', 'name of a guest in the local libvirt, or a file with its definition');
   withPlacement(copy)
+    .option('--cpu <model>', 'replace the CPU model; "common" selects the best that all nodes support')
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
     .option('--force', FORCE)

@@ -1,4 +1,5 @@
 /** `picket guest import`. The guest is undefined during the copy, so that neither an operator nor a reboot starts it. */
+
 import { basename } from 'node:path';
 import { guestsOf } from '#src/config/guests.ts';
 import { find, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
@@ -6,8 +7,9 @@ import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hasTag, INCOMPLETE, isIncomplete, OWNED, RESERVED, STARTING } from '../designs/design.ts';
 import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings } from '../guest-addition.ts';
+import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
-import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../inventory.ts';
+import { attachmentsOf, type Inventory, nodesOfDomain, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
 import type { Plan, Step } from '../plan.ts';
 import type { Guest } from '../tools/libvirt.ts';
@@ -23,7 +25,7 @@ import {
 import { inspectOriginal, isCopied, type OriginalDisk, requireIdle, writeMarks } from './import-disks.ts';
 import { type Layout, layoutOf } from './layout.ts';
 
-export type ImportRequest = GuestSettings & Placement;
+export type ImportRequest = GuestSettings & Placement & { readonly cpu?: string };
 
 const archiveOf = (name: string): string => `${mediaDirectory(name)}/before-import`;
 
@@ -112,9 +114,14 @@ export async function planGuestImport(
     .filter((disk) => !isCopied(disk))
     .map(diskOf)
     .filter(({ device, kind }) => device !== 'cdrom' && kind !== 'none');
+  const { cpu } = request;
+  const { absent = [] } = inventory;
   return planGuestCopy(stale.inventory, {
     verb: 'import',
-    domain,
+    domain:
+      cpu === undefined
+        ? domain
+        : await withCpu(local, nodesOfDomain(inventory, request.domain), domain, cpu),
     layout: isDefined ? layout : { ...layout, finished: [] },
     firmware,
     settings: request,
@@ -125,6 +132,10 @@ export async function planGuestImport(
     warnings: [
       ...(file === undefined && originals.length === 0
         ? [`${name} is imported from its saved definition, ${saved}.`]
+        : []),
+      ...(cpu === undefined ? offerCommonCpu(domain) : []),
+      ...(cpu === COMMON && absent.length > 0
+        ? [`The CPU model was selected without ${namesOf(absent)}.`]
         : []),
       ...left.map(({ target, source: path }) => `Disk ${target} is not copied, and remains on ${path}.`),
       `If the import does not finish, repeat it, or return to the original guest with: virsh define ${saved}`,

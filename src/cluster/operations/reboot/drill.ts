@@ -19,7 +19,7 @@ import type { NodeConfig } from '#src/config/model.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
-import { nodePlan, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
+import { migrationRisks, nodePlan, soleNodeRisk, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 export async function beginDrill(
@@ -57,7 +57,7 @@ export async function beginDrill(
   const after = objection();
   const target = context.coordinator.view.members.find((member) => member.id === id)?.incarnation;
   if (after !== undefined || target === undefined) return refuse(after ?? 'it is not a member');
-  const warnings = [...risks, ...unencryptedRisks(context, nodes), ...soleNodeRisk(context)];
+  const warnings = [...risks, ...migrationRisks(context, nodes), ...soleNodeRisk(context)];
   const action = watchdog ? 'let its watchdog reset it' : 'power it off and on';
   if (dryRun === true) return { ...result('SUCCESS', `Would drain ${name}, and ${action}`), nodes, warnings };
   const begun = await context.reboot({

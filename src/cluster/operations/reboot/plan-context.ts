@@ -23,6 +23,8 @@ export interface RebootContext extends Pick<NodeContext, 'clock' | 'config' | 'n
   readonly testFencing: FenceTests['run'];
   /** The results of testing the migration connections, by their source. Absent if they were not tested. */
   readonly migrationFaults?: ReadonlyMap<NodeId, readonly MigrationFault[]>;
+  /** The migrations after which the guests could not return. Absent if the connections were not tested. */
+  readonly oneWay?: readonly MigrationFault[];
   /** The migrations that would be unencrypted on a shared network. Absent if the connections were not tested. */
   readonly unencrypted?: readonly UnencryptedMigration[];
   /** The time since this function was first called with that step in this view. */

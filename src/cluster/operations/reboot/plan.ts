@@ -10,6 +10,7 @@ import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { needsCleanup } from '#src/cluster/services/clean-up.ts';
 import { remains } from '#src/cluster/services/directive-messages.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
+import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf, inState } from '#src/conditions/format.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
@@ -32,7 +33,7 @@ export function planReboot(context: RebootContext, { id, name }: NodeConfig, sto
         ? migrationProblems(context, id, context.coordinator.services.index.on(id))
         : []),
       ...targetFaults(context, id),
-      ...unencryptedRisks(context, nodes),
+      ...migrationRisks(context, nodes),
       ...soleNodeRisk(context),
     ],
   };
@@ -47,15 +48,21 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
 }
 
 /** A guest that the plan moves at all may leave each tested node, as it does in a rolling reboot. */
-export function unencryptedRisks(
-  { unencrypted = [] }: RebootContext,
+export function migrationRisks(
+  { unencrypted = [], oneWay = [], nodeName }: RebootContext,
   nodes: readonly NodePlan[],
 ): readonly string[] {
   const moved = nodes.flatMap(({ migrate }) => migrate);
-  return unencrypted.flatMap((one) => {
-    const services = one.services.filter((id) => moved.includes(id));
-    return services.length === 0 ? [] : `${unencryptedText({ ...one, services })}.`;
-  });
+  const affected = <Risk extends { readonly services: readonly string[] }>(
+    risks: readonly Risk[],
+  ): readonly Risk[] =>
+    risks
+      .map((one) => ({ ...one, services: one.services.filter((id) => moved.includes(id)) }))
+      .filter(({ services }) => services.length > 0);
+  return [
+    ...affected(oneWay).map((one) => `${oneWayText(one.services, nodeName(one.to), one)}.`),
+    ...affected(unencrypted).map((one) => `${unencryptedText(one)}.`),
+  ];
 }
 
 /** A service whose move would fail and leave it on the node is in no group, because it prevents the reboot. */
@@ -182,6 +189,6 @@ export function strictObjection(context: RebootContext, node: NodeId): string | 
 
 /** In a rolling reboot, guests also leave the nodes that are empty now, so every connection must work. */
 export function migrationObjection({ migrationFaults }: RebootContext): string | undefined {
-  const [fault] = [...(migrationFaults?.values() ?? [])].flat();
+  const fault = [...(migrationFaults?.values() ?? [])].flat().find(({ isConnected }) => !isConnected);
   return fault && `${fault.cause} (${fault.fix.text})`;
 }

@@ -104,6 +104,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     return {
       ...context,
       migrationFaults: new Map(replies.map(({ id, faults }) => [id, faults])),
+      oneWay: replies.flatMap(({ oneWay = [] }) => oneWay),
       unencrypted: replies.flatMap(({ unencrypted = [] }) => unencrypted),
     };
   }

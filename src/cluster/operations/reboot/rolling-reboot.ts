@@ -20,7 +20,7 @@ import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';
-import { migrationObjection, nodePlan, soleNodeRisk, strictObjection, unencryptedRisks } from './plan.ts';
+import { migrationObjection, migrationRisks, nodePlan, soleNodeRisk, strictObjection } from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -44,7 +44,7 @@ export async function beginRollingReboot(
       ...(restarts
         ? ['A service that cannot migrate live restarts whenever its current node is drained.']
         : []),
-      ...unencryptedRisks(context, nodes),
+      ...migrationRisks(context, nodes),
       ...soleNodeRisk(context),
     ],
   };

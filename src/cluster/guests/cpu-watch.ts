@@ -1,0 +1,166 @@
+/**
+ * Predicts, for plans and the status, which guests on this node would lose CPU features in a live migration. The migration
+ * itself is refused by libvirt or by agents/vm/cpu-check.ts, so an outdated prediction cannot crash a guest.
+ */
+
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { commonCpuRemedy, lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import type { ResourceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
+import { ignoredFeatures, isPassthrough, lostFeatures, queryHostCpu } from '#src/libvirt/cpu-features.ts';
+import { type CpuNotes, type RunningCpu, runningCpu } from '#src/libvirt/running-cpu.ts';
+import { memoizedVirsh, type Virsh } from '#src/libvirt/virsh.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { MigrationWatchDeps } from './migration-watch.ts';
+
+export interface CpuWatchDeps
+  extends Pick<MigrationWatchDeps, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'routes'> {
+  readonly notes: CpuNotes;
+  readonly candidates: () => readonly Candidate[];
+  readonly localUri: (guest: ResourceConfig) => Promise<string>;
+  readonly virshAt: (uri: string) => Virsh;
+}
+
+export interface CpuWatch extends Required<Pick<Monitor, 'start' | 'reloaded' | 'warnings' | 'stop'>> {
+  /** Compares the CPUs now. Never rejects. */
+  refresh(): Promise<void>;
+  faults(): readonly MigrationFault[];
+  /** The migrations that would succeed, with the reason why their guests could not return. */
+  oneWay(): readonly MigrationFault[];
+}
+
+interface Difference {
+  readonly service: string;
+  readonly guest: string;
+  readonly to: NodeId;
+  readonly lost: readonly string[];
+  readonly gained: readonly string[];
+}
+
+const TICK_MS: Millis = 5_000;
+const INTERVAL_MS: Millis = 5 * 60_000;
+const RETRY_MS: Millis = 60_000;
+
+export function createCpuWatch(deps: CpuWatchDeps): CpuWatch {
+  const { self, clock, config, nodeName } = deps;
+  const queue = createQueue();
+  let differences: readonly Difference[] = [];
+  let compared = '';
+  let dueAt: Millis = 0;
+  const loop = createLoop(clock, async () => {
+    if (situation() !== compared || clock.now() >= dueAt) await queue(compareAll);
+    return TICK_MS;
+  });
+
+  function residents(): readonly KeptGuest[] {
+    return [...guestsOf(config()).values()].filter(({ service }) => {
+      const entry = serviceEntry(deps.ledger(), service);
+      return entry?.owner === self && ['started', 'migrating', 'checking'].includes(entry.state);
+    });
+  }
+
+  /** Changes when a guest starts or arrives here, and when a node joins. */
+  function situation(): string {
+    const guests = residents().map(({ service }) => [service, serviceEntry(deps.ledger(), service)?.since]);
+    return JSON.stringify([guests, [...new Set(deps.candidates().map(({ to }) => to))]]);
+  }
+
+  /** Undefined if there is no result. */
+  async function compare(
+    { domain, host }: RunningCpu,
+    { service, resource, to, failedUris }: Candidate,
+    virshAt: CpuWatchDeps['virshAt'],
+  ): Promise<Difference | undefined> {
+    const node = config().nodes.find(({ id }) => id === to);
+    // sshd penalizes a client whose logins keep failing.
+    const uri = node && (await deps.routes(resource, node)).find((one) => !failedUris.has(one));
+    if (uri === undefined) return undefined;
+    const ignored = ignoredFeatures(resource.attributes);
+    const there = await queryHostCpu(virshAt(uri), domain);
+    const lost = await lostFeatures(domain, host, there, ignored);
+    if (lost instanceof Error) return undefined;
+    const gained =
+      isPassthrough(domain) && lost.length === 0
+        ? await lostFeatures(domain, there, await queryHostCpu(host.virsh, domain), ignored)
+        : [];
+    return { service, guest: resource.name, to, lost, gained: gained instanceof Error ? [] : gained };
+  }
+
+  async function compareAll(): Promise<void> {
+    compared = situation();
+    dueAt = clock.now() + INTERVAL_MS;
+    const clients = new Map<string, Virsh>();
+    function virshAt(uri: string): Virsh {
+      const client = clients.get(uri) ?? memoizedVirsh(deps.virshAt(uri));
+      clients.set(uri, client);
+      return client;
+    }
+    const candidates = deps.candidates();
+    const results = residents().map(async ({ service, resource }) => {
+      // A guest without a target is queried too, so that its CPU is noted before the next update.
+      const own = await runningCpu(deps.notes, virshAt(await deps.localUri(resource)), resource.name);
+      if (own === undefined) return [];
+      const found: Difference[] = [];
+      for (const candidate of candidates.filter((one) => one.service === service)) {
+        const result = own instanceof Error ? undefined : await compare(own, candidate, virshAt);
+        if (result === undefined) dueAt = Math.min(dueAt, clock.now() + RETRY_MS);
+        const known = result ?? differences.find((one) => one.service === service && one.to === candidate.to);
+        if (known !== undefined) found.push(known);
+      }
+      return found;
+    });
+    differences = (await Promise.all(results)).flat();
+  }
+
+  /** Combines the guests that differ from one target in the same features. */
+  function grouped(kind: 'lost' | 'gained'): readonly (Difference & { readonly services: string[] })[] {
+    const current = differences.filter(
+      (one) => one[kind].length > 0 && serviceEntry(deps.ledger(), one.service)?.owner === self,
+    );
+    return [...Map.groupBy(current, (one) => [one.to, ...one[kind]].join(' ')).values()].flatMap((same) =>
+      same.slice(0, 1).map((first) => ({ ...first, services: same.map(({ service }) => service) })),
+    );
+  }
+
+  return {
+    start: loop.start,
+    stop: loop.stop,
+    reloaded() {
+      dueAt = 0;
+    },
+    refresh: () => queue(compareAll),
+    faults: () =>
+      differences
+        .filter(({ lost }) => lost.length > 0)
+        .map(({ to, service, lost }) => ({
+          to,
+          services: [service],
+          cause: lacksFeatures(nodeName(to), lost),
+          fix: restartRemedy(service, nodeName(to)),
+          isConnected: true,
+        })),
+    oneWay: () =>
+      grouped('gained').map(({ to, services, guest, gained }) => ({
+        to,
+        services,
+        cause: lacksFeatures(nodeName(self), gained),
+        fix: commonCpuRemedy(guest),
+      })),
+    warnings: () =>
+      grouped('lost').map(({ to, services, guest, lost }) =>
+        condition('migration.cpu-differs', {
+          node: nodeName(self),
+          target: nodeName(to),
+          guests: services,
+          guest,
+          features: lost,
+        }),
+      ),
+  };
+}
