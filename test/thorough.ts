@@ -21,7 +21,8 @@ export const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
   'guest-definitions': 'a guest starts with an outdated definition, TPM or UEFI state',
   'guest-agent': 'saved memory is resumed on a newer disk, or a stray QEMU keeps writing',
   'guest-guard': 'an operator starts a guest on a second host',
-  'guest-one-writer': 'two guests, or a guest and a file system, write to one disk',
+  'guest-one-writer':
+    'two guests, or a guest and a file system, write to one disk, or a guest gets the wrong disk',
   'guest-second-copy': 'a second copy of a guest keeps writing',
   'guests-shutdown': 'a guest is destroyed without a request to shut down',
   'stray-units': 'a unit runs twice, or writes below its mount point',

@@ -489,6 +489,14 @@ const TABLE = {
       request: guests.guestEditFields,
       reply: json(guests.GuestEditResult),
     }),
+    acceptDevices: operation({
+      route: 'POST /v1/guests/{name}/accept-devices',
+      access: 'operators',
+      summary: 'Allow a guest to use the disks and devices that differ on a node',
+      description: 'A refusal also returns status 200; see `code`.',
+      request: guests.acceptDevicesFields,
+      reply: json(guests.AcceptDevicesResult),
+    }),
   },
   report: {
     ask: operation({

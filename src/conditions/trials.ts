@@ -7,11 +7,13 @@ interface Trial {
   readonly state: string;
   readonly at?: number;
   readonly why?: string;
+  readonly omitted?: readonly string[];
 }
 
-export function trialText({ guest, node, state, why }: Trial): string {
+export function trialText({ guest, node, state, why, omitted }: Trial): string {
   const cause = why === undefined ? '' : `: ${why}`;
-  if (state === 'proven') return `${guest} passed a trial start on ${node}`;
+  const without = omitted === undefined ? '' : ` without ${omitted.join(', ')}`;
+  if (state === 'proven') return `${guest} passed a trial start on ${node}${without}`;
   if (state === 'pending') return `${guest} is waiting for a trial start on ${node}`;
   return state === 'failed'
     ? `${guest} cannot start on ${node}${cause}`

@@ -1,7 +1,9 @@
 /** Lists the disks that a domain opens, and whether it tolerates other users of each. */
+
 import type { Commands, Millis } from '#src/host/ports.ts';
 import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
-import { diskOf } from './domain-xml.ts';
+import { dataFileOf } from './data-file.ts';
+import { diskOf, isShareable } from './domain-xml.ts';
 import { findSkippedBacking } from './newer-images.ts';
 
 export interface DiskUse {
@@ -18,24 +20,56 @@ export interface DiskUse {
 const MAX_CHAIN = 200;
 
 export const guestDiskUses: (xml: string) => readonly DiskUse[] = memoized((xml) =>
-  find(readTree(xml), 'devices', 'disk').flatMap((disk) => {
-    // A transient disk receives its writes in a private overlay.
-    const isShared =
-      disk.attributes['device'] === 'cdrom' ||
-      ['readonly', 'shareable', 'transient'].some((flag) => find(disk, flag).length > 0);
-    return chainUses(disk, isShared ? 'shared' : 'exclusive');
-  }),
+  find(readTree(xml), 'devices', 'disk').flatMap((disk) => chainUses(disk, accessTo(disk))),
 );
 
-/** Adds the backing files that only the images' headers name, as is usual for a guest that is not running. */
+/** The images that receive the guest's writes, as in `DiskUse.source`. Each host may have its own copy of a floppy. */
+export function writtenSources(domain: XmlNode): readonly string[] {
+  return find(domain, 'devices', 'disk')
+    .filter((disk) => isWritten(disk) && disk.attributes['device'] !== 'floppy')
+    .map(sourceName);
+}
+
+/** A transient disk receives its writes in a private overlay. */
+function isWritten(disk: XmlNode): boolean {
+  return (
+    disk.attributes['device'] !== 'cdrom' &&
+    ['readonly', 'transient'].every((flag) => find(disk, flag).length === 0)
+  );
+}
+
+function accessTo(disk: XmlNode): DiskUse['access'] {
+  return isWritten(disk) && !isShareable(disk) ? 'exclusive' : 'shared';
+}
+
+function qcow2Disks(xml: string): readonly XmlNode[] {
+  return find(readTree(xml), 'devices', 'disk').filter(
+    (disk) => find(disk, 'driver')[0]?.attributes['type'] === 'qcow2',
+  );
+}
+
+/** The data files that only the images' headers name. An unreadable image is skipped. Never rejects. */
+export async function dataFileUses(
+  commands: Pick<Commands, 'run'>,
+  xml: string,
+  timeout: Millis,
+): Promise<readonly DiskUse[]> {
+  const uses = qcow2Disks(xml)
+    .filter((disk) => sourceName(disk).startsWith('/') && find(disk, 'source', 'dataStore').length === 0)
+    .map(async (disk) => {
+      const source = await dataFileOf(commands, sourceName(disk), timeout);
+      return source === undefined ? [] : [{ source, access: accessTo(disk) }];
+    });
+  return (await Promise.all(uses)).flat();
+}
+
+/** Adds the backing and data files that only the images' headers name, as is usual for a guest that is not running. */
 export async function diskUsesAtBoot(
   commands: Pick<Commands, 'run'>,
   xml: string,
   timeout: Millis,
 ): Promise<readonly DiskUse[] | Error> {
-  const overlays = find(readTree(xml), 'devices', 'disk')
-    .filter((disk) => find(disk, 'driver')[0]?.attributes['type'] === 'qcow2')
-    .filter((disk) => find(disk, 'backingStore').length === 0);
+  const overlays = qcow2Disks(xml).filter((disk) => find(disk, 'backingStore').length === 0);
   const uses = [...guestDiskUses(xml)];
   for (let image of overlays.map(sourceName))
     for (let depth = 0; depth < MAX_CHAIN; depth += 1) {
@@ -45,7 +79,7 @@ export async function diskUsesAtBoot(
       uses.push({ source, access: 'shared' });
       image = source;
     }
-  return uses;
+  return [...uses, ...(await dataFileUses(commands, xml, timeout))];
 }
 
 function chainUses(image: XmlNode, access: DiskUse['access']): readonly DiskUse[] {

@@ -97,6 +97,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
     guests: {
       addSeveral: async () => ({ ok: true, message: '', problems: [], digest: '', results: [] }),
       devices: () => Promise.resolve({ nodes: [] }),
+      acceptDevices: async () => ({ code: 'SUCCESS', message: '', owner: null, differences: [] }),
       storedState: async () => ({ ok: true, message: '', definition: '', firmware: '' }),
       definition: async (name) => ({ ok: true, code: 'SUCCESS', message: '', definition: name, digest: '' }),
       edit: async ({ text, dryRun }) => {

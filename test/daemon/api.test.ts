@@ -87,6 +87,7 @@ test('every response matches its schema', async () => {
   await check(400, '/v1/backups/report', { ...backup, state: 'running' });
   await check(200, '/v1/backups/report', { ...backup, state: 'failed', error: 'no space' });
   await check(200, '/v1/status');
+  await check(200, '/v1/guests/g1/accept-devices', { node: 'n1', who });
   await check(200, '/v1/backups/misconfigured', { error: 'no target' });
   await check(200, '/v1/backups/end-schedule', { target: backup.target });
   const link = { id: '0123abcd', who, right: 'look', by: who, expires: Date.now() + 3_600_000 };

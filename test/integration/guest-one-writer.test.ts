@@ -3,7 +3,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
-import type { Guest } from '#test/lab/libvirt.ts';
+import { addDisk, type Guest } from '#test/lab/libvirt.ts';
 
 const RM = `  <rm>
     <vm name="web0" autostart="0" migrate_transport="tcp"/>
@@ -74,6 +74,15 @@ test('a linked clone of the running guest cannot start', async () => {
   expect(await shell('n2', 'virsh start copy')).toContain('disk /run/luns/web0 is in use by vm:web0 on n1');
 });
 
+test('an image whose data file is that disk cannot start', async () => {
+  await shell(
+    'n2',
+    `qemu-img create -q -f qcow2 -o data_file=/run/data.raw /run/clone.qcow2 1M
+    ln -sf /run/luns/web0 /run/data.raw`,
+  );
+  expect(await shell('n2', 'virsh start copy')).toContain('disk /run/data.raw is in use by vm:web0 on n1');
+});
+
 test('a file system is not mounted from the disk of a guest', async () => {
   for (const node of hosts.lab.nodes)
     expect(await picket('n2', `enable files ${node}`)).toMatch(
@@ -142,6 +151,29 @@ test('two guests may use a disk that is shareable in both', async () => {
   await hosts.virsh('n2', 'start', 'copy');
   expect(await picket('n1', 'doctor db0')).not.toContain('is in use by');
   await hosts.virsh('n2', 'destroy', 'copy');
+});
+
+test('a guest does not move to a different disk of the same name until an operator accepts it', async () => {
+  for (const node of hosts.lab.nodes) {
+    await addDisk(hosts.lab, node, Buffer.alloc(1 << 20));
+    await shell(
+      node,
+      `mkdir -p /run/udev/data; ln -s /run/luns/${node} /run/local
+      echo E:ID_WWN=0x600${node[1]} >/run/udev/data/b$(lsblk -dnro MAJ:MIN /run/local)`,
+    );
+  }
+  await hosts.virsh('n1', 'attach-disk', 'db0', '/run/local', 'vdc', '--cache', 'none', '--config');
+  const differs = 'disk /run/local is not the one that the guest had on';
+  await check('n1').toContain(`${differs} n1`);
+  expect(await picket('n1', 'doctor db0')).toContain(`${differs} n1`);
+  expect(await picket('n1', 'migrate vm:db0 n2')).toContain(`${differs} n1`);
+  expect(await picket('n1', 'relocate vm:db0 n2')).toContain(`${differs} n1`);
+  await hosts.startedOn('vm:db0', 'n1');
+  expect(await picket('n2', 'guest accept-devices db0 n2 --yes')).toMatch(
+    /^exit 0.*0x6002 instead of 0x6001/,
+  );
+  expect(await picket('n1', 'relocate vm:db0 n2')).toContain('exit 0');
+  await check('n1').toContain(`${differs} n2`);
 });
 
 test('a file system does not move while a container has it mounted', async () => {

@@ -2,7 +2,7 @@
 
 import * as v from 'valibot';
 import type { GuestFinding, GuestReport as Report } from '#src/preflight/guests/guest-types.ts';
-import { ConfigNodeCheck } from './commands.ts';
+import { ConfigNodeCheck, nodeName, result } from './commands.ts';
 import { ResultCode } from './result-code.ts';
 import {
   described,
@@ -208,6 +208,20 @@ export const GuestEditResult = object({
   problems: list(text(), 'The reasons for a refusal, or warnings if `ok`; one line each'),
   definition: text('The XML as libvirt has completed it; empty unless `ok`'),
   changed: flag('The stored definition was replaced'),
+});
+
+export const acceptDevicesFields = {
+  name: guestName,
+  node: nodeName,
+  interchangeable: optional(flag('Also allow a return to the previous devices'), false),
+  dryRun: optional(flag('Only report the differences'), false),
+  expect: optional(list(text(), '`differences` of a dry run; any others are not accepted')),
+  who: shortText('Name of the operator who accepts the devices, for the record'),
+};
+
+export const AcceptDevicesResult = object({
+  ...result,
+  differences: optional(list(text(), 'One line for each device that differs')),
 });
 
 export type GuestVerdict = Infer<typeof GuestVerdict>;

@@ -73,4 +73,5 @@ export const trialFields = {
   ),
   at: optional(time('With `proven`: a successful trial, at most 30 minutes older than the last one')),
   why: optional(text('Why the guest is not proven')),
+  omitted: optional(list(text(), 'With `proven`: the parts of the definition that no check covers')),
 };

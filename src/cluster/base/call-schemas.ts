@@ -12,6 +12,7 @@ import {
   oneOf,
   onlyTrue,
   optional,
+  record,
   type Schema,
   text,
   union,
@@ -321,4 +322,16 @@ export const MigrationFault = object({
   fix: object({ text: text(), steps }),
   /** The connection works, so the fault does not affect other guests. */
   isConnected: optional(flag()),
+});
+
+/** See preflight/disks/fingerprint.ts. */
+export const fingerprint = object({
+  ids: record(text()),
+  fileSystem: optional(text()),
+  inode: optional(text()),
+});
+
+/** The devices that a guest would get (`to`) in place of those that it had (`from`). `text` describes the difference. */
+export const replacementList = object({
+  replacements: list(object({ source: text(), from: fingerprint, to: fingerprint, text: text() })),
 });

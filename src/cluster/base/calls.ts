@@ -5,7 +5,7 @@
 import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
 import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
-import { guestDevices } from '#src/api/types/guest-commands.ts';
+import { acceptDevicesFields, guestDevices } from '#src/api/types/guest-commands.ts';
 import * as moves from '#src/api/types/move-plans.ts';
 import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
 import * as reboots from '#src/api/types/reboots.ts';
@@ -208,6 +208,8 @@ export const CALLS = {
   ),
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
+  'guest-replacements': member(guest, schemas.replacementList, 20_000),
+  'guest-accept-devices': command(object(acceptDevicesFields), { differences: list(text()) }),
   /** Tests the member's migration connections and compares the CPUs now. Each address of a node may take 10 s. */
   'check-migration': member(
     none,

@@ -15,6 +15,8 @@ export interface LocalUsersDeps {
   readonly ledger: () => Ledger;
   /** Resolves with undefined if this host has no guests. */
   readonly libvirt: () => Promise<Virsh | undefined>;
+  /** Reads the headers of a guest's images. Never rejects. */
+  readonly dataFiles: (xml: string) => Promise<readonly DiskUse[]>;
 }
 
 export interface LocalUsers {
@@ -37,9 +39,11 @@ interface Claim {
   readonly settledAt?: Millis;
 }
 
-export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDeps): LocalUsers {
+export function createLocalUsers({ self, clock, ledger, libvirt, dataFiles }: LocalUsersDeps): LocalUsers {
   const claims = new Map<string, Claim>();
   let running = new Map<string, readonly DiskUse[]>();
+  /** The data files by live XML. The headers are read only once, because their storage may hang. */
+  let headers = new Map<string, Promise<readonly DiskUse[]>>();
   let lastScan = {
     began: Number.NEGATIVE_INFINITY,
     ended: Number.NEGATIVE_INFINITY,
@@ -53,13 +57,16 @@ export function createLocalUsers({ self, clock, ledger, libvirt }: LocalUsersDep
     const virsh = await libvirt();
     const listed = await virsh?.(['list', '--name']);
     if (listed !== undefined && listed.kind !== 'done') return;
-    const found: typeof running = new Map();
+    const found = new Map<string, string>();
     for (const guest of guestNames(listed?.stdout ?? '')) {
       const dumped = await virsh?.(['dumpxml', '--domain', guest]);
       if (dumped?.kind === 'silent') return;
-      if (dumped?.kind === 'done') found.set(`vm:${guest}`, guestDiskUses(dumped.stdout));
+      if (dumped?.kind === 'done') found.set(`vm:${guest}`, dumped.stdout);
     }
-    running = found;
+    headers = new Map([...found.values()].map((xml) => [xml, headers.get(xml) ?? dataFiles(xml)]));
+    const uses: typeof running = new Map();
+    for (const [id, xml] of found) uses.set(id, [...guestDiskUses(xml), ...((await headers.get(xml)) ?? [])]);
+    running = uses;
     lastScan = { ...before, ended: clock.now() };
     prune();
   }

@@ -7,7 +7,7 @@ import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { type DiskUse, dataFileUses, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { isStandIn, SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -19,7 +19,7 @@ import {
   pairOf,
   refusalText,
 } from '#src/preflight/disks/conflicts.ts';
-import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
+import { createDiskIdentities, type DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
@@ -43,6 +43,7 @@ export interface DiskManagerDeps
 export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   /** Absent on a node without libvirt. */
   readonly storage: StorageManager | undefined;
+  readonly identities: DiskIdentities;
   guard(agents: AgentRegistry): AgentRegistry;
   /** Admits a start that libvirt's hook has intercepted. */
   claimForHook(guest: string, disks: readonly DiskUse[]): Promise<GuestVerdict>;
@@ -64,6 +65,7 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   >;
 }
 
+const HEADER_TIMEOUT: Millis = 3_000;
 const HOOK_TIMEOUT: Millis = 10_000;
 /** The time within which libvirt lists a guest that its hook has admitted. */
 const HOOK_GRACE: Millis = 2_000;
@@ -90,7 +92,13 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
 
   const definitionOf = hasLibvirt ? deps.definitionOf : undefined;
   const configured = createConfiguredUsers({ self: self.id, agents, ledger, definitionOf });
-  const local = createLocalUsers({ self, clock, ledger, libvirt });
+  const local = createLocalUsers({
+    self,
+    clock,
+    ledger,
+    libvirt,
+    dataFiles: (xml) => dataFileUses(ports.commands, xml, HEADER_TIMEOUT),
+  });
   const identities = createDiskIdentities({ ...ports, nodeName: self.name, volumePath });
   const sources = { ...deps, self: self.id, ledger, configured, local, identities };
   const survey = createDiskSurvey(sources);
@@ -121,6 +129,7 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
     },
     answer: survey.answer,
     storage,
+    identities,
     guard(registry) {
       const admitting = guardDisks(registry, parts);
       return storage?.guard(admitting) ?? admitting;

@@ -38,6 +38,7 @@ import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/prefligh
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
+import type { DeviceCheck } from './device-check.ts';
 import type { StandbyCheck } from './standby-check.ts';
 
 export interface GuestCommandsDeps
@@ -45,6 +46,7 @@ export interface GuestCommandsDeps
     Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
   readonly standby: Pick<StandbyCheck, 'adopt'>;
+  readonly devices: Pick<DeviceCheck, 'amend'>;
   readonly disks: Pick<DiskManager, 'checker'>;
   readonly node: Pick<NodeDeps, 'checkHost'> & CpuNotes;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
@@ -53,7 +55,10 @@ export interface GuestCommandsDeps
 }
 
 export interface GuestCommands
-  extends Omit<HandlersOf<'guests'>, 'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit'> {
+  extends Omit<
+    HandlersOf<'guests'>,
+    'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit' | 'acceptDevices'
+  > {
   readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
   /** The errors that `picket guest add` would report for the guests that `next` adds, one line each. */
   errorsOfAdded(next: ClusterConfig): Promise<readonly string[]>;
@@ -246,10 +251,16 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       ),
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
-      'guests-fit-here': (question) =>
-        deps.standby.adopt((trial) =>
+      async 'guests-fit-here'(question) {
+        const fits = await deps.standby.adopt((trial) =>
           fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo, trial, deps.node),
-        ),
+        );
+        const definitions = new Map(
+          question.guests.map(({ definition }) => [parseDomain(definition)?.name, definition]),
+        );
+        const amended = fits.guests.map((fit) => deps.devices.amend(fit, definitions.get(fit.name) ?? ''));
+        return { ...fits, guests: await Promise.all(amended) };
+      },
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;
         return guest === undefined ? {} : devicesHere(deps.ports, guest);

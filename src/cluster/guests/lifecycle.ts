@@ -14,6 +14,7 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { defineHere, definitionFile, libvirtOf, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { onlyResource } from '#src/resources/migratable.ts';
+import type { DeviceCheck } from './device-check.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
 import type { GuestNotes } from './hook-notes.ts';
 import type { Peers } from './peers.ts';
@@ -30,6 +31,7 @@ export interface GuestLifecycleDeps {
   readonly config: () => Pick<ClusterConfig, 'services'>;
   readonly ledger: () => Ledger;
   readonly notes: GuestNotes;
+  readonly devices: Pick<DeviceCheck, 'refusal'>;
   /** The cluster's definition of a guest, if there is one. Never rejects. */
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   /** The last measured size of a guest, if there is one. */
@@ -104,7 +106,10 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     const timeout = Math.min(STORAGE_WAIT, operation.timeout);
     const definition = corrected ?? named;
     const check = { guest, disks: diskImages(definition), ledger, commands: ports.commands, timeout };
-    const why = (await whyDisksOutdated(check)) ?? (await whyChainIncomplete(definition, check));
+    const why =
+      (await deps.devices.refusal(guest, definition)) ??
+      (await whyDisksOutdated(check)) ??
+      (await whyChainIncomplete(definition, check));
     if (why !== undefined) return why;
     const booted = diskImages(named);
     if (corrected === undefined) return { operation, booted };
@@ -167,12 +172,15 @@ export function createGuestLifecycle(deps: GuestLifecycleDeps): NodeGuestLifecyc
     },
     async prepare(operation, run) {
       const { resource } = operation;
+      const definition = (await deps.storedDefinition(resource.name)) ?? '';
+      const why = await deps.devices.refusal(resource.name, definition, true);
+      if (why !== undefined) return refused(why);
       if (!incoming.has(resource.name)) {
         incoming.add(resource.name);
         await notes.admit(resource.name, 'coming');
       }
       // Before the guest's first migration to this host, the local libvirt does not know how much memory it needs.
-      const stored = parseDomain((await deps.storedDefinition(resource.name)) ?? '');
+      const stored = parseDomain(definition);
       if (stored === undefined) return run(operation);
       const memory = stored.hugePages ? '' : String(Math.ceil(stored.memoryKiB / 1024));
       return run(withMemory(operation, memory));

@@ -20,6 +20,7 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
 import { sameMember } from '#src/membership/epoch.ts';
@@ -28,10 +29,13 @@ import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
+import { providedFor } from '#src/preflight/provided.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { createLinkBudget } from '../../preflight/guests/link-budget.ts';
+import { acceptDevices } from './accept-devices.ts';
 import { createBaselines } from './baselines.ts';
 import { createGuestCommands, type GuestCommands, type GuestCommandsDeps } from './commands.ts';
+import { createDeviceCheck } from './device-check.ts';
 import { createGuestEditor, type GuestEditor, type GuestEditorDeps } from './edit.ts';
 import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-commit.ts';
 import type { GuestLifecycle } from './guarded-agents.ts';
@@ -49,12 +53,12 @@ import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'standby'>,
+  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'standby' | 'devices'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn'>,
     Pick<StandbyCheckDeps, 'checked' | 'leaving'> {
   readonly node: NodeDeps;
-  readonly disks: Pick<DiskManager, 'checker' | 'claimForHook'>;
+  readonly disks: Pick<DiskManager, 'checker' | 'claimForHook' | 'identities'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
@@ -63,6 +67,7 @@ export interface GuestManagerDeps
 export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfAdded'> {
   readonly handlers: GuestCommands['handlers'] &
     GuestEditor['handlers'] &
+    CallHandlers<'guest-replacements' | 'guest-accept-devices'> &
     CallHandlers<'guest-edit' | 'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
@@ -96,8 +101,17 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const kept = (): ReadonlyMap<string, KeptGuest> => guestsOf(config());
   const liveXml = new Map<string, string | undefined>();
   let unmanagedXml: ReadonlyMap<string, string> = new Map();
+  const devices = createDeviceCheck({
+    nodeName: node.self.name,
+    ledger,
+    provided: (guest) => providedFor(config(), guest),
+    identities: deps.disks.identities,
+    clock,
+    files,
+  });
   const standby = createStandbyCheck({
     ...deps,
+    devices,
     self,
     ledger,
     view: () => agreement().activeView,
@@ -109,6 +123,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   const commands = createGuestCommands({
     ...deps,
     standby,
+    devices,
     self: self.id,
     agents: node.agents,
     ports: node.ports,
@@ -196,6 +211,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     store,
     peers,
+    devices,
     baselines: createBaselines(files, directories.state),
     ports,
     emit: (event) => node.events.emit(event),
@@ -212,6 +228,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     config,
     ledger,
     notes,
+    devices,
     storedDefinition,
     memoryMiB: (guest) => sizes.get(guest),
     synchronizer,
@@ -268,10 +285,23 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     redact: (text) => deps.configManager().redact(text),
   });
 
+  const inTurn = createQueue();
+  const accept: GuestManager['acceptDevices'] = (request) =>
+    inTurn(() =>
+      acceptDevices(
+        { ...deps, ledger, store: (key, value) => agreement().replicate(new Map([[key, value]])) },
+        request,
+      ),
+    );
+
   return {
     definition: editor.definition,
     storedState: (name) => storedState({ ledger, store, peers, synchronizer, ports }, name),
     edit: editor.edit,
+    acceptDevices: (request) =>
+      deps.coordinator() === undefined
+        ? deps.rpc().forward('guest-accept-devices', request)
+        : accept(request),
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
@@ -296,6 +326,10 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       ...commands.handlers,
       ...editor.handlers,
       'guest-edit': commit,
+      'guest-accept-devices': accept,
+      'guest-replacements': async ({ guest }) => ({
+        replacements: await devices.replacements(guest, (await storedDefinition(guest)) ?? ''),
+      }),
       async 'guest-runs-here'({ guest }) {
         const found = kept().get(guest)?.resource;
         return { runs: found && (await runsHere(await libvirtOf(ports, found.attributes), guest)) };

@@ -23,6 +23,7 @@ import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import type { TrialVerdict, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
+import type { DeviceCheck } from './device-check.ts';
 import { createHostObserver } from './host-observer.ts';
 import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
 import type { SyncContext } from './sync-context.ts';
@@ -35,6 +36,7 @@ export interface StandbyCheckDeps extends Omit<TrialPublisherDeps, 'clock'> {
   readonly config: () => ClusterConfig;
   readonly ports: SyncContext['ports'] & { readonly files: Pick<Files, 'list'> };
   readonly trialStart: typeof trialStart;
+  readonly devices: Pick<DeviceCheck, 'findings'>;
   readonly leaving: () => boolean;
   /** The live XML of the guests on this host. */
   readonly running: () => Iterable<readonly [guest: string, xml: string | undefined]>;
@@ -243,7 +245,9 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         usable && { inputs: `${usable.inputs} ${usable.observed}`, run: trialOf(guest, usable) },
       );
     report(guest);
-    return (state.direct?.findings ?? []).filter((one) => losesState(one) && !one.unknown);
+    return [...(state.direct?.findings ?? []), ...state.conflicts].filter(
+      (one) => losesState(one) && !one.unknown,
+    );
   }
 
   async function conflictsOf(
@@ -254,6 +258,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     const withGuests = resourceConflicts(guest, definition, deps.running());
     const withPrograms = withGuests.length > 0 ? [] : await occupiedPorts(ports.files, guest, definition);
     return [
+      ...(await deps.devices.findings(guest, definition)),
       ...withGuests,
       // During a migration, the guest's own QEMU may listen here.
       ...(entryOf(guest)?.state === 'started' ? withPrograms : []),
@@ -301,7 +306,8 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     if (!isCurrent) return { findings, trial: { guest, state: 'pending' } };
     if (verdict?.kind === 'unproven')
       return { findings, trial: { guest, state: 'unsupported', why: verdict.why } };
-    return { findings, trial: { guest, state: 'proven', at } };
+    const omitted = verdict?.kind === 'proven' ? verdict.omitted : [];
+    return { findings, trial: { guest, state: 'proven', at, ...(omitted.length > 0 && { omitted }) } };
   }
 
   /**

@@ -1,4 +1,5 @@
 /** The context and helpers shared by the steps that synchronize one guest with the cluster. */
+
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { guestRecord, type Part } from '#src/cluster/ledger/guest-records.ts';
 import type { Files, Host } from '#src/host/ports.ts';
@@ -6,6 +7,7 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import type { Baselines } from './baselines.ts';
+import type { DeviceCheck } from './device-check.ts';
 import type { Peers } from './peers.ts';
 import type { TextStore } from './text-store.ts';
 
@@ -16,6 +18,7 @@ export interface SyncDeps {
   readonly store: TextStore;
   readonly peers: Peers;
   readonly baselines: Baselines;
+  readonly devices: Pick<DeviceCheck, 'observe'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
   readonly emit: (event: EventFields) => void;
 }

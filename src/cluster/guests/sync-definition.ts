@@ -179,7 +179,15 @@ export async function recordUsage(
   const job = disks.some(({ mirror }) => mirror !== undefined) && {
     jobDefinition: guestRecord(context.ledger(), guest)?.digest ?? '',
   };
-  const usage: UsageRecord = { by, since: before?.since ?? 0, disks, consoles, ...job };
+  const devices = await context.devices.observe(guest, local.definition, local.live ?? '', hasBooted);
+  const usage: UsageRecord = {
+    by,
+    since: before?.since ?? 0,
+    disks,
+    consoles,
+    ...job,
+    ...(devices.length > 0 && { devices }),
+  };
   if (!hasBooted && JSON.stringify(usage) === JSON.stringify(before)) return true;
   return context.peers.publishUsage(guest, { ...usage, since: readAt });
 }

@@ -111,7 +111,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   async function fingerprint(guest: string, { service }: KeptGuest): Promise<string> {
     const ledger = deps.ledger();
     const entry = serviceEntry(ledger, service);
-    const records = (['definition', 'usage'] as const).map(
+    const records = (['definition', 'usage', 'accepted'] as const).map(
       (kind) => ledger.get(guestKey(guest, kind))?.value,
     );
     return JSON.stringify([entry?.state, entry?.owner, records, await libvirtFiles.digest(guest)]);

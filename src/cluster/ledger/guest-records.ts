@@ -2,6 +2,7 @@
 
 import * as v from 'valibot';
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
+import { fingerprint, replacementList } from '#src/cluster/base/call-schemas.ts';
 import { conforms, strict } from '#src/cluster/base/validation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
@@ -35,6 +36,14 @@ const UsedDisk = object({
   mirror: optional(text()),
 });
 
+export type UsedDevice = Infer<typeof UsedDevice>;
+const UsedDevice = object({
+  source: text(),
+  fingerprint,
+  /** libvirt's ID of the running domain. Absent for a device that the guest gets at its next start. */
+  openedBy: optional(text()),
+});
+
 /** What the guest used when it last ran. */
 export type UsageRecord = Infer<typeof UsageRecord>;
 export const UsageRecord = object({
@@ -46,6 +55,8 @@ export const UsageRecord = object({
   consoles: list(text()),
   /** During a block job, the digest of the definition. A later edit shows that an operator has chosen the image. */
   jobDefinition: optional(text()),
+  /** A node with an earlier release removes this when it runs the guest, so the list cannot become outdated. */
+  devices: optional(list(UsedDevice)),
 });
 
 /** Earlier releases use only the `guest:` records, and pass the others on unchanged. */
@@ -54,10 +65,11 @@ const PREFIXES = {
   snapshots: 'guest-snapshots:',
   firmware: 'guest-firmware:',
   usage: 'guest-usage:',
+  accepted: 'guest-accepted:',
 } as const;
 const EARLIER_KEPT = 8;
 
-export function guestKey(guest: string, kind: Part | 'usage' = 'definition'): string {
+export function guestKey(guest: string, kind: keyof typeof PREFIXES = 'definition'): string {
   return `${PREFIXES[kind]}${guest}`;
 }
 
@@ -80,6 +92,14 @@ export function guestRecord(
 export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefined {
   const value = ledger.get(guestKey(guest, 'usage'))?.value;
   return conforms(UsageRecord, value) ? value : undefined;
+}
+
+export type Replacement = Infer<typeof replacementList>['replacements'][number];
+
+/** The decisions of `picket guest accept-devices`, newest first. */
+export function acceptedReplacements(ledger: Ledger, guest: string): readonly Replacement[] {
+  const value = ledger.get(guestKey(guest, 'accepted'))?.value;
+  return conforms(replacementList, value) ? value.replacements : [];
 }
 
 export type TextReport = Infer<typeof TextReport>;

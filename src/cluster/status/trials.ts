@@ -17,7 +17,7 @@ export function trialsField(
   const all = [...clusterTrials(ledger, view)].flatMap(([id, trials]) => {
     const node = nameOfNode(config.nodes, id);
     const findings = fitnessOf(ledger, id, view?.members.find((one) => one.id === id)?.incarnation.boot);
-    return trials.map(({ guest, state, at, why: given }) => {
+    return trials.map(({ guest, state, at, omitted, why: given }) => {
       const service = guests.get(guest)?.service ?? '';
       const why = state === 'failed' || state === 'unknown' ? findings[service]?.[0]?.cause : given;
       const trial = {
@@ -26,6 +26,7 @@ export function trialsField(
         state,
         ...(at !== undefined && { at }),
         ...(why !== undefined && { why }),
+        ...(omitted !== undefined && { omitted }),
       };
       return { service, trial };
     });

@@ -216,6 +216,12 @@ const CATALOG = {
   guest: {
     'define-failed': nodeEvent('info', 'libvirt rejected the definition of a guest', 'service', 'node'),
     defined: nodeEvent('info', 'libvirt has the latest definition of a guest', 'service', 'node'),
+    'devices-accepted': nodeEvent(
+      'info',
+      'an operator accepted different devices for a guest',
+      'service',
+      'node',
+    ),
     edited: nodeEvent('info', 'an operator edited the stored definition of a guest', 'service', 'node'),
     reattached: nodeEvent('info', 'the port of a guest was attached to its bridge again', 'service', 'node'),
   },

@@ -1,8 +1,10 @@
 /** Determines which disk a path refers to on this host, however it is spelled. */
+
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import { runScript } from '#src/libvirt/shell.ts';
-import { blockIdentifier, type DiskIdentity } from './block-identity.ts';
+import { blockIdentifier, type DiskIdentity, networkKeys } from './block-identity.ts';
+import type { Fingerprint } from './fingerprint.ts';
 
 export interface IdentityDeps {
   readonly clock: Pick<Clock, 'now'>;
@@ -23,14 +25,17 @@ export interface DiskIdentities {
   of(source: string): DiskIdentity;
   /** The disk's path without symbolic links. Undefined if the disk is missing or was never examined. */
   pathOf(source: string): string | undefined;
+  /** Undefined if the disk is missing, or has not been examined since that time. */
+  fingerprintOf(source: string, since: Millis): Fingerprint | undefined;
 }
 
 const SCRIPT = `realpath -m -- "$@" || exit
-stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" 2>/dev/null
-stat -f -c 'system|%T|%n' -- "$@" 2>/dev/null
+stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" / 2>/dev/null
+stat -f -c 'system|%T|%i|%n' -- "$@" 2>/dev/null
 exit 0`;
 /** File systems that only one host mounts at a time, as stat names them. */
 const LOCAL = ['ext2/ext3', 'xfs', 'btrfs', 'zfs', 'f2fs', 'tmpfs'];
+const NETWORK = ['nfs', 'cifs', 'smb2', 'ceph'];
 /** ZFS volumes and RAM disks. */
 const LOCAL_DEVICE = /^\/dev\/(?:zd|z?ram)\d/;
 /** Keeps the script's output within the limit for a command. */
@@ -44,6 +49,7 @@ interface Result extends DiskIdentity {
   readonly at: Millis;
   readonly exists: boolean;
   readonly resolved: string;
+  readonly fingerprint: Fingerprint;
 }
 
 export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
@@ -70,21 +76,36 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     const real = output.split('\n');
     const byPath = (line: RegExp) => new Map([...output.matchAll(line)].map((row) => [row.at(-1), row]));
     const stats = byPath(/^file\|(.*?)\|(.*?)\|(.*?)\|(.*)$/gm);
-    const systems = byPath(/^system\|(.*?)\|(.*)$/gm);
+    const systems = byPath(/^system\|(.*?)\|(.*?)\|(.*)$/gm);
     const identifyBlock = blockIdentifier(deps.files);
     for (const [index, path] of paths.entries()) {
-      const [, kind = '', inode, hex = ''] = stats.get(path) ?? [];
+      const [, kind = '', inode = '', hex = ''] = stats.get(path) ?? [];
       const device = hex.replace(/\w+/g, (digits) => String(Number.parseInt(digits, 16)));
       const block = kind.startsWith('block') ? await identifyBlock(device) : undefined;
-      const scope = LOCAL.includes(systems.get(path)?.[1] ?? '') ? `id ${deps.nodeName} ` : '';
-      const own = block?.keys ?? (kind.startsWith('regular') ? [`${scope}inode ${inode}`] : []);
+      const [, type = '', id = ''] = systems.get(path) ?? [];
+      const inodes = [
+        `inode ${inode}`,
+        ...(LOCAL.includes(type) ? [`id ${deps.nodeName} inode ${inode}`] : []),
+      ];
+      const own = block?.keys ?? (kind.startsWith('regular') ? inodes : []);
+      const fingerprint = /^(?:regular|directory)/.test(kind)
+        ? await fileFingerprint({ type, id, inode, rootInode: stats.get('/')?.[2] ?? '' }, identifyBlock)
+        : { ids: block?.ids ?? {} };
       const resolved = real[index] ?? path;
       const keys = [
         nameKey(resolved),
         ...own,
         ...(LOCAL_DEVICE.test(resolved) ? [`id ${deps.nodeName} ${resolved}`] : []),
       ];
-      results.set(path, { keys, underlying: block?.underlying ?? [], at, exists: kind !== '', resolved });
+      if ((results.get(path)?.at ?? at) > at) continue;
+      results.set(path, {
+        keys,
+        underlying: block?.underlying ?? [],
+        at,
+        exists: kind !== '',
+        resolved,
+        fingerprint,
+      });
     }
     return undefined;
   }
@@ -102,6 +123,21 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     return (await Promise.all(errors)).find((error) => error !== undefined);
   }
 
+  const isResponsive = (path: string): boolean => clock.now() >= (hungUntil.get(storageOf(path)) ?? 0);
+
+  /** Also examines the files behind loop devices, which may have other names too. */
+  async function examineStack(paths: readonly string[], timeout: Millis): Promise<Error | undefined> {
+    const error = await examine(paths, timeout);
+    const files = paths.flatMap((path) => filesIn(results.get(path)?.underlying ?? []));
+    await examine([...new Set(files)].filter(isResponsive), TIMEOUT);
+    return error;
+  }
+
+  function withInodes(keys: readonly string[]): readonly string[] {
+    const ofFiles = filesIn(keys).flatMap((file) => results.get(file)?.keys ?? []);
+    return [...new Set([...keys, ...ofFiles.filter((key) => key.startsWith('inode '))])];
+  }
+
   return {
     async refresh(sources, maxAge) {
       const now = clock.now();
@@ -111,25 +147,55 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
         // A missing disk appears as soon as its service has activated the storage.
         return last === undefined || !last.exists || now - last.at >= maxAge;
       });
-      const paths = (await pathsOf(outdated)).filter((path) => now >= (hungUntil.get(storageOf(path)) ?? 0));
-      await examine(paths, TIMEOUT);
+      await examineStack((await pathsOf(outdated)).filter(isResponsive), TIMEOUT);
     },
-    require: async (sources, timeout) => examine(await pathsOf(sources), timeout),
+    require: async (sources, timeout) => examineStack(await pathsOf(sources), timeout),
     pathOf(source) {
       const result = results.get(pathOf(source));
       return result?.exists === true ? result.resolved : undefined;
     },
+    fingerprintOf(source, since) {
+      const result = results.get(pathOf(source));
+      return result?.exists === true && result.at >= since ? result.fingerprint : undefined;
+    },
     of(source) {
       const { keys = [], underlying = [] } = results.get(pathOf(source)) ?? {};
-      return { keys: [nameKey(source), ...keys], underlying };
+      return {
+        keys: [nameKey(source), ...(underlying.length > 0 ? withInodes(keys) : keys)],
+        underlying: [...withInodes(underlying), ...networkKeys(pathOf(source))],
+      };
     },
   };
+}
+
+function filesIn(keys: readonly string[]): readonly string[] {
+  return keys.flatMap((key) => /^path (\/.*)$/.exec(key)?.[1] ?? []);
+}
+
+/** `type` and `id` are those of the file system. An inode has the form `DEVICE:NUMBER`. */
+async function fileFingerprint(
+  { type, id, inode, rootInode }: Readonly<Record<'type' | 'id' | 'inode' | 'rootInode', string>>,
+  identifyBlock: ReturnType<typeof blockIdentifier>,
+): Promise<Fingerprint> {
+  const [device = '', number = ''] = inode.split(':');
+  if (NETWORK.includes(type)) return { ids: {}, fileSystem: 'network', inode: number };
+  // See makedev(3) for this encoding.
+  const code = Number(device);
+  const { ids } = await identifyBlock(`${(code >>> 8) & 0xfff}:${(code & 0xff) | ((code >>> 12) & 0xfff00)}`);
+  if (!LOCAL.includes(type)) return { ids };
+  // The ID of XFS depends on the device number, so only that of a file system which never changes hosts is evidence.
+  const root = rootInode.startsWith(`${device}:`) && { 'root file system': id };
+  if (!root && Object.keys(ids).length === 0) return { ids };
+  return { ids: { ...ids, ...root }, fileSystem: 'local', inode: number };
 }
 
 /** The part of an identity that other hosts can compare. Undefined if it would not identify the disk. */
 export function portable({ keys, underlying }: DiskIdentity): DiskIdentity | undefined {
   const ids = (all: readonly string[]): readonly string[] => all.filter((key) => key.startsWith('id '));
-  return ids(keys).length === 0 ? undefined : { keys: ids(keys), underlying: ids(underlying) };
+  const remote = underlying.filter((key) => /^path (?:rbd|iscsi):/.test(key));
+  return ids(keys).length === 0
+    ? undefined
+    : { keys: ids(keys), underlying: [...ids(underlying), ...remote] };
 }
 
 /** Approximates the mount point. Empty for storage that cannot hang. */
@@ -139,6 +205,8 @@ function storageOf(path: string): string {
 
 /** Both paths of a logical volume have the same key, because neither exists while it is inactive. */
 function nameKey(source: string): string {
+  // A definition may omit the default port.
+  if (source.startsWith('nbd:')) return `path ${source.replace(/:10809$/, '')}`;
   const names = /^\/dev\/mapper\/((?:[^-]|--)+)-((?:[^-]|--)+)$/.exec(source)?.slice(1);
   return `path ${names === undefined ? source : `/dev/${names.join('/').replaceAll('--', '-')}`}`;
 }

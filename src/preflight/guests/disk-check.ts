@@ -117,7 +117,7 @@ function missingDiskFix(disk: GuestDisk): string {
     return `${isRemovable(disk) ? `${eject}, or ` : ''}copy it from a peer with: picket node rebuild ${node}`;
   return isRemovable(disk)
     ? `${eject}, or copy the file to that host`
-    : 'make the same disk available on this host, under the same path';
+    : `connect this host to the storage that holds the disk. A new volume of that name would not have its data. If the disk is local to another host, move the data to a new one: picket disk create NAME --size SIZE --attach ${guest}`;
 }
 
 function isRemovable({ device }: DomainDisk): boolean {
@@ -126,7 +126,9 @@ function isRemovable({ device }: DomainDisk): boolean {
 
 async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: number): Promise<Inspection> {
   const found = await run(ports, 'findmnt', ['-nro', 'FSTYPE,SOURCE,TARGET,OPTIONS', '-T', source]);
-  const [type = '', from = '', mounted = '', options = ''] = (found ?? '').trim().split(' ');
+  // With an automounter, the first line is that of autofs.
+  const [type = '', from = '', mounted = '', options = ''] =
+    found?.trim().split('\n').at(-1)?.split(' ') ?? [];
   const disk: HostDisk = { target, source, identity: '', size };
   if (type === '') return [disk, [unverified(`the file system of ${source}`, 'findmnt failed')]];
   if (SHARED.includes(type)) {

@@ -179,7 +179,8 @@ export async function standbyFit(
   return { findings, required: required.filter(isPath), written, indicators, writable };
 }
 
-function belongsToHost(path: string, provided: Provided): boolean {
+/** Whether the path is valid on this host while the guest's service runs elsewhere. */
+export function belongsToHost(path: string, provided: Provided): boolean {
   return (
     provided !== 'anything' &&
     !provided.directories.some((one) => `${path}/`.startsWith(`${one}/`)) &&

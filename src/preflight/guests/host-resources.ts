@@ -3,7 +3,7 @@ import { canonicalIp } from '#src/config/addresses/address.ts';
 import { find, type XmlNode } from '#src/config/xml/tree.ts';
 import { readTextOrEmpty } from '#src/host/ports.ts';
 import { memoryOf } from '#src/libvirt/domain-xml.ts';
-import { isOptional } from '#src/libvirt/host-paths.ts';
+import { hostPathsOf, isOptional } from '#src/libvirt/host-paths.ts';
 import { ask } from '../ask-host.ts';
 import { inspectPaths } from '../paths.ts';
 import type { Provided } from '../provided.ts';
@@ -25,11 +25,32 @@ export async function inspectResources(
   const usb = await usbDevices(ports, domain);
   const findings = [
     ...usb.findings,
+    ...(await iommuFindings(ports, domain)),
     ...(await tpmFindings(ports, domain)),
     ...(provided === 'anything' ? [] : await hugePageFindings(ports, domain)),
     ...(provided === 'anything' ? [] : await listenFindings(ports, domain, provided.addresses ?? [])),
   ];
   return { findings, paths: usb.paths };
+}
+
+/** Xen manages the IOMMU itself, so its host has no groups. */
+async function iommuFindings(
+  { files }: HostPorts,
+  domain: XmlNode | undefined,
+): Promise<readonly GuestFinding[]> {
+  if (domain === undefined || domain.attributes['type'] === 'xen') return [];
+  const isMissing = async (path: string): Promise<boolean> =>
+    (await files.stat(path).catch(() => null)) === undefined;
+  const fix = "enable VT-d or AMD-Vi in this host's firmware, and on Intel, boot with intel_iommu=on";
+  const findings: GuestFinding[] = [];
+  for (const { what, path } of hostPathsOf(domain))
+    if (
+      path.startsWith('/sys/bus/pci/') &&
+      !(await isMissing(path)) &&
+      (await isMissing(`${path}/iommu_group`))
+    )
+      findings.push(error(`${what} has no IOMMU group`, fix));
+  return findings;
 }
 
 const FIND_USB = 'grep -ls "^PRODUCT=$1/" /sys/bus/usb/devices/*/uevent; exit 0';

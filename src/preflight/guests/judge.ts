@@ -259,7 +259,7 @@ function compareDisks(
   reference: string | undefined,
 ): readonly GuestFinding[] {
   const what = `disk ${own.target} (${own.source})`;
-  const fix = `make the disk that ${reference} uses available under the same path on both hosts`;
+  const fix = `connect this host to the disk that ${reference} uses, or move the data to DRBD or shared storage`;
   if (own.identity !== '' && first.identity !== '' && own.identity !== first.identity)
     return [
       error(
@@ -267,6 +267,8 @@ function compareDisks(
         fix,
       ),
     ];
+  // An image can grow between the checks of the two hosts.
+  if (own.identity === first.identity && own.identity.endsWith(` ${own.source}`)) return [];
   if (own.size !== first.size && own.size > 0 && first.size > 0)
     return [
       error(

@@ -5,15 +5,21 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { addsDetail, downFor, isReported, readinessStates } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
 import { since } from '#src/conditions/times.ts';
 import { trialsSummary, trialText } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 
 /** The readiness as one line, if it is not a problem. */
-export function readinessNote({ readiness }: StatusDocument): string | undefined {
+export function readinessNote({ readiness, services }: StatusDocument): string | undefined {
   const isFine = readiness?.state === 'ready' || readiness?.state === 'checking';
-  return isFine ? readinessSummary(readiness) : undefined;
+  if (!isFine) return undefined;
+  const untested = services
+    .flatMap(({ trials = [] }) => trials)
+    .flatMap(({ guest, omitted = [] }) => omitted.map((part) => `${part} of ${guest}`));
+  const reservation = untested.length === 0 ? '' : `. Not tested: ${firstOf([...new Set(untested)], 3)}`;
+  return `${readinessSummary(readiness)}${reservation}`;
 }
 
 /** The readiness with its limit, for views that show details. A BMC is assumed to respond after its host has failed. */

@@ -11,6 +11,7 @@ test('a guest that has moved away is no longer a user, unless a later scan still
     clock: { now: () => 0 },
     ledger: () =>
       new Map([['vm:web', { value: { ...UNTOUCHED, state: 'started', owner, since: 0, why: '' } } as never]]),
+    dataFiles: async () => [],
     libvirt:
       async () =>
       async ([verb]) => ({ kind: 'done', stdout: verb === 'list' ? 'web\n' : xml }),

@@ -29,6 +29,7 @@ async function start(there: string | undefined, outdated?: string, unrecorded?: 
     peers: { collect: async () => unrecorded },
     storedDefinition: async () => undefined,
     memoryMiB: () => undefined,
+    devices: { refusal: async () => undefined },
     runsOn: async () => there,
     ports: {
       ...virshPorts(async () => ({ kind: 'exited', code: 0, stdout: '<domain/>', stderr: '' }) as never),
@@ -84,6 +85,7 @@ test.each([
   const lifecycle = createGuestLifecycle({
     notes: { admit: async () => {} },
     storedDefinition: async () => stored,
+    devices: { refusal: async () => undefined },
     ports: {},
   } as never);
   const seen: unknown[] = [];

@@ -88,6 +88,7 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     config: () => config as never,
     ledger: () => ledger as never,
     ports: ports as never,
+    devices: { findings: async () => [] },
     leaving: () => false,
     running: () => host.running,
     checked: (guest, found) => void findings.set(guest, found),
@@ -393,4 +394,11 @@ test('the paths are inspected again as soon as the storage is reported to work',
   host.hangs = [];
   put('health:2', {});
   expect(await after()).toBe('proven');
+});
+
+test('the parts that a trial omits are published', async () => {
+  const { host, after, published } = standby();
+  host.verdict = { kind: 'proven', omitted: ['<shmem>'] };
+  await after();
+  expect(published()).toMatchObject([{ state: 'proven', omitted: ['<shmem>'] }]);
 });

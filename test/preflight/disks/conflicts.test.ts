@@ -7,7 +7,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Commands } from '#src/host/ports.ts';
-import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { blockIdentifier } from '#src/preflight/disks/block-identity.ts';
 import { type DiskUser, findConflicts } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities, portable } from '#src/preflight/disks/identity.ts';
@@ -21,6 +21,8 @@ await symlink(image, `${directory}/symlink`);
 await link(image, `${directory}/hardlink`);
 await symlink(directory, `${directory}/alias`);
 
+const iscsi = (portal: string, lun = '1'): string =>
+  `/dev/disk/by-path/ip-${portal}:3260-iscsi-iqn.2020-01.test:a-lun-${lun}`;
 const identifier = (commands: Pick<Commands, 'run'> = createCommands()) =>
   createDiskIdentities({
     clock: createClock(),
@@ -45,11 +47,65 @@ test.for([
   ['a missing file', `${directory}/later`, `${directory}//alias/./later`, 1],
   ['an inactive logical volume', '/dev/my-vg/web-0', '/dev/mapper/my--vg-web--0', 1],
   ['another logical volume', '/dev/my/vg-web', '/dev/mapper/my--vg-web', 0],
+  ["NBD's default port", 'nbd:a@nas', 'nbd:a@nas:10809', 1],
+  ['another NBD port', 'nbd:a@nas', 'nbd:a@nas:10810', 0],
+  ['a mapped RBD image', '/dev/rbd/pool/a', 'rbd:pool/a', 1],
+  ['a snapshot of an RBD image', '/dev/rbd/pool/a@old', 'rbd:pool/a', 0],
+  ['an iSCSI LUN', 'iscsi:iqn.2020-01.test:a/1', iscsi('nas'), 1],
+  ['a partition of an iSCSI LUN', iscsi('nas', '1-part2'), 'iscsi:iqn.2020-01.test:a/1', 1],
+  ['another iSCSI LUN', 'iscsi:iqn.2020-01.test:a/2', iscsi('nas'), 0],
+  ['two iSCSI servers with one target name', iscsi('nas'), iscsi('other'), 0],
   ['another file', image, `${directory}/other`, 0],
 ] as const)('%s', async ([, one, other, count]) => {
   const identities = identifier();
   await identities.refresh([one, other], 0);
   expect(findConflicts([writer('vm:a', one)], [writer('vm:b', other)], identities.of)).toHaveLength(count);
+});
+
+test.for([
+  [`${directory}/hardlink`, { '/sys/dev/block/1:3/loop/backing_file': image }],
+  ['rbd:pool/a', { '/run/udev/data/b1:3': 'S:rbd/pool/a\n' }],
+  ['iscsi:iqn.2020-01.test:a/1', { '/run/udev/data/b1:3': iscsi('nas').replace('/dev/', 'S:') }],
+] as const)('a block device is matched with its source (%#)', async ([source, texts]) => {
+  const identities = createDiskIdentities({
+    clock: createClock(),
+    commands: {
+      // Creating a block device requires root, so /dev/null is reported as one.
+      async run(command) {
+        const outcome = await createCommands().run(command);
+        return outcome.kind === 'exited'
+          ? { ...outcome, stdout: outcome.stdout.replace('character', 'block') }
+          : outcome;
+      },
+    },
+    files: {
+      read: async (path) => Buffer.from(new Map<string, string>(Object.entries(texts)).get(path) ?? ''),
+      list: async (path) => (path.endsWith('1:3') ? ['loop'] : []),
+    },
+    nodeName: 'n1',
+    volumePath: async () => undefined,
+  });
+  await identities.refresh(['/dev/null', source], 0);
+  expect(findConflicts([writer('vm:a', '/dev/null')], [writer('vm:b', source)], identities.of)).toHaveLength(
+    1,
+  );
+});
+
+test.for([
+  ['qcow2', 144, [{ source: '/dev/lun', access: 'exclusive' }]],
+  ['qcow2', 140, []],
+  ['raw', 144, []],
+] as const)('the data file of a %s image with %i bytes', async ([format, size, expected]) => {
+  const header = Buffer.alloc(144);
+  header.write('514649fb00000003', 'hex');
+  header.writeUInt8(4, 79);
+  header.writeUInt32BE(112, 100);
+  header.write('e2792aca00000003726177', 112, 'hex');
+  header.write('DATA\0\0\0\x08/dev/lun', 128);
+  await writeFile(`${directory}/header`, header.subarray(0, size));
+  const disk = `<disk><driver type='${format}'/><source file='${directory}/header'/></disk>`;
+  const uses = await diskUsesAtBoot(createCommands(), `<domain><devices>${disk}</devices></domain>`, 30_000);
+  expect(uses).toEqual([expect.anything(), ...expected]);
 });
 
 test('storage that hangs is probed once, hides no other disk, and fails a start that needs it', async () => {

@@ -63,6 +63,11 @@ describe('on the other host', () => {
     expect(output).toEqual([`disk vda (/dev/vg/web) ${message}`]);
   });
 
+  test('an image on a shared file system may grow between the checks', () => {
+    const identity = 'nfs4 nas:/guests /dev/vg/web';
+    expect(judged(undefined, vda({ identity, size: 101 }), vda({ identity })).output).toEqual([]);
+  });
+
   test('a disk that cannot be identified is a warning', () => {
     const { starts, output } = judged(undefined, vda({ identity: '' }), vda({ identity: '' }));
     expect(starts).toBe(true);

@@ -72,6 +72,22 @@ export function declareGuest(program: Command, end: End): void {
       const { guestEditCommand } = await import('./edit.ts');
       await end(command, (client) => guestEditCommand(client, name, command.opts()));
     });
+  subcommand(
+    guest,
+    'accept-devices <name> <node>',
+    'allow a guest to use the disks and devices that differ on a node',
+    'guest accept-devices web0 n02',
+  )
+    .option(
+      '--interchangeable',
+      'also allow a return to the previous devices, as for a swap disk on each host',
+    )
+    .option('--dry-run', 'show the differences without accepting them')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .action(async (name: string, node: string, _options: unknown, command: Command) => {
+      const { acceptDevicesCommand } = await import('./accept-devices.ts');
+      await end(command, (client) => acceptDevicesCommand(client, name, node, command.opts()));
+    });
   guest
     .command('console <name>')
     .description("open a guest's serial console from any node; Ctrl+] closes it")

@@ -1,0 +1,211 @@
+/**
+ * Compares a guest's disks and passed-through devices on this host with those that it had when it last ran. Only a
+ * proven difference is reported, so a device that is missing, slow or without an identifier prevents nothing.
+ */
+
+import {
+  acceptedReplacements,
+  type Replacement,
+  type UsedDevice,
+  usageRecord,
+} from '#src/cluster/ledger/guest-records.ts';
+import { readTree } from '#src/config/xml/tree.ts';
+import { type Clock, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { diskImages } from '#src/libvirt/disk-images.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import { difference, type Fingerprint, isUnmounted } from '#src/preflight/disks/fingerprint.ts';
+import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
+import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
+import { error, type GuestFinding, type GuestFit, warning } from '#src/preflight/guests/guest-types.ts';
+import {
+  diskDevice,
+  type HostDevice,
+  hardwareFingerprint,
+  hasUnstableName,
+  hostDevicesOf,
+} from '#src/preflight/guests/host-devices.ts';
+import type { Provided } from '#src/preflight/provided.ts';
+
+export interface DeviceCheckDeps {
+  readonly nodeName: string;
+  readonly ledger: () => Ledger;
+  readonly provided: (guest: string) => Provided;
+  readonly identities: Pick<DiskIdentities, 'refresh' | 'require' | 'fingerprintOf'>;
+  readonly clock: Pick<Clock, 'now' | 'after'>;
+  readonly files: Pick<Files, 'read'>;
+}
+
+/** No method rejects. */
+export interface DeviceCheck {
+  /** The devices of a guest that runs here, including those that it gets at its next start. */
+  observe(
+    guest: string,
+    definition: string,
+    live: string,
+    hasBooted: boolean,
+  ): Promise<readonly UsedDevice[]>;
+  /** Why the guest must not start here or migrate here. Its service must have activated the storage. */
+  refusal(guest: string, definition: string, isMigration?: boolean): Promise<string | undefined>;
+  /** The differences that are visible while the guest's service is not running here. */
+  findings(guest: string, definition: string): Promise<readonly GuestFinding[]>;
+  /** Adds those findings to the result of `picket doctor`. */
+  amend(fit: GuestFit, definition: string): Promise<GuestFit>;
+  /** The differences that an operator can accept, or has accepted. */
+  replacements(guest: string, definition: string): Promise<readonly Replacement[]>;
+}
+
+interface Difference {
+  readonly replacement: Replacement;
+  /** Undefined if an operator has accepted the difference. */
+  readonly finding: GuestFinding | undefined;
+}
+
+type Fingerprints = ReadonlyMap<string, Fingerprint>;
+
+/** A stop and a migration wait for the usage record. */
+const BACKGROUND_WAIT: Millis = 2_000;
+const START_WAIT: Millis = 10_000;
+
+export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
+  const { nodeName, ledger, identities, clock } = deps;
+  /** The devices at each guest's refused start. The service deactivates its storage after that. */
+  const refused = new Map<string, Fingerprints>();
+
+  /** Only `report` uses earlier results, so that a slow response does not clear a finding. */
+  async function examine(
+    devices: readonly HostDevice[],
+    purpose: 'record' | 'start' | 'report',
+  ): Promise<Fingerprints> {
+    const since = purpose === 'report' ? -Infinity : clock.now();
+    const paths = devices.flatMap(({ kind, source }) => (kind === 'hardware' ? [] : source));
+    if (purpose === 'start') await waitAtMost(clock, START_WAIT, identities.require(paths, START_WAIT));
+    else await waitAtMost(clock, BACKGROUND_WAIT, identities.refresh(paths, 0));
+    const found = new Map<string, Fingerprint>();
+    for (const { kind, source } of devices) {
+      const one =
+        kind === 'hardware'
+          ? await hardwareFingerprint(deps.files, source)
+          : identities.fingerprintOf(source, since);
+      if (one !== undefined) found.set(source, one);
+    }
+    return found;
+  }
+
+  /** `withLive` adds the disks that only the running guest has. */
+  function comparable(guest: string, definition: string, withLive: boolean): readonly HostDevice[] {
+    const { devices = [], disks = [] } = usageRecord(ledger(), guest) ?? {};
+    const used = devices.filter(
+      ({ fingerprint: { ids, fileSystem } }) => Object.keys(ids).length > 0 || fileSystem === 'network',
+    );
+    const defined = hostDevicesOf(definition);
+    const live = (withLive ? disks : []).filter(
+      ({ source }) => !defined.some((one) => one.source === source),
+    );
+    return [...defined, ...live.map(({ source }) => diskDevice(source))].filter(({ source }) =>
+      used.some((one) => one.source === source),
+    );
+  }
+
+  function compare(
+    guest: string,
+    devices: readonly HostDevice[],
+    found: Fingerprints,
+  ): readonly Difference[] {
+    const { by, devices: used = [] } = usageRecord(ledger(), guest) ?? {};
+    return devices.flatMap((device): readonly Difference[] => {
+      const { kind, source, what } = device;
+      const [from, to] = [used.find((one) => one.source === source)?.fingerprint, found.get(source)];
+      const detail = from && to && difference(from, to);
+      if (from === undefined || to === undefined || detail === undefined) return [];
+      const lacksMount = isUnmounted(from, to);
+      // On the same host, only an operator can have put another disk under a persistent name.
+      if (by === nodeName && !hasUnstableName(device) && !lacksMount) return [];
+      const text = `${what} is not the one that the guest had on ${by}: ${detail}`;
+      const replacement = { source, from, to, text };
+      if (acceptedReplacements(ledger(), guest).some((one) => covers(one, replacement)))
+        return [{ replacement, finding: undefined }];
+      const remedy = lacksMount ? 'mount the network file system on this host' : remedyFor(device);
+      const fix = `${remedy}. If the difference is intended, run: picket guest accept-devices ${guest} ${nodeName}`;
+      // Hosts often share a directory of their own with a guest, for example for logs.
+      const finding = kind === 'directory' && !lacksMount ? warning('start', text, fix) : error(text, fix);
+      return [{ replacement, finding }];
+    });
+  }
+
+  /** `hidden` has the devices that only a start or a migration can examine. */
+  async function differences(
+    guest: string,
+    definition: string,
+    hidden?: Fingerprints,
+  ): Promise<readonly Difference[]> {
+    const devices = comparable(guest, definition, hidden !== undefined);
+    const visible = devices.filter(
+      ({ kind, source }) => kind === 'hardware' || belongsToHost(source, deps.provided(guest)),
+    );
+    return compare(guest, devices, new Map([...(hidden ?? []), ...(await examine(visible, 'report'))]));
+  }
+
+  return {
+    async observe(guest, definition, live, hasBooted) {
+      const before = usageRecord(ledger(), guest);
+      const known = before?.by === nodeName && !hasBooted ? (before.devices ?? []) : [];
+      const domain = readTree(live)?.attributes['id'] ?? '';
+      const open = hostDevicesOf(live);
+      const isOpen = (source: string): boolean => open.some((one) => one.source === source);
+      // QEMU keeps the device that it has opened, even if the path refers to another one by now.
+      const kept = known.filter(({ source, openedBy }) => openedBy === domain && isOpen(source));
+      const all = [...open, ...hostDevicesOf(definition).filter(({ source }) => !isOpen(source))];
+      const found = await examine(
+        all.filter(({ source }) => !kept.some((one) => one.source === source)),
+        'record',
+      );
+      return all.flatMap(({ source }): readonly UsedDevice[] => {
+        const fingerprint = found.get(source);
+        if (fingerprint === undefined) return known.filter((one) => one.source === source).slice(0, 1);
+        return [{ source, fingerprint, ...(isOpen(source) && { openedBy: domain }) }];
+      });
+    },
+    async refusal(guest, definition, isMigration = false) {
+      const devices = comparable(guest, definition, isMigration);
+      const found = await examine(devices, 'start');
+      const fault = findingsOf(compare(guest, devices, found)).find(({ severity }) => severity === 'error');
+      if (fault === undefined) refused.delete(guest);
+      else refused.set(guest, found);
+      return fault && `${fault.text}. To fix this, ${fault.fix}`;
+    },
+    findings: async (guest, definition) => findingsOf(await differences(guest, definition)),
+    async amend(fit, definition) {
+      const found = await differences(fit.name, definition);
+      const judged = diskImages(definition).filter(({ source }) =>
+        found.some(({ replacement }) => [source, `volume:${source}`].includes(replacement.source)),
+      );
+      return {
+        ...fit,
+        findings: [...findingsOf(found), ...fit.findings],
+        // The comparison between the hosts would repeat a finding, or contradict the operator's decision.
+        disks: fit.disks.filter(({ target }) => !judged.some((one) => one.target === target)),
+      };
+    },
+    replacements: async (guest, definition) =>
+      (await differences(guest, definition, refused.get(guest))).map(({ replacement }) => replacement),
+  };
+}
+
+/** Whether both replace the same device with the same other device. */
+export function covers(one: Replacement, other: Replacement): boolean {
+  const isSame = (a: Fingerprint, b: Fingerprint): boolean =>
+    (difference(a, b) ?? difference(b, a)) === undefined;
+  return one.source === other.source && isSame(one.from, other.from) && isSame(one.to, other.to);
+}
+
+function findingsOf(differences: readonly Difference[]): readonly GuestFinding[] {
+  return differences.flatMap(({ finding }) => finding ?? []);
+}
+
+function remedyFor(device: HostDevice): string {
+  if (device.kind === 'hardware')
+    return 'install the right device at that address, or change the address in the guest';
+  return hasUnstableName(device)
+    ? "give the guest the original disk's path in /dev/disk/by-id"
+    : 'connect this host to the original storage, or move the data to DRBD or shared storage';
+}

@@ -1,0 +1,40 @@
+/**
+ * Proves that two devices differ. The keys of a DiskIdentity cannot do that: a common key proves that two paths are the
+ * same disk, but two hosts can reach one disk without any key in common.
+ */
+
+/** The ledger stores this, so the spelling of each kind and of its values is frozen. */
+export interface Fingerprint {
+  /** Identifiers by kind, such as `WWN`, the most reliable first. A file has those of its file system's device. */
+  readonly ids: Readonly<Record<string, string>>;
+  /** For a file or a directory: `network` or `local`. Absent if the file system may be replicated. */
+  readonly fileSystem?: string;
+  readonly inode?: string;
+}
+
+/** Describes the difference as "X instead of Y". Undefined if the devices may be the same. */
+export function difference(recorded: Fingerprint, found: Fingerprint): string | undefined {
+  if (isUnmounted(recorded, found)) return 'a local file system instead of a network file system';
+  for (const [kind, expected] of Object.entries(recorded.ids)) {
+    const actual = found.ids[kind];
+    if (actual !== undefined && (!kind.startsWith('WWN') || formatOf(actual) === formatOf(expected)))
+      return actual === expected ? undefined : `${kind} ${actual} instead of ${expected}`;
+  }
+  return undefined;
+}
+
+/** An equal inode number indicates that this host is the file server. */
+export function isUnmounted(recorded: Fingerprint, found: Fingerprint): boolean {
+  return recorded.fileSystem === 'network' && found.fileSystem === 'local' && recorded.inode !== found.inode;
+}
+
+/** A LUN can have names of several types and lengths, and kernel versions differ in which one they report. */
+function formatOf(wwn: string): string {
+  const [name = ''] = wwn.split(' ');
+  return `${/^(?:naa\..|0x.|\w+)/.exec(name)?.[0]} ${name.length}`;
+}
+
+/** Omits the names that the kernel builds from a vendor's text, because their padding depends on its version. */
+export function wwnOf(wwid: string): Fingerprint['ids'] {
+  return /^(?:naa|eui|uuid)\.[\da-f-]+$/i.test(wwid) ? { WWN: wwid.toLowerCase() } : {};
+}

@@ -1,0 +1,261 @@
+/** Which differences between two hosts prevent a start. The output of stat, sysfs and udev's database are fakes. */
+import { expect, test } from 'vitest';
+import { acceptDevices } from '#src/cluster/guests/accept-devices.ts';
+import { createDeviceCheck } from '#src/cluster/guests/device-check.ts';
+import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { readTree } from '#src/config/xml/tree.ts';
+import { createClock } from '#src/host/clock.ts';
+import { diskImages } from '#src/libvirt/disk-images.ts';
+import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
+import { inspectResources } from '#src/preflight/guests/host-resources.ts';
+import type { Provided } from '#src/preflight/provided.ts';
+
+/** Files by path, relative to /sys/dev/block. The guest's path is device 8:0 unless `stat` and `system` are set. */
+type Host = Readonly<Record<string, string>>;
+
+const NOTHING: Provided = { volumes: [], directories: [] };
+const domain = (device: string): string => `<domain id='1'><devices>${device}</devices></domain>`;
+const disk = (path: string, more = ''): string =>
+  domain(`<disk type='block'><source dev='${path}'/><target dev='vda'/>${more}</disk>`);
+const hostdev = (type: string, source: string): string =>
+  domain(`<hostdev type='${type}'><source>${source}</source></hostdev>`);
+const DISK = disk('/dev/vg0/data');
+const IMAGE = disk('/srv/data.img');
+const SHARE = domain("<filesystem><source dir='/srv'/></filesystem>");
+const PCI = hostdev('pci', "<address bus='0x03' slot='0x00'/>");
+const USB = hostdev('usb', "<address bus='2' device='3'/>");
+const SCSI = hostdev('scsi', "<adapter name='scsi_host1'/><address bus='0' target='0' unit='2'/>");
+const SLOT = '/sys/bus/pci/devices/0000:03:00.0';
+
+const lun = (wwid: string, at = '8:0'): Host => ({ [`${at}/device/wwid`]: wwid });
+const [A, B, C] = [lun('naa.60a'), lun('naa.60b'), lun('naa.60c')];
+const lv = (group: string, volume = '1', at = '8:0'): Host => ({
+  [`${at}/dm/uuid`]: `LVM-${group.repeat(32)}${volume.repeat(32)}`,
+  [`${at}/dm/name`]: 'vg0-data',
+});
+const drbd = (group: string): Host => ({ '8:0/slaves/dm-1/dev': '9:1', ...lv(group, '1', '9:1') });
+const multipath = (wwid: string): Host => ({
+  '8:0/dm/uuid': 'mpath-3',
+  '8:0/slaves/sdb/dev': '9:1',
+  ...lun(wwid, '9:1'),
+});
+const partition = (wwid: string): Host => ({
+  '8:0/partition': '1',
+  '8:0/../dev': '9:1',
+  ...lun(wwid, '9:1'),
+});
+const file = (system: string, inode: string, below: Host = {}): Host => ({
+  stat: `regular file|${inode}|0:0`,
+  system,
+  ...below,
+});
+const onRoot = (id: string, inode = 7): Host => file(`ext2/ext3|${id}`, `1:${inode}`);
+const NFS = file('nfs|0', '40:99');
+const card = (model: string): Host => ({
+  [`${SLOT}/vendor`]: '0x8086\n',
+  [`${SLOT}/device`]: `0x${model}\n`,
+});
+const stick = (model: string): Host => ({
+  '/sys/dev/char/189:130/idVendor': '0529',
+  '/sys/dev/char/189:130/idProduct': model,
+});
+const tape = (wwid: string): Host => ({ '/sys/bus/scsi/devices/1:0:0:2/wwid': wwid });
+
+/** The guest runs on n1. */
+async function pair(xml: string, first: Host, second: Host, provided = NOTHING) {
+  const hosts = { n1: first, n2: second };
+  const records = new Map<string, { value: unknown }>();
+  const ledger = () => records as never;
+  const clock = createClock();
+  function checkOn(nodeName: keyof typeof hosts) {
+    const key = (path: string): string => path.replace('/sys/dev/block/', '');
+    const files = {
+      read: async (path: string) => Buffer.from(hosts[nodeName][key(path)] ?? ''),
+      list: async (path: string) =>
+        Object.keys(hosts[nodeName])
+          .filter((name) => name.startsWith(`${key(path)}/`))
+          .map((name) => name.slice(key(path).length + 1).split('/')[0] ?? ''),
+    };
+    async function run({ args }: { readonly args: readonly string[] }) {
+      const { stat = 'block special file|5:1|8:0', system = 'tmpfs|0', kind = 'exited' } = hosts[nodeName];
+      const path = args.at(-1);
+      const stdout = `${path}\nfile|${stat}|${path}\nfile|directory|1:2|0:0|/\nsystem|${system}|${path}\n`;
+      return { kind, code: 0, stdout } as never;
+    }
+    const deps = { nodeName, clock, files, ledger, provided: () => provided };
+    const identities = createDiskIdentities({
+      ...deps,
+      commands: { run },
+      volumePath: async () => undefined,
+    });
+    return createDeviceCheck({ ...deps, identities });
+  }
+  const checks = { n1: checkOn('n1'), n2: checkOn('n2') };
+  async function runOn(by: keyof typeof hosts, hasBooted = true, live = xml): Promise<void> {
+    const devices = await checks[by].observe('g', xml, live, hasBooted);
+    records.set(guestKey('g', 'usage'), {
+      value: {
+        by,
+        since: 0,
+        disks: diskImages(live).map((one) => ({ ...one, former: [] })),
+        consoles: [],
+        devices,
+      },
+    });
+  }
+  const resources = [{ type: 'vm', name: 'g', attributes: {}, children: [] }];
+  const services = { entry() {}, retry() {}, evaluate() {} };
+  const deps = {
+    ledger,
+    config: () => ({ nodes: [{ id: 2, name: 'n2' }], services: [{ id: 'vm:g', depend: [], resources }] }),
+    coordinator: () => ({ services, decisionsBlocked() {}, annotate: (result: unknown) => result }),
+    rpc: () => ({ ask: async () => ({ replacements: await checks.n2.replacements('g', xml) }) }),
+    store: async (key: string, value: unknown) => Boolean(records.set(key, { value })),
+    emit() {},
+  };
+  const accept = (more = {}) =>
+    acceptDevices(deps as never, {
+      name: 'g',
+      node: 'n2',
+      who: 'root',
+      dryRun: false,
+      interchangeable: false,
+      ...more,
+    });
+  const starts = async (node: keyof typeof hosts) => (await checks[node].refusal('g', xml)) === undefined;
+  await runOn('n1');
+  return { ...checks, hosts, records, runOn, accept, starts };
+}
+
+test.for([
+  ['a local volume of the same name', DISK, lv('a'), lv('b')],
+  ['another LUN', DISK, A, B],
+  ['another LUN behind multipath', DISK, multipath('naa.60a'), multipath('naa.60b')],
+  ['a partition of another LUN', DISK, partition('naa.60a'), partition('naa.60b')],
+  ['another shareable LUN', disk('/dev/sdc', '<shareable/>'), A, B],
+  [
+    'an image on another local volume',
+    IMAGE,
+    file('xfs|1', '2048:7', lv('a')),
+    file('xfs|1', '2048:7', lv('b')),
+  ],
+  ["an image on the host's root file system", IMAGE, onRoot('a'), onRoot('b')],
+  ['an image below a missing mount', IMAGE, NFS, onRoot('b')],
+  ['a share below a missing mount', SHARE, NFS, onRoot('b')],
+  ['another model of card', PCI, card('1521'), card('2822')],
+  ['another USB device', USB, stick('0001'), stick('0002')],
+  ['another SCSI device', SCSI, tape('naa.50a'), tape('naa.50b')],
+] as const)('%s is refused until an operator accepts it', async ([, xml, first, second]) => {
+  const { n2, accept, starts } = await pair(xml, first, second);
+  expect(await n2.findings('g', xml)).toMatchObject([{ severity: 'error' }]);
+  expect(await n2.refusal('g', xml)).toMatch(/had on n1: .* instead of .*picket guest accept-devices g n2$/);
+  expect(await accept()).toMatchObject({ code: 'SUCCESS' });
+  expect([await starts('n2'), await n2.findings('g', xml)]).toEqual([true, []]);
+});
+
+test.for([
+  ['a DRBD replica', DISK, drbd('a'), drbd('b')],
+  ['XFS on a DRBD replica', IMAGE, file('xfs|1', '2048:7', drbd('a')), file('xfs|2', '2048:7', drbd('b'))],
+  ['a volume that was created again in the shared group', DISK, lv('a', '1'), lv('a', '2')],
+  ['one LUN with and without multipath', DISK, multipath('naa.60a'), A],
+  ['another type of WWN', DISK, A, lun('eui.60b')],
+  ['a longer WWN', DISK, A, lun('naa.60a1')],
+  ["a vendor's text", DISK, lun('t10.ATA  x'), lun('t10.ATA x ')],
+  ['a disk without an identifier', DISK, A, {}],
+  ['storage that hangs', DISK, A, { ...B, kind: 'timed-out' }],
+  ['a read-only copy', disk('/dev/sdc', '<readonly/>'), A, B],
+  ['a copy of a CD', IMAGE.replace('<disk', "<disk device='cdrom'"), onRoot('a'), onRoot('b')],
+  ['a restored image on NFS', IMAGE, NFS, file('nfs|0', '41:100')],
+  ['an image that was moved to NFS', IMAGE, onRoot('a'), NFS],
+  ['an image that was moved from NFS to DRBD', IMAGE, NFS, file('xfs|1', '2048:7', drbd('a'))],
+  ['the image on its NFS server', IMAGE, NFS, onRoot('b', 99)],
+  ['a second card of the model', PCI, card('1521'), card('1521')],
+] as const)('%s prevents nothing', async ([, xml, first, second]) => {
+  const { n2, starts } = await pair(xml, first, second);
+  expect([await starts('n2'), await n2.findings('g', xml)]).toEqual([true, []]);
+});
+
+test("each host's own shared directory causes only a warning", async () => {
+  const { n2, starts } = await pair(SHARE, onRoot('a'), onRoot('b'));
+  expect([await starts('n2'), await n2.findings('g', SHARE)]).toMatchObject([
+    true,
+    [{ severity: 'warning' }],
+  ]);
+});
+
+test.for([
+  ['/dev/mapper/data', true],
+  ['/dev/mapper/mpatha', false],
+  ['/dev/sdc', false],
+] as const)('on the same host, another disk at %s is deliberate: %s', async ([path, expected]) => {
+  const { hosts, starts } = await pair(disk(path), A, A);
+  hosts.n1 = B;
+  expect(await starts('n1')).toBe(expected);
+});
+
+test('a new path, or a run under an earlier release, leaves nothing to compare', async () => {
+  const { n2, records, starts } = await pair(DISK, A, B);
+  expect(await n2.refusal('g', disk('/dev/vg0/restored'))).toBeUndefined();
+  records.set(guestKey('g', 'usage'), { value: { by: 'n1', since: 0, disks: [], consoles: [] } });
+  expect(await starts('n2')).toBe(true);
+});
+
+test('the record follows the disk that QEMU has open', async () => {
+  const { hosts, runOn, starts } = await pair(DISK, A, B);
+  hosts.n1 = B;
+  await runOn('n1', false);
+  expect(await starts('n2')).toBe(false);
+  await runOn('n1');
+  expect(await starts('n2')).toBe(true);
+});
+
+test('a disk that only the running guest has prevents only a migration', async () => {
+  const { n2, runOn, starts } = await pair(domain(''), A, B);
+  await runOn('n1', false, DISK);
+  expect(await starts('n2')).toBe(true);
+  expect(await n2.refusal('g', domain(''), true)).toContain('disk /dev/vg0/data');
+});
+
+test('a slow response keeps the finding, but refuses no start', async () => {
+  const { n2, hosts, starts } = await pair(DISK, A, B);
+  await n2.findings('g', DISK);
+  hosts.n2 = { kind: 'timed-out' };
+  expect(await n2.findings('g', DISK)).toHaveLength(1);
+  expect(await starts('n2')).toBe(true);
+});
+
+test.for([false, true])(
+  'a return to the replaced disk needs interchangeable: %s',
+  async (interchangeable) => {
+    const { accept, runOn, starts } = await pair(DISK, A, B);
+    await accept({ interchangeable });
+    await runOn('n2');
+    expect(await starts('n1')).toBe(interchangeable);
+  },
+);
+
+test('only the disk that the operator has seen is accepted', async () => {
+  const { hosts, accept, starts } = await pair(DISK, A, B);
+  const { differences } = await accept({ dryRun: true });
+  expect(await starts('n2')).toBe(false);
+  await accept({ expect: differences });
+  hosts.n2 = C;
+  expect(await accept({ expect: differences })).toMatchObject({ code: 'AGAIN' });
+  expect(await starts('n2')).toBe(false);
+});
+
+test('a disk that the service activates is compared at the start, and can then be accepted', async () => {
+  const { n2, accept, starts } = await pair(DISK, A, B, 'anything');
+  expect([await n2.findings('g', DISK), await starts('n2')]).toEqual([[], false]);
+  await accept();
+  expect(await starts('n2')).toBe(true);
+});
+
+test.for([
+  [[SLOT], ['PCI device 0000:03:00.0 has no IOMMU group']],
+  [[SLOT, `${SLOT}/iommu_group`], []],
+] as const)('a PCI device requires an IOMMU group: %j', async ([paths, expected]) => {
+  const files = { stat: async (path: string) => paths.find((one) => one === path) };
+  const { findings } = await inspectResources({ files } as never, readTree(PCI), NOTHING);
+  expect(findings.map(({ text }) => text)).toEqual(expected);
+});
