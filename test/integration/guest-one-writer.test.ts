@@ -164,7 +164,8 @@ test('a guest does not move to a different disk of the same name until an operat
   }
   await hosts.virsh('n1', 'attach-disk', 'db0', '/run/local', 'vdc', '--cache', 'none', '--config');
   const differs = 'disk /run/local is not the one that the guest had on';
-  await check('n1').toContain(`${differs} n1`);
+  const status = () => expect.poll(() => picket('n1', 'status'), { interval: 1_000 });
+  await status().toContain(`${differs} n1`);
   expect(await picket('n1', 'doctor db0')).toContain(`${differs} n1`);
   expect(await picket('n1', 'migrate vm:db0 n2')).toContain(`${differs} n1`);
   expect(await picket('n1', 'relocate vm:db0 n2')).toContain(`${differs} n1`);
@@ -173,7 +174,7 @@ test('a guest does not move to a different disk of the same name until an operat
     /^exit 0.*0x6002 instead of 0x6001/,
   );
   expect(await picket('n1', 'relocate vm:db0 n2')).toContain('exit 0');
-  await check('n1').toContain(`${differs} n2`);
+  await status().toContain(`${differs} n2`);
 });
 
 test('a file system does not move while a container has it mounted', async () => {

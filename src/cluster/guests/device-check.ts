@@ -56,7 +56,7 @@ export interface DeviceCheck {
 
 interface Difference {
   readonly replacement: Replacement;
-  /** Undefined if an operator has accepted the difference. */
+  /** An accepted difference prevents at most a live migration. */
   readonly finding: GuestFinding | undefined;
 }
 
@@ -122,8 +122,13 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       if (by === nodeName && !hasUnstableName(device) && !lacksMount) return [];
       const text = `${what} is not the one that the guest had on ${by}: ${detail}`;
       const replacement = { source, from, to, text };
-      if (acceptedReplacements(ledger(), guest).some((one) => covers(one, replacement)))
-        return [{ replacement, finding: undefined }];
+      if (acceptedReplacements(ledger(), guest).some((one) => covers(one, replacement))) {
+        const isOpen =
+          kind === 'disk' && used.some((one) => one.source === source && one.openedBy !== undefined);
+        const cause = `${what} differs from that on ${by}, and a live migration does not copy it`;
+        const restart = `restart the guest there instead: picket relocate ${guest} ${nodeName}`;
+        return [{ replacement, finding: isOpen ? warning('migration', cause, restart) : undefined }];
+      }
       const remedy = lacksMount ? 'mount the network file system on this host' : remedyFor(device);
       const fix = `${remedy}. If the difference is intended, run: picket guest accept-devices ${guest} ${nodeName}`;
       // Hosts often share a directory of their own with a guest, for example for logs.
@@ -168,7 +173,9 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     async refusal(guest, definition, isMigration = false) {
       const devices = comparable(guest, definition, isMigration);
       const found = await examine(devices, 'start');
-      const fault = findingsOf(compare(guest, devices, found)).find(({ severity }) => severity === 'error');
+      const fault = findingsOf(compare(guest, devices, found)).find(({ severity, stops }) =>
+        stops === 'start' ? severity === 'error' : isMigration,
+      );
       if (fault === undefined) refused.delete(guest);
       else refused.set(guest, found);
       return fault && `${fault.text}. To fix this, ${fault.fix}`;

@@ -150,7 +150,14 @@ test.for([
   expect(await n2.findings('g', xml)).toMatchObject([{ severity: 'error' }]);
   expect(await n2.refusal('g', xml)).toMatch(/had on n1: .* instead of .*picket guest accept-devices g n2$/);
   expect(await accept()).toMatchObject({ code: 'SUCCESS' });
-  expect([await starts('n2'), await n2.findings('g', xml)]).toEqual([true, []]);
+  expect(await starts('n2')).toBe(true);
+  expect((await n2.findings('g', xml)).filter(({ stops }) => stops === 'start')).toEqual([]);
+});
+
+test('an accepted disk is not exchanged under a running guest', async () => {
+  const { n2, accept } = await pair(DISK, A, B);
+  await accept({ interchangeable: true });
+  expect(await n2.refusal('g', DISK, true)).toContain('a live migration does not copy it');
 });
 
 test.for([
