@@ -239,6 +239,15 @@ export const WARNINGS = {
       remedies: [advise`${REPAIR_WATCHDOG}. Then run: ${picket('drill', node, '--watchdog')}`],
     }),
   },
+  'watchdog.no-software-reset': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'The process that resets this node if its watchdog never fires cannot run.',
+    title: () => 'this node cannot reset itself if its watchdog fails',
+    render: (_: Named<'cause'>) => ({
+      remedies: [advise`verify that /proc/sysrq-trigger exists, and that picket.service may write to it`],
+    }),
+  },
   'watchdog.not-armed': {
     area: 'fencing',
     meaning: 'The configured watchdog is not armed.',

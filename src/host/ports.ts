@@ -378,6 +378,10 @@ export interface ResetTimer {
   /** Schedules the reset in place of that watchdog. Without a monotonic time, it only restarts a timer that was killed. */
   set(device: string, at: Millis | undefined): void;
   cancel(): void;
+  /** The time that was last set, also by an earlier daemon. */
+  due(): Millis | undefined;
+  /** Why the timer is not running. */
+  failure(): string | undefined;
 }
 
 export interface Watchdog {

@@ -56,8 +56,7 @@ export function createHost(options: HostOptions): Host {
     watchdogs: {
       ...createWatchdogs(commands, options.watchdog, resident),
       resetTimer:
-        resident &&
-        createResetTimer({ ...resident, log, sysrq: '/proc/sysrq-trigger', device: options.watchdog }),
+        resident && createResetTimer({ ...resident, sysrq: '/proc/sysrq-trigger', device: options.watchdog }),
     },
     localBmc: createLocalBmc(commands),
     notify: createNotify({

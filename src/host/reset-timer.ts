@@ -4,8 +4,9 @@
  *
  * The process keeps running during a package upgrade, so the layout of its file must not change.
  */
-import { errorMessage, type Log, type Millis, type ResetTimer } from '#src/host/ports.ts';
+import { errorMessage, type Millis, type ResetTimer } from '#src/host/ports.ts';
 import {
+  LOCKED,
   launchResident,
   openSharedFile,
   type ResidentDeps,
@@ -20,6 +21,7 @@ const PROCESS_OFFSET = 16;
 const CANCELED = -1;
 const INTERVAL_MS: Millis = 500;
 const RESTART_MS: Millis = 2_000;
+const RETRY_MS: Millis = 60_000;
 
 /**
  * A plain file that simulates a watchdog never causes a real reset. After a downgrade, the daemon no longer postpones the
@@ -44,7 +46,6 @@ for (; fs.fstatSync(shared).nlink > 0; sleep(${INTERVAL_MS})) {
 }`;
 
 export interface ResetTimerDeps extends ResidentDeps {
-  readonly log: Pick<Log, 'error'>;
   /** The path of sysrq-trigger. */
   readonly sysrq: string;
   /** Overrides the requested device. */
@@ -56,23 +57,20 @@ export function createResetTimer(deps: ResetTimerDeps): ResetTimer {
   const path = `${runDirectory}/watchdog-reset`;
   let file: SharedFile | undefined;
   let startAt: Millis = -Infinity;
-  let lastFailure = '';
+  let failure: { readonly why: string; readonly at: Millis } | undefined;
 
-  function failed(error: unknown): void {
-    const why = errorMessage(error);
-    if (why !== lastFailure)
-      deps.log.error({ why }, 'cannot reset this host in software if its watchdog fails');
-    lastFailure = why;
+  function failed(error: unknown): undefined {
+    failure = { why: errorMessage(error), at: clock.now() };
   }
 
   async function start(shared: SharedFile, device: string): Promise<void> {
     const log = `${path}.log`;
     const args = [path, `${runDirectory}/watchdog.json`, deps.device ?? device, deps.sysrq];
     const exited = (how: string, code?: number): void => {
-      if (code === 0) return;
+      // A process that was killed is replaced immediately, but an error would occur again.
+      if (code === 0 || code === undefined || code === LOCKED) return;
       failed(`picket-reset exited with ${how}; see ${log}`);
-      // Unlike a signal, an error would occur again.
-      if (code !== undefined) startAt = clock.now() + 30 * RESTART_MS;
+      startAt = clock.now() + RETRY_MS;
     };
     startAt = Infinity;
     try {
@@ -99,5 +97,15 @@ export function createResetTimer(deps: ResetTimerDeps): ResetTimer {
   return {
     set: (device, at) => update(at === undefined ? undefined : at + (clock.origin ?? 0), device),
     cancel: () => update(CANCELED),
+    due() {
+      try {
+        file ??= openSharedFile(path);
+        const [stored = 0] = file.read(new Float64Array(1), TIME_OFFSET);
+        return stored > 0 ? stored - (clock.origin ?? 0) : undefined;
+      } catch (error) {
+        return failed(error);
+      }
+    },
+    failure: () => (clock.now() - (failure?.at ?? -Infinity) < 2 * RETRY_MS ? failure?.why : undefined),
   };
 }

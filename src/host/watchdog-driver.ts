@@ -110,7 +110,8 @@ export async function configureDriver(
   const failure = await wdctl('--settimeout', seconds);
   if (failure !== undefined)
     throw new HostError('EINVAL', `cannot set the timeout of ${device} to ${seconds} s: ${failure}`);
-  if (pretimeout() > 0)
+  // With nowayout, the watchdog is running by now, so a refusal would reset the host at every boot.
+  if (pretimeout() > 0 && !driverFacts(name, sys).nowayout)
     throw new HostError(
       'EINVAL',
       `its pretimeout cannot be cleared, and could panic the host ${pretimeout()} s before the timeout; load the driver with pretimeout=0`,

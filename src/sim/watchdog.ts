@@ -61,6 +61,7 @@ export function createSimWatchdog(
   let feeder: { deadline: Millis; cancel: Cancel } | undefined;
   let resets: WorkingResets = 'both';
   let cancelReset: Cancel = () => {};
+  let resetAt: Millis | undefined;
 
   function expire(by: 'hardware' | 'software'): void {
     if (resets === 'both' || resets === by) onExpire(by);
@@ -70,6 +71,12 @@ export function createSimWatchdog(
   function resetAfter(delay: Millis): void {
     cancelReset();
     cancelReset = timeline.after(delay, () => (isPaused() ? resetAfter(FEEDER_MS) : expire('software')));
+  }
+
+  function scheduleReset(at: Millis | undefined): void {
+    resetAt = at;
+    if (at === undefined) cancelReset();
+    else resetAfter(at - timeline.now);
   }
 
   /** Runs `complete` after the earlier calls and the latency. A call that cannot begin by `deadline` is not written. */
@@ -165,11 +172,13 @@ export function createSimWatchdog(
     port: (life) => ({
       resetTimer: {
         set(_, at) {
-          if (!life.over && at !== undefined) resetAfter(at - timeline.now);
+          if (!life.over && at !== undefined) scheduleReset(at);
         },
         cancel() {
-          if (!life.over) cancelReset();
+          if (!life.over) scheduleReset(undefined);
         },
+        due: () => resetAt,
+        failure: () => undefined,
       },
       async open(device, timeout, _running, leaseEnd) {
         if (life.over) return new Promise(() => {});
@@ -214,7 +223,7 @@ export function createSimWatchdog(
       resets = working;
     },
     powerLost() {
-      cancelReset();
+      scheduleReset(undefined);
       cancelCall();
       endFeeder();
       calls.length = 0;

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -32,15 +32,13 @@ async function fixture(trigger = 'sysrq') {
     for (const one of started) real.signalGroup(one, 'SIGKILL');
     await rm(runDirectory, { recursive: true, force: true });
   });
-  const log = { error: vi.fn() };
   const armed = { boot: 'a', device: DEVICE, timeout: 5_000, lease: 8_000, strict: true, heard: true };
   await createWatchdogNotes(createFiles(), note, {} as Log).write(armed);
   /** Each call represents a new daemon. */
-  const timer = () => createResetTimer({ commands, clock, runDirectory, log, sysrq });
+  const timer = () => createResetTimer({ commands, clock, runDirectory, sysrq });
   return {
     sysrq,
     note,
-    log,
     started,
     timer,
     async arm() {
@@ -65,8 +63,10 @@ test('the next daemon takes the timer over, and the host is reset when it expire
 test('a canceled timer resets nothing', async () => {
   const { arm, timer, outcome } = await fixture();
   await arm();
+  timer().set(DEVICE, 100 * HOUR);
+  expect(timer().due()).toBeCloseTo(100 * HOUR);
   timer().cancel();
-  expect(await outcome()).toBe('');
+  expect([await outcome(), timer().due()]).toEqual(['', undefined]);
 });
 
 test('a daemon that may not postpone the reset restarts a killed timer with its previous time', async () => {
@@ -97,7 +97,7 @@ test('a plain file as the watchdog never causes a real reset', async () => {
 });
 
 test('a kernel without SysRq is reported before the reset is needed', async () => {
-  const { timer, log } = await fixture('missing/sysrq');
-  timer().set(DEVICE, clock.now() + HOUR);
-  await expect.poll(() => log.error.mock.calls[0]?.[1]).toContain('cannot reset this host in software');
+  const timer = (await fixture('missing/sysrq')).timer();
+  timer.set(DEVICE, clock.now() + HOUR);
+  await expect.poll(timer.failure).toContain('picket-reset exited');
 });

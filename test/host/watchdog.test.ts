@@ -172,8 +172,10 @@ it.each(['--setpretimeout', '--settimeout'])('a pretimeout is cleared with wdctl
   expect(await configureHpe(option)).toEqual({ timeout: 10, pretimeout: 0 });
 });
 
-it('a watchdog whose pretimeout remains is refused', async () => {
+it('a watchdog whose pretimeout remains is refused, unless it cannot be stopped', async () => {
   await expect(configureHpe()).rejects.toThrow('could panic the host 9 s before the timeout');
+  await writeFile(`${directory}/class/watchdog/watchdog0/nowayout`, '1\n');
+  expect(await configureHpe()).toEqual({ timeout: 10, pretimeout: 9 });
 });
 
 it('a BMC watchdog whose action is none is rejected', async () => {

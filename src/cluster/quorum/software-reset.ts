@@ -6,7 +6,9 @@
  * The time depends only on the permission, so a device that hangs or fails does not cause this reset.
  */
 import { latestReset } from '#src/cluster/ledger/watchdog-terms.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { Millis, ResetTimer } from '#src/host/ports.ts';
 import type { WatchdogState } from './watchdog-machine.ts';
 import { type FeedingInput, judgeFeeding, leaseEnd } from './watchdog-policy.ts';
 
@@ -18,4 +20,9 @@ export function softwareResetAt(
   if (!judgeFeeding(input).feed) return undefined;
   const timeout = device === undefined ? settings.timeout : latestReset(device);
   return (settings.hasFeeder ? leaseEnd(input) : input.now) + 2 * timeout;
+}
+
+export function resetWarnings(timer: ResetTimer | undefined): readonly Condition[] {
+  const cause = timer?.failure();
+  return cause === undefined ? [] : [condition('watchdog.no-software-reset', { cause })];
 }

@@ -33,7 +33,7 @@ import {
   type Watchdogs,
 } from '#src/host/ports.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
-import { softwareResetAt } from './software-reset.ts';
+import { resetWarnings, softwareResetAt } from './software-reset.ts';
 import {
   dueAction,
   FEEDINGS,
@@ -178,9 +178,17 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     const input = observe(settings);
     const at = softwareResetAt(state, input);
     resetTimer?.set(settings.device, at);
-    if (input.now > (resetAt ?? Infinity)) overdueAt = input.now;
-    // The previous daemon's time is unknown, so the longest one is assumed.
+    if (input.now > (resetAt ?? Infinity)) recordMissedReset(note);
+    // Version 0.2.0 leaves no time behind, so the longest one is assumed.
     resetAt = at ?? resetAt ?? input.now + settings.lease + 4 * settings.timeout;
+  }
+
+  function recordMissedReset(last: WatchdogNote): void {
+    overdueAt = clock.now();
+    if (state.settings.hasMissedReset) return;
+    send({ type: 'configured', settings: { ...state.settings, hasMissedReset: true } });
+    note = { ...last, hasMissedReset: true };
+    void notes.write(note);
   }
 
   function observe({ lease, strict }: FeedingRules): FeedingInput {
@@ -323,7 +331,16 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       await deps.test?.load();
       const hasFeeder = note === undefined ? configured?.lease !== undefined : note.hasFeeder === true;
       const rules = stricter(configuredRules(deps.config(), deps.self, hasFeeder), note);
-      const settings = { device, timeout, ...rules, ...(hasFeeder && { hasFeeder }) };
+      const { hasMissedReset, hasResetTimer } = note ?? {};
+      const settings = {
+        device,
+        timeout,
+        ...rules,
+        ...(hasFeeder && { hasFeeder }),
+        ...(hasMissedReset && { hasMissedReset }),
+      };
+      if (hasResetTimer) resetAt = resetTimer?.due();
+      if (hasMissedReset) overdueAt = clock.now();
       const isDeferred =
         note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
       // A feeder needs a lease for the one time that a two-node cluster allows to open the device without quorum.
@@ -420,7 +437,12 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         condition('watchdog.expiring', { cause: state.why, since, until: since + state.settings.timeout }),
       ];
     },
-    warnings: () => [...warningsOf(state, deps.config().watchdog), ...blocked(), ...gaps.warnings()],
+    warnings: () => [
+      ...warningsOf(state, deps.config().watchdog),
+      ...blocked(),
+      ...resetWarnings(resetTimer),
+      ...gaps.warnings(),
+    ],
     stop() {
       timer();
       publisher.stop();

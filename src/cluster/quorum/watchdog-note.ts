@@ -10,6 +10,10 @@ export interface WatchdogNote extends FeedingRules {
   readonly timeout: Millis;
   /** A feeder process holds the device, instead of the daemon. */
   readonly hasFeeder?: true;
+  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/reset-timer.ts). */
+  readonly hasResetTimer?: true;
+  /** The host has kept running although it should have been reset. */
+  readonly hasMissedReset?: true;
   /**
    * Whether a majority has acknowledged this node's heartbeats since the watchdog was last opened. If so, a node of
    * a two-node cluster may open it once more without quorum.
@@ -19,11 +23,7 @@ export interface WatchdogNote extends FeedingRules {
 
 export type WatchdogNotes = BootNotes<WatchdogNote>;
 
-type StoredNote = Omit<WatchdogNote, 'lease'> & {
-  readonly patience: Millis;
-  /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/reset-timer.ts). */
-  readonly hasResetTimer?: true;
-};
+type StoredNote = Omit<WatchdogNote, 'lease'> & { readonly patience: Millis };
 
 export function createWatchdogNotes(files: Files, path: string, log: Log): WatchdogNotes {
   const isNote = ({ device }: Partial<StoredNote>): boolean => typeof device === 'string';
@@ -32,7 +32,7 @@ export function createWatchdogNotes(files: Files, path: string, log: Log): Watch
     async read(boot) {
       const found = await stored.read(boot);
       if (found === undefined) return undefined;
-      const { patience: lease, hasResetTimer: _, ...rest } = found;
+      const { patience: lease, ...rest } = found;
       return { ...rest, lease };
     },
     write: ({ lease, ...rest }) => stored.write({ ...rest, patience: lease, hasResetTimer: true }),
