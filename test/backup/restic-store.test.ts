@@ -129,7 +129,7 @@ test('retention removes whole backups of its own cluster and guest, and failed b
     ]),
   );
   expect((await openBackup('restic:#twin:web0')).manifest.clusterId).toBe('twin');
-  const backup = await openBackup('restic:#pair:web0');
+  const backup = await openBackup('restic:#pair:web0', { cluster: 'pair', ...OWN });
   expect(backup.isLatest).toBe(true);
   expect(backup.source).toMatch(/T030000Z$/);
   for (const index of [0, 1]) await restore(backup, index);

@@ -58,6 +58,7 @@ export interface Contents {
   readonly place?: string;
   readonly isLatest?: boolean;
   readonly clusterId?: string;
+  readonly skipped?: string;
 }
 
 function backupOf(local: Node, contents: Contents): Backup {
@@ -90,6 +91,7 @@ function backupOf(local: Node, contents: Contents): Backup {
   return {
     source: `${place}/2026-01-${day}T020000Z`,
     isLatest,
+    skipped: contents.skipped,
     manifest,
     readFile: async ({ role }) =>
       Buffer.from(

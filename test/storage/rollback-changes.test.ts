@@ -101,11 +101,32 @@ test('a disk that has moved to another bus is replaced, and not attached twice',
   expect([sourceOf(world, 'sda'), drbdOf(world)]).toEqual([undefined, ['web-r2']]);
 });
 
-test('a replaced disk that may be another one is not offered for deletion without a warning', async () => {
+test('a replaced disk that may be another one is not offered for deletion', async () => {
   const contents = { targets: ['vda', 'vdb'] };
   const world = await recovered('drbd', contents);
   edit(world, (xml) => xml.replace(sourceOf(world, 'vdb') ?? '', '/dev/sdc'));
-  expect((await succeed(world, guestRestore({}, contents))).message).toContain('/dev/sdc may have no backup');
+  const { message } = await succeed(world, guestRestore({}, contents));
+  expect(message).toContain('/dev/sdc may have no backup');
+  expect(message).toContain('all data of a disk that was deleted and created again');
+  expect(message.match(/picket disk remove.*/g)).toEqual(['picket disk remove web']);
+});
+
+test('without serial numbers, a newer disk that has taken the target of a moved disk stays', async () => {
+  const world = await recovered();
+  edit(world, (xml) => withDevice(xml, diskElement('vdb', '/dev/sdd') + diskElement('vdc', '/dev/sdc')));
+  await succeed(
+    world,
+    guestRestore({}, { targets: ['vda', 'vdb'], edit: (xml) => xml.replace('drbd2', 'sdc') }),
+  );
+  expect(definitionOf(world).match(/\/dev\/sd./g)).toEqual(['/dev/sdd']);
+});
+
+test("restored disks that have each other's former device numbers are all replaced", async () => {
+  const contents = { targets: ['vda', 'vdb', 'vdc'] };
+  const world = await recovered('drbd', contents);
+  expect(sourceOf(world, 'vdb')).toBe('/dev/drbd3');
+  await succeed(world, guestRestore({}, contents));
+  expect(drbdOf(world)).toEqual(['web-r2', 'web-r2-disk2', 'web-r2-disk3']);
 });
 
 test('the plan shows each change, without passwords, and the snapshots are saved', async () => {
@@ -113,6 +134,7 @@ test('the plan shows each change, without passwords, and the snapshots are saved
   const devices = "<graphics type='vnc' passwd='hunter2'/>";
   edit(world, (xml) => withDevice(xml, devices).replace('>1024<', '>2048<').replace('br0', 'br1'));
   world.hosts[0].snapshots = ['web'];
+  world.hosts[1].checkpoints = ['web'];
   const { warnings = [] } = await succeed(world, guestRestore({}, { devices: "<sound model='ich9'/>" }));
   expect(warnings.slice(2)).toEqual([
     'Disk vda changes from web (1 GiB) to web-r2 (1 GiB).',
@@ -121,6 +143,7 @@ test('the plan shows each change, without passwords, and the snapshots are saved
     "Definition (devices): <graphics type='vnc'/> is removed",
     "Definition (devices): <sound model='ich9'/> is added",
     expect.stringContaining('The snapshots of web are removed from libvirt: first.'),
+    expect.stringContaining('The checkpoints of web are removed from libvirt: nightly.'),
   ]);
   for (const { files } of world.hosts)
     expect(files.get('/var/lib/libvirt/images/picket/web/before-web-r2/snapshot-first.xml')).toBeDefined();
@@ -131,8 +154,28 @@ test('the plan names another cluster of the same name as the origin', async () =
   expect(warnings?.join()).toContain('from another cluster, test (ID abc)');
 });
 
+test('the plan names a newer backup of another cluster', async () => {
+  const { warnings } = await succeed(await recovered(), guestRestore({}, { skipped: '/backup/newer' }));
+  expect(warnings?.join()).toContain('specify /backup/newer');
+});
+
+test("another cluster's guest of the same name is no reason to remove this one", async () => {
+  const world = await recovered();
+  edit(world, (xml) => xml.replace(/<uuid>.{8}/, '<uuid>00000000'));
+  const { message } = await run(world, guestRestore({}, { clusterId: 'abc' }));
+  expect(message).toMatch(/another UUID.*another cluster/);
+  expect(message).not.toContain('remove');
+});
+
 describe('after a recovery', () => {
   const LATEST = { isLatest: true };
+
+  test('the same command reports a rollback if it now selects a newer backup', async () => {
+    const world = await recovered('drbd', { ...LATEST, day: 30 });
+    const { message, warnings } = await succeed(world, guestRestore({ yes: true }, LATEST));
+    for (const text of [message, warnings?.join()])
+      expect(text).toContain('already recovered, so this command is a rollback');
+  });
 
   test.each([
     ['drbd', LATEST, LATEST],

@@ -4,6 +4,7 @@ import { openDirectoryStore } from './directory/writer.ts';
 import { RESTIC_PREFIX } from './restic/location.ts';
 import { openResticBackup } from './restic/reader.ts';
 import { openResticStore } from './restic/writer.ts';
+import type { ClusterIdentity } from './selection.ts';
 import type { Backup, BackupStore } from './store.ts';
 
 /** Does not access the store until it is used. */
@@ -13,8 +14,8 @@ export function openStore(to: string): BackupStore {
 }
 
 /** Refuses an incomplete backup, and any damage that is evident without reading the disks. */
-export function openBackup(source: string): Promise<Backup> {
+export function openBackup(source: string, local?: ClusterIdentity): Promise<Backup> {
   if (source.startsWith(RESTIC_PREFIX))
-    return openResticBackup(source.slice(RESTIC_PREFIX.length), process.env);
-  return openDirectoryBackup(source);
+    return openResticBackup(source.slice(RESTIC_PREFIX.length), process.env, local);
+  return openDirectoryBackup(source, local);
 }

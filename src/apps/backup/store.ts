@@ -65,6 +65,8 @@ export interface BackupWriter {
 export interface Backup extends BackupSummary {
   /** Whether it was selected as the latest of several, so that the same SOURCE may later select another backup. */
   readonly isLatest?: boolean;
+  /** The source of a newer backup that was not selected, because it is from another cluster. */
+  readonly skipped?: string | undefined;
   readFile(file: StateFile): Promise<Uint8Array>;
   /**
    * Writes the disk in raw format to an existing block device or file, which reads as zeros and has at least

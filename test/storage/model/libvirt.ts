@@ -27,6 +27,8 @@ export const LIBVIRT_QUERIES: Programs = {
   },
   'virsh snapshot-list': ({ host, value }) =>
     host.snapshots?.includes(value('--domain')) ? 'first\n' : '\n',
+  'virsh checkpoint-list': ({ host, value }) =>
+    host.checkpoints?.includes(value('--domain')) ? 'nightly\n' : '\n',
   'virsh snapshot-dumpxml': () => '<domainsnapshot/>',
   'virsh dumpxml': ({ host, value, has }) =>
     (has('--inactive') ? undefined : liveXmlOf(host, value('--domain'))) ??

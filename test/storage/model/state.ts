@@ -76,9 +76,10 @@ export interface Host {
   live: Map<string, string>;
   /** The disk size that each running guest sees. */
   running: Map<string, number>;
-  /** The guests that have a managed save or snapshots. */
+  /** The guests that have a managed save, snapshots or checkpoints. */
   suspended?: string[];
   snapshots?: string[];
+  checkpoints?: string[];
   /** Devices that are open in a program other than a guest. */
   open: string[];
   enabledUnits: string[];

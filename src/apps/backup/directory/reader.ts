@@ -18,6 +18,7 @@ import {
   sha256Of,
   USE_ANOTHER,
 } from '../manifest.ts';
+import { type ClusterIdentity, eligibleBackups } from '../selection.ts';
 import type { Backup, ListedBackup, Transfer } from '../store.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
 import { backupsIn, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
@@ -26,7 +27,7 @@ const LARGEST_MANIFEST = 1 << 20;
 const MISMATCH = 'does not match its checksum';
 
 /** `source` is a backup, or a guest's directory for its newest complete backup. */
-export async function openDirectoryBackup(source: string): Promise<Backup> {
+export async function openDirectoryBackup(source: string, local?: ClusterIdentity): Promise<Backup> {
   if (source === '') fail('the source is empty. Specify the directory of a backup or of a guest');
   const directory = resolve(source);
   const found = await stat(directory).catch((error: unknown) => {
@@ -37,16 +38,20 @@ export async function openDirectoryBackup(source: string): Promise<Backup> {
     fail(`${directory} is not a directory. Specify the directory that contains ${MANIFEST_FILE}`);
   if (await exists(join(directory, MANIFEST_FILE))) return openOne(directory);
 
-  const complete: string[] = [];
+  const complete: (Partial<ClusterIdentity> & { readonly path: string })[] = [];
   for (const path of await backupsIn(directory))
-    if (await exists(join(path, MANIFEST_FILE))) complete.push(path);
-  const [newest, previous] = complete.toReversed();
+    if (await exists(join(path, MANIFEST_FILE)))
+      complete.push({ ...(await readManifest(path).catch(() => undefined)), path });
+  const [newest, previous] = eligibleBackups(complete, local, ({ path }) => path)
+    .map(({ path }) => path)
+    .toReversed();
   if (newest === undefined) return fail(await whyNoBackup(directory));
   // An older backup is never substituted, because the operator expects the newest data.
   const backup = await openOne(newest).catch((error: unknown) =>
     fail(`${errorMessage(error)}${previous === undefined ? '' : `. The previous backup is ${previous}`}`),
   );
-  return { ...backup, isLatest: true };
+  const last = complete.at(-1)?.path;
+  return { ...backup, isLatest: true, ...(last !== newest && { skipped: last }) };
 }
 
 export async function listDirectory(

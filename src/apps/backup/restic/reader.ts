@@ -14,6 +14,7 @@ import {
   USE_ANOTHER,
 } from '../manifest.ts';
 import { type Environment, onAbort } from '../programs.ts';
+import type { ClusterIdentity } from '../selection.ts';
 import type { Backup, Transfer } from '../store.ts';
 import { type Repository, refuseSecret, repositoryOf } from './location.ts';
 import { checkRestic, startRestic } from './process.ts';
@@ -31,14 +32,22 @@ interface Download extends TarReader {
 }
 
 /** `source` follows the prefix, and is `REPOSITORY#SELECTOR`. */
-export async function openResticBackup(source: string, environment: Environment): Promise<Backup> {
+export async function openResticBackup(
+  source: string,
+  environment: Environment,
+  local?: ClusterIdentity,
+): Promise<Backup> {
   refuseSecret(source);
   const at = source.includes('#') ? source.lastIndexOf('#') : source.length;
   const repository = repositoryOf(source.slice(0, at), environment);
   const selector = source.slice(at + 1);
-  const saved = selectBackup(repository, await listBackups(repository), selector);
+  const saved = selectBackup(repository, await listBackups(repository), selector, local);
   // A complete timestamp has 14 digits.
-  return { ...(await readBackup(repository, saved)), isLatest: !/\/(\D*\d){14}/.test(selector) };
+  return {
+    ...(await readBackup(repository, saved)),
+    isLatest: !/\/(\D*\d){14}/.test(selector),
+    skipped: saved.skipped,
+  };
 }
 
 async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {

@@ -12,6 +12,7 @@
 import * as v from 'valibot';
 import { fail } from '#src/apps/storage/node.ts';
 import { backupName } from '../directory/layout.ts';
+import { type ClusterIdentity, eligibleBackups, hasSameId } from '../selection.ts';
 import type { Repository } from './location.ts';
 import { queryRestic } from './process.ts';
 
@@ -129,7 +130,8 @@ export function selectBackup(
   repository: Repository,
   { backups, unreadable }: Listing,
   selector: string,
-): SavedBackup {
+  local?: ClusterIdentity,
+): SavedBackup & { readonly skipped?: string } {
   const { location, prefix } = repository;
   const [name = '', ...rest] = selector.split('/');
   const digits = (text: string): string => text.replaceAll(/[-: TZ]/g, '');
@@ -141,9 +143,14 @@ export function selectBackup(
   });
   const matches = named.filter((backup) => digits(timestampOf(backup.time)).startsWith(time));
   // The command has reported a backup without an index as failed.
-  const selected = matches.findLast(({ index }) => index !== undefined) ?? matches.at(-1);
+  const indexed = matches.filter(({ index }) => index !== undefined);
+  const candidates = indexed.length > 0 ? indexed : matches;
+  const exactSource = (backup: SavedBackup): string =>
+    sourceOf(repository, { ...backup, cluster: backup.clusterId ?? backup.cluster });
+  const selected = eligibleBackups(candidates, local, exactSource).at(-1);
+  const isExact = selected !== undefined && time === digits(timestampOf(selected.time));
   const latest = named.slice(-5).map((backup) => sourceOf(repository, backup));
-  if (unreadable !== undefined && (selected === undefined || time !== digits(timestampOf(selected.time))))
+  if (unreadable !== undefined && !isExact)
     fail(
       `cannot determine the latest backup in ${location}: ${unreadable}. Run restic check` +
         (latest.length > 0 ? `, or specify one of these backups: ${latest.join(', ')}` : ''),
@@ -155,22 +162,17 @@ export function selectBackup(
     fail(`${problem}. Write ${prefix}#GUEST with one of these guests: ${guests.join(', ')}`);
   }
   const clusters = new Set(named.map(({ cluster, guest }) => `${prefix}#${cluster}:${guest}`));
-  const twins = new Set(
-    matches.flatMap(({ clusterId: cluster, ...backup }) =>
-      cluster !== undefined && backup.time.getTime() === selected?.time.getTime()
-        ? sourceOf(repository, { ...backup, cluster })
-        : [],
-    ),
-  );
-  const choices = clusters.size > 1 ? clusters : twins;
-  if (choices.size > 1)
+  const hasOwn = named.some((backup) => hasSameId(backup, local));
+  if (clusters.size > 1 && !hasOwn)
     fail(
-      `${location} contains backups of ${name} from several clusters. Specify one: ${[...choices].join(', ')}`,
+      `${location} contains backups of ${name} from several clusters. Specify one: ${[...clusters].join(', ')}`,
     );
-  return (
-    selected ??
+  const missing = `${location} contains no backup of ${name} from ${rest.join('/')} (UTC)`;
+  if (selected === undefined) return fail(`${missing}. The latest are: ${latest.join(', ')}`);
+  if (hasOwn && !isExact && !eligibleBackups(named, local, exactSource).includes(selected))
     fail(
-      `${location} contains no backup of ${name} from ${rest.join('/')} (UTC). The latest are: ${latest.join(', ')}`,
-    )
-  );
+      `${missing} that this cluster has made. To use that of another cluster, specify ${exactSource(selected)}`,
+    );
+  const newer = candidates.findLast((backup) => backup.time > selected.time);
+  return { ...selected, ...(newer && { skipped: exactSource(newer) }) };
 }

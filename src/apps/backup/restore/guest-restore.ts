@@ -26,6 +26,7 @@ import {
   labelOf,
   leftoverNotes,
   publicSource,
+  recoveryNotes,
   recoveryTag,
   requireSameBackup,
   restoreCommand,
@@ -78,7 +79,9 @@ export async function planGuestRestore(
   requireSameBackup(name, backup, options, layout, present?.holder?.args[0]);
   const isDefined = layout.finished.length > 0;
   const defined = inventory.guests.filter((guest) => guest.name === name).map(({ xml }) => xml);
-  if (!isDefined) requireReplaceable(renamed, [...defined, present?.stored], present !== undefined, isClone);
+  const foreign = await foreignOrigin(cluster, backup);
+  if (!isDefined)
+    requireReplaceable(renamed, [...defined, present?.stored], present !== undefined, isClone, foreign);
   const isFinishing = isDefined && present?.isHeld === false;
   const archived = isFinishing ? savedDefinition(archive) : replacedDefinition(name);
   const previous =
@@ -99,9 +102,8 @@ export async function planGuestRestore(
     backup.source,
     ...optionsOf({ ...others, attributes: {}, rollback: true }),
   ]);
-  const isRepeated =
-    present?.isHeld === false && isRepeatedRecovery(backup, diskAt(inventory, replaced[0]?.source ?? ''));
-  if (isRepeated && request.yes === true && request.rollback !== true)
+  const firstDisk = present?.isHeld === false ? diskAt(inventory, replaced[0]?.source ?? '') : undefined;
+  if (isRepeatedRecovery(backup, firstDisk) && request.yes === true && request.rollback !== true)
     fail(
       `${name} was already recovered from this backup, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
     );
@@ -160,10 +162,15 @@ export async function planGuestRestore(
       .filter(({ isUncertain }) => isUncertain)
       .map(
         (disk) =>
-          `The detached disk ${disk.name} may have no backup, because ${disk.target} was ${disk.saved?.source} at that time. Check its data before you delete it.`,
+          `The detached disk ${disk.name} may have no backup, because ${disk.saved?.target} was ${disk.saved?.source} at that time. It may be the only copy of its data.`,
       ),
   ];
   const kept = replaced.filter(({ element }) => !isShareable(element)).map((disk) => disk.name);
+  const removals = replaced
+    .filter(
+      (disk) => kept.includes(disk.name) && !disk.isUncertain && diskAt(inventory, disk.source) !== undefined,
+    )
+    .map((disk) => `If you no longer need the data on ${disk.name}, run: picket disk remove ${disk.name}`);
   const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
     present === undefined || isFinishing
@@ -205,10 +212,19 @@ export async function planGuestRestore(
         : [
             `${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`,
           ]),
-      ...(isRepeated
-        ? [`${name} was already recovered from this backup, so this command is a rollback.`]
-        : []),
-      ...(isClone ? [] : await originWarnings(cluster, backup, present !== undefined)),
+      ...recoveryNotes(name, firstDisk),
+      ...(isClone || foreign === undefined
+        ? []
+        : [
+            present === undefined
+              ? `${foreign}. Verify that ${name} no longer runs there, because its addresses are the same.`
+              : `${foreign}. Verify that it has the data that you expect for ${name}.`,
+          ]),
+      ...(backup.skipped === undefined
+        ? []
+        : [
+            `Another cluster has made a newer backup of a guest named ${manifest.guest}. To restore that one, specify ${backup.skipped}`,
+          ]),
       ...(rollback ? rollbackChanges(inventory, layout, presentDisks, readTree(previous), domain) : []),
       ...diskNotes,
       ...(isClone && request.connect === true
@@ -232,11 +248,16 @@ export async function planGuestRestore(
     notes: [
       ...(mayHaveRun
         ? []
-        : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`, ...diskNotes]),
+        : [
+            `Its disks have the state of ${manifest.time} (${manifest.consistency}).`,
+            ...recoveryNotes(name, firstDisk),
+            ...diskNotes,
+          ]),
       ...(kept.length === 0
         ? []
         : [
-            `Its previous disks are kept: ${listed(kept)}. They have the writes since the backup. To delete one, run: picket disk remove DISK`,
+            `Its previous disks are kept: ${listed(kept)}. The backup lacks their later writes, and all data of a disk that was deleted and created again since.`,
+            ...removals,
             `Its previous definition is in ${archive}.`,
           ]),
       ...leftoverNotes(layout),
@@ -254,21 +275,12 @@ export async function planGuestRestore(
   };
 }
 
-/** A guest keeps its UUID in another cluster, so the newest backup in a shared target may be from there. */
-async function originWarnings(
-  { client, config }: Cluster,
-  { manifest }: Backup,
-  isRollback: boolean,
-): Promise<readonly string[]> {
-  const { cluster, clusterId, guest } = manifest;
+/** A guest keeps its UUID in another cluster, so the UUID does not show the origin of a backup. */
+async function foreignOrigin({ client, config }: Cluster, { manifest }: Backup): Promise<string | undefined> {
+  const { cluster, clusterId } = manifest;
   if (cluster === config.name && (clusterId === undefined || clusterId === (await client.status()).clusterId))
-    return [];
-  const advice = isRollback
-    ? `Verify that it has the data that you expect for ${guest}`
-    : `Verify that ${guest} no longer runs there, because its addresses are the same`;
-  return [
-    `The backup is from another cluster, ${cluster}${clusterId === undefined ? '' : ` (ID ${clusterId})`}. ${advice}.`,
-  ];
+    return undefined;
+  return `The backup is from another cluster, ${cluster}${clusterId === undefined ? '' : ` (ID ${clusterId})`}`;
 }
 
 function optionsOf(request: RestoreRequest): readonly string[] {
@@ -364,11 +376,15 @@ function requireReplaceable(
   definitions: readonly (string | undefined)[],
   isManaged: boolean,
   isClone: boolean,
+  foreign: string | undefined,
 ): void {
   const name = textAt(domain, 'name');
   const uuids = definitions.flatMap((xml) => (xml === undefined ? [] : [parseDomain(xml)?.uuid]));
   if (!isManaged && uuids.length === 0) return;
-  const remedy = `Choose another name with --as, or remove it with: picket guest remove ${name}`;
+  const remedy =
+    foreign === undefined
+      ? `Choose another name with --as, or remove it with: picket guest remove ${name}`
+      : `${foreign}. Check the source, or choose another name with --as`;
   if (isClone) fail(`guest ${name} already exists. ${remedy}`);
   if (uuids.some((uuid) => uuid !== textAt(domain, 'uuid')))
     fail(`the present guest ${name} is not the one in the backup, because it has another UUID. ${remedy}`);

@@ -6,6 +6,8 @@ import {
   withoutAttributes,
   withoutChildren,
 } from '#src/apps/storage/copies/definition.ts';
+import { stemOf } from '#src/apps/storage/copies/layout.ts';
+import { diskName } from '#src/apps/storage/guest-disks.ts';
 import { freeTarget, serialOf } from '#src/apps/storage/guest-drives.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { find, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
@@ -16,7 +18,7 @@ export interface PresentDisk extends Drive {
   readonly name: string;
   /** The disk of the backup that replaces it. */
   readonly saved?: Drive;
-  /** Only the target suggests that `saved` is a copy of this disk. */
+  /** Only the target or only the path suggests that `saved` is a copy of this disk. */
   readonly isUncertain?: boolean;
 }
 
@@ -43,13 +45,20 @@ export function matchDisks(
   const isOther = (disk: Drive, saved: Drive): boolean =>
     serial(disk) !== '' && (disk.source !== saved.source || serial(disk) === serialOf(nameOf(disk.source)));
   const isOwn = (disk: Drive): boolean => !disk.readonly && !isShareable(disk.element);
+  const isRestored = (disk: Drive, saved: Drive): boolean =>
+    [nameOf(disk.source), nameOf(disk.source).replace(/-r\d+(?=(-disk\d+)?$)/, '')].includes(
+      diskName(stemOf(textAt(backup, 'name')), targets.indexOf(saved.target)),
+    );
   const rules: readonly ((disk: Drive, saved: Drive) => boolean)[] = [
     (disk, saved) => hasSameSerial(disk, saved) && disk.target === saved.target,
     hasSameSerial,
+    // A restored disk can have the former device number of another disk, but its name shows its position.
+    (disk, saved) =>
+      disk.target === saved.target && isOwn(disk) && !isOther(disk, saved) && isRestored(disk, saved),
+    (disk, saved) => disk.source === saved.source && !isOther(disk, saved),
     // With two system disks, the guest could mount the wrong root file system.
     (disk, saved) =>
       disk.target === saved.target && isOwn(disk) && (saved === all[0] || !isOther(disk, saved)),
-    (disk, saved) => disk.source === saved.source && !isOther(disk, saved),
   ];
   const pairs = new Map<Drive, Drive>();
   for (const rule of rules)
@@ -59,7 +68,8 @@ export function matchDisks(
     }
   return present.map((disk) => {
     const saved = pairs.get(disk);
-    const isUncertain = saved && !hasSameSerial(disk, saved) && disk.source !== saved.source;
+    const isUncertain =
+      saved && !hasSameSerial(disk, saved) && (disk.source !== saved.source || disk.target !== saved.target);
     return {
       ...disk,
       name: nameOf(disk.source),

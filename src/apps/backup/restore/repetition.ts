@@ -11,6 +11,8 @@ import { backupName } from '../directory/layout.ts';
 import { RESTIC_PREFIX } from '../restic/location.ts';
 import type { Backup } from '../store.ts';
 
+const RECOVERED = 'picket_recovered_';
+
 export function restoreCommand(args: readonly string[]): string {
   return commandLine(picket('guest', 'restore', ...args));
 }
@@ -53,7 +55,7 @@ export function requireSameBackup(
 
 /** The disks of a recovery keep this tag, because its command line is also that of a rollback. */
 export function recoveryTag({ manifest, isLatest = false }: Backup): string {
-  return `picket_recovered_${digestOf([manifest.uuid, manifest.time, isLatest])}`;
+  return `${RECOVERED}${digestOf([manifest.uuid, manifest.time, isLatest])}`;
 }
 
 /**
@@ -63,6 +65,15 @@ export function recoveryTag({ manifest, isLatest = false }: Backup): string {
 export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {
   const tags = [backup, { ...backup, isLatest: false }].map(recoveryTag);
   return disk?.tags.flat().some((tag) => tags.includes(tag)) === true;
+}
+
+/** With a newer backup, a repeated recovery is indistinguishable from a deliberate rollback, so it is only reported. */
+export function recoveryNotes(guest: string, disk: Disk | undefined): readonly string[] {
+  return disk?.tags.flat().some((tag) => tag.startsWith(RECOVERED))
+    ? [
+        `${guest} was already recovered, so this command is a rollback. The guest loses its writes since the backup.`,
+      ]
+    : [];
 }
 
 export function leftoverNotes({ interrupted, disks }: Layout): readonly string[] {

@@ -86,13 +86,17 @@ export function diskAt({ disks, guests, local }: Inventory, source: string): Dis
   return disks.find((disk) => disk.pathsOn(local).some((path) => path === source || path === image));
 }
 
-/** Returns a node that has the metadata of each snapshot. */
-async function snapshotsOf(nodes: readonly Node[], guest: string): Promise<ReadonlyMap<string, Node>> {
+/** Returns a node that has the metadata of each snapshot or checkpoint. */
+async function metadataOf(
+  nodes: readonly Node[],
+  guest: string,
+  kind: 'snapshot' | 'checkpoint',
+): Promise<ReadonlyMap<string, Node>> {
   const found = new Map<string, Node>();
   for (const node of nodes) {
     // The guest may not be defined on this node.
-    const { stdout } = await node.attempt(['virsh', 'snapshot-list', '--name', '--domain', guest]);
-    for (const snapshot of stdout.match(/.+/g) ?? []) found.set(snapshot, node);
+    const { stdout } = await node.attempt(['virsh', `${kind}-list`, '--name', '--domain', guest]);
+    for (const name of stdout.match(/.+/g) ?? []) found.set(name, node);
   }
   return found;
 }
@@ -146,7 +150,8 @@ export async function planRollback(
   const missing = staying
     .filter((disk) => isHeld && service.kind !== 'vm' && usersOf(inventory, disk).services.length === 0)
     .flatMap((disk) => diskElements(disk.service.drbd, disk.service.volumes));
-  const snapshots = [...(await snapshotsOf(nodes, name)).keys()];
+  const snapshots = [...(await metadataOf(nodes, name, 'snapshot')).keys()];
+  const checkpoints = [...(await metadataOf(nodes, name, 'checkpoint')).keys()];
   const holder = { pid: process.pid, args };
   const hold: Edit = (text) => holdGuest(text, name, replaced, holder);
 
@@ -196,7 +201,7 @@ export async function planRollback(
       const text = await presentDefinition(inventory, { name, isHeld });
       for (const path of [replacedDefinition(name), savedDefinition(archive)])
         await settled(nodes.map((node) => node.write(path, text, 0o600)));
-      for (const [snapshot, source] of await snapshotsOf(nodes, name)) {
+      for (const [snapshot, source] of await metadataOf(nodes, name, 'snapshot')) {
         const xml = await source.run([
           'virsh',
           'snapshot-dumpxml',
@@ -242,6 +247,11 @@ export async function planRollback(
         ? []
         : [
             `The snapshots of ${name} are removed from libvirt: ${listed(snapshots)}. Their data stays in the present images, and their metadata is saved in ${archive}.`,
+          ]),
+      ...(checkpoints.length === 0
+        ? []
+        : [
+            `The checkpoints of ${name} are removed from libvirt: ${listed(checkpoints)}. A program that uses them for incremental backups must make a full backup next.`,
           ]),
       ...(affected.length === 0
         ? []

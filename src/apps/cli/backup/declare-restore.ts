@@ -40,7 +40,10 @@ export function declareRestore(guest: Command, run: Run): void {
       // A backup that finishes while the prompt is open must not replace the one that was shown.
       let backup: Backup | undefined;
       const planner: Planner = async (cluster) => {
-        backup ??= await openBackup(source);
+        backup ??= await openBackup(source, {
+          cluster: cluster.config.name,
+          clusterId: (await cluster.client.status()).clusterId,
+        });
         return planGuestRestore(cluster, backup, request);
       };
       // The URL of a repository may contain a password.

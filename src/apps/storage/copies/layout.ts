@@ -108,7 +108,7 @@ export function layoutOf(
 }
 
 /** libvirt allows more names than LVM and DRBD. */
-function stemOf(guest: string): string {
+export function stemOf(guest: string): string {
   try {
     return parseName(guest);
   } catch {

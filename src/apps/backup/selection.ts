@@ -1,0 +1,32 @@
+/** Determines whose backups can be the latest one, in a target that several clusters share. */
+import { fail } from '../storage/node.ts';
+import type { Origin } from './store.ts';
+
+export type ClusterIdentity = Pick<Origin, 'cluster' | 'clusterId'>;
+
+export function hasSameId(origin: Partial<ClusterIdentity>, local: ClusterIdentity | undefined): boolean {
+  return origin.clusterId !== undefined && origin.clusterId === local?.clusterId;
+}
+
+/** `backups` is sorted oldest first. One without `cluster` is unreadable, and may be from any cluster. */
+export function eligibleBackups<T extends Partial<ClusterIdentity>>(
+  backups: readonly T[],
+  local: ClusterIdentity | undefined,
+  sourceOf: (backup: T) => string,
+): readonly T[] {
+  const known = backups.filter(({ cluster }) => cluster !== undefined);
+  // A node with version 0.2.0 records no ID.
+  const own = known.filter((one) =>
+    one.clusterId === undefined ? one.cluster === local?.cluster : hasSameId(one, local),
+  );
+  if (own.some((one) => hasSameId(one, local)))
+    return backups.filter((one) => one.cluster === undefined || own.includes(one));
+  const ids = new Set(known.flatMap(({ clusterId }) => clusterId ?? []));
+  if (ids.size <= 1 && (own.length === 0 || known.at(-1)?.cluster === local?.cluster)) return backups;
+  const newest = new Map(known.map((one) => [one.clusterId ?? one.cluster, one]));
+  const choices = [...newest.values()];
+  const names = choices.map(({ cluster, clusterId = 'unknown' }) => `${cluster} (ID ${clusterId})`);
+  return fail(
+    `the backups are from several clusters: ${names.join(', ')}. Specify one: ${choices.map(sourceOf).join(', ')}`,
+  );
+}
