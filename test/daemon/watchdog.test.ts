@@ -19,10 +19,14 @@ interface Guarded extends TestCluster {
 }
 
 /** `cman` holds attributes of <cman>. Only n1 gets the file, so the watchdog of n2 cannot be armed. */
-async function guarded(settings: Settings = { heartbeat: TOLERANT }, cman = ''): Promise<Guarded> {
+async function guarded(
+  settings: Settings = { heartbeat: TOLERANT },
+  cman = '',
+  times = 'timeout="40s"',
+): Promise<Guarded> {
   const cluster = await createCluster();
   const device = `${cluster.directory}/watchdog`;
-  const element = `<cman ${cman}/><watchdog device="${device}-of-n2" timeout="40s"/>`;
+  const element = `<cman ${cman}/><watchdog device="${device}-of-n2" ${times}/>`;
   await cluster.configure({ ...settings, spoil: [['<clusternodes>', `${element}<clusternodes>`]] });
   await writeFile(device, '');
   const fed = (): Promise<string> => readFile(device, 'latin1');
@@ -78,6 +82,20 @@ test('a node that leaves cleanly disarms the watchdog', async () => {
   n1.signal('SIGTERM');
   expect(await n1.ended).toBe(0);
   expect(await cluster.fed()).toMatch(/^\0+V$/);
+});
+
+test('a file fails the drill, and its node rejoins without a fence', async () => {
+  const cluster = await guarded(undefined, '', 'timeout="10s"');
+  const [, n2] = await cluster.startPair({}, { watchdog: cluster.device });
+  await n2.statusWhere('the watchdog of n1 is armed', ({ nodes }) => nodes[0]?.watchdog?.armed === true);
+  const drill = ['--socket', cluster.socket('n2'), 'drill', 'n1', '--watchdog', '--allow-restart', '--yes'];
+  await expect(run(`${BIN}/picket`, drill)).rejects.toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/n1 failed the watchdog drill.*firmware/s),
+  });
+  expect((await n2.status()).warnings.join()).toContain('the watchdog did not reset n1 in a drill');
+  expect(await cluster.fed()).toMatch(/^\0+VV\0*$/);
+  expect(await cluster.powerCommands()).toEqual([]);
 });
 
 test('a killed daemon does not disarm the watchdog', async () => {
