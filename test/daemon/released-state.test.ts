@@ -51,11 +51,16 @@ function states({ services }: StatusDocument): Readonly<Record<string, string>> 
   );
 }
 
-test.skipIf(process.getuid?.() !== 0)('a node reads the state of the released version', async () => {
+const RELEASES = [
+  { release: '0.1.0', lockedAt: 1_797_744_648_186, digest: /^922da2cd6c9f/ },
+  { release: '9313c084', lockedAt: 1_798_801_254_120, digest: /^468c2ce0a888/ },
+];
+
+test.skipIf(process.getuid?.() !== 0).each(RELEASES)('a node reads the state of $release', async (sample) => {
   const cluster = await createCluster();
   const saved = `${cluster.directory}/saved`;
   execFileSync('mkdir', [saved]);
-  execFileSync('tar', ['xzf', 'test/released/state-0.1.0.tar.gz', '-C', saved]);
+  execFileSync('tar', ['xzf', `test/released/state-${sample.release}.tar.gz`, '-C', saved]);
   const before = readFileSync(`${stateOf(cluster, 'n1')}/events.jsonl`, 'utf8');
   const [n1, n2] = await startBoth(cluster);
 
@@ -66,13 +71,17 @@ test.skipIf(process.getuid?.() !== 0)('a node reads the state of the released ve
     },
   );
   expect(locked.view?.epoch).toBeGreaterThan(5);
-  expect(locked.locked).toEqual({ who: 'root', since: 1_797_744_648_186 });
+  expect(locked.locked).toEqual({ who: 'root', since: sample.lockedAt });
   expect(locked.nodes.map(({ standby }) => standby?.who)).toEqual([undefined, 'root']);
   expect(locked.fences.map(({ node, state, device }) => `${node} ${state} ${device}`)).toEqual([
     'node2 fenced pdu',
     'node2 fenced pdu',
   ]);
-  expect(locked).toMatchObject({ configVersion: 4, configDigest: expect.stringMatching(/^922da2cd6c9f/) });
+  expect(locked).toMatchObject({ configVersion: 4, configDigest: expect.stringMatching(sample.digest) });
+  if (sample.release !== '0.1.0') {
+    expect(await n1.client.webLinks.list()).toMatchObject({ links: [{ id: '0123abcd', who: 'alice' }] });
+    expect(locked.backups?.schedules).toMatchObject([{ target: '/backup', lastRun: 1 }]);
+  }
 
   await n1.client.restrict({ verb: 'unlock', who: 'root' });
   const started = await n1.statusWhere('the cluster is unlocked', ({ services }) => {
