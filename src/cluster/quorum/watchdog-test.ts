@@ -109,7 +109,11 @@ export function createWatchdogTest(deps: WatchdogTestDeps): WatchdogTest {
       }
       const recording = record();
       // A slow disk must not delay the disarming, or a late reset would appear to be in time.
-      await waitAtMost(clock, duration, recording).finally(() => device.close(true));
+      try {
+        await waitAtMost(clock, duration, recording);
+      } finally {
+        await device.close(true);
+      }
       await recording;
     },
   };

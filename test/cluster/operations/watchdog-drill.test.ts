@@ -24,11 +24,7 @@ function shown({ world }: Pair, node = 1): NodeStatus | undefined {
 }
 
 /** Resolves with the reason if the drill has failed. `during` runs once the watchdog is no longer fed. */
-async function drill(
-  pair: Pair,
-  node: number,
-  during?: () => unknown,
-): Promise<string | null | undefined> {
+async function drill(pair: Pair, node: number, during?: () => unknown): Promise<string | null | undefined> {
   const { world } = pair;
   const before = { at: shown(pair, node)?.watchdogDrill?.at, events: world.events.length };
   world.apply({ kind: 'watchdog-drill', node: 3 - node, target: node });
