@@ -1,6 +1,6 @@
 /** Prevents a host-passthrough guest from continuing on a CPU that lacks one of its features, where it would crash. */
 import { lacksFeatures, restartRemedy } from '#src/conditions/cpu-text.ts';
-import { readTextOrEmpty } from '#src/host/ports.ts';
+import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import {
   featuresOf,
   guestFeatures,
@@ -13,23 +13,39 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { type RunningCpu, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { callVirsh, DEFINE_MS, type Virsh } from '#src/libvirt/virsh.ts';
 import type { MigrationTarget } from '../agent.ts';
-import type { Guest } from './guest.ts';
+import { type Guest, isHere } from './guest.ts';
 import { routesTo } from './migrate-command.ts';
 import { migrationSettings } from './settings.ts';
 
+const RETRY_MS: Millis = 3_000;
+
 /** Why the guest must not migrate. It queries the target's libvirt, so the target may run any version of Picket. */
 export async function cpuObjection(guest: Guest, target: MigrationTarget): Promise<string | undefined> {
+  const { clock } = guest.operation.ports;
+  let result = await compareCpus(guest, target);
+  // With migrate="fallback", an objection restarts the guest. A slow query is repeated once, and a failed one twice.
+  const end = clock.now() + 2 * RETRY_MS;
+  while (result instanceof Error && clock.now() < end && isHere(await guest.observe())) {
+    await guest.wait(RETRY_MS);
+    if (guest.cancelled() || guest.left() <= 0) break;
+    result = await compareCpus(guest, target);
+  }
+  return result instanceof Error ? result.message : result;
+}
+
+/** Returns the objection, or an error if the CPUs could not be compared. */
+async function compareCpus(guest: Guest, target: MigrationTarget): Promise<string | Error | undefined> {
   const { operation, driver } = guest;
   const { attributes } = operation.resource;
   const node = target.nodeName;
   const own = await uncheckedCpu(guest);
-  if (own instanceof Error) return `cannot determine the guest's CPU features: ${own.message}`;
+  if (own instanceof Error) return new Error(`cannot determine the guest's CPU features: ${own.message}`);
   if (own === undefined) return undefined;
-  let why: string | undefined;
+  let why: Error | undefined;
   for (const { uri } of routesTo(target, migrationSettings(attributes, driver), driver)) {
     const there = await queryHostCpu(virshOn(guest, uri), own.domain);
     const lost = await lostFeatures(own.domain, own.host, there, ignoredFeatures(attributes));
-    if (lost instanceof Error) why ??= `cannot check the CPU of ${node} (${uri}): ${lost.message}`;
+    if (lost instanceof Error) why ??= new Error(`cannot check the CPU of ${node} (${uri}): ${lost.message}`);
     else if (lost.length === 0) return undefined;
     else return `${lacksFeatures(node, lost)} (${restartRemedy(operation.service, node).text})`;
   }

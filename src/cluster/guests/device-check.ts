@@ -13,7 +13,7 @@ import { readTree } from '#src/config/xml/tree.ts';
 import { type Clock, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { difference, type Fingerprint, isUnmounted } from '#src/preflight/disks/fingerprint.ts';
+import { difference, type Fingerprint, isUnmounted, ROOT } from '#src/preflight/disks/fingerprint.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
 import { error, type GuestFinding, type GuestFit, warning } from '#src/preflight/guests/guest-types.ts';
@@ -95,7 +95,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   function comparable(guest: string, definition: string, withLive: boolean): readonly HostDevice[] {
     const { devices = [], disks = [] } = usageRecord(ledger(), guest) ?? {};
     const used = devices.filter(
-      ({ fingerprint: { ids, fileSystem } }) => Object.keys(ids).length > 0 || fileSystem === 'network',
+      ({ fingerprint: { ids, inode } }) => Object.keys(ids).length > 0 || inode !== undefined,
     );
     const defined = hostDevicesOf(definition);
     const live = (withLive ? disks : []).filter(
@@ -106,10 +106,12 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     );
   }
 
+  /** A difference in one of the `uncertain` sources causes only a warning. */
   function compare(
     guest: string,
     devices: readonly HostDevice[],
     found: Fingerprints,
+    uncertain: readonly string[] = [],
   ): readonly Difference[] {
     const { by, devices: used = [] } = usageRecord(ledger(), guest) ?? {};
     return devices.flatMap((device): readonly Difference[] => {
@@ -129,10 +131,11 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
         const restart = `restart the guest there instead: picket relocate ${guest} ${nodeName}`;
         return [{ replacement, finding: isOpen ? warning('migration', cause, restart) : undefined }];
       }
-      const remedy = lacksMount ? 'mount the network file system on this host' : remedyFor(device);
+      const remedy = lacksMount ? 'mount the file system on this host' : remedyFor(device);
       const fix = `${remedy}. If the difference is intended, run: picket guest accept-devices ${guest} ${nodeName}`;
       // Hosts often share a directory of their own with a guest, for example for logs.
-      const finding = kind === 'directory' && !lacksMount ? warning('start', text, fix) : error(text, fix);
+      const isOwn = kind === 'directory' && (!lacksMount || from.fileSystem === 'local');
+      const finding = isOwn || uncertain.includes(source) ? warning('start', text, fix) : error(text, fix);
       return [{ replacement, finding }];
     });
   }
@@ -144,10 +147,22 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     hidden?: Fingerprints,
   ): Promise<readonly Difference[]> {
     const devices = comparable(guest, definition, hidden !== undefined);
-    const visible = devices.filter(
-      ({ kind, source }) => kind === 'hardware' || belongsToHost(source, deps.provided(guest)),
+    const provided = deps.provided(guest);
+    // A device that exists stays the same when the service starts, but a mount can cover a file.
+    const mounted = (usageRecord(ledger(), guest)?.devices ?? []).filter(
+      ({ source, fingerprint: { ids, inode } }) =>
+        inode !== undefined && !(ROOT in ids && provided === 'anything') && !belongsToHost(source, provided),
     );
-    return compare(guest, devices, new Map([...(hidden ?? []), ...(await examine(visible, 'report'))]));
+    const uncertain = mounted.map(({ source }) => source);
+    const visible = devices.filter(({ source }) => provided === 'anything' || !uncertain.includes(source));
+    const found = [...(await examine(visible, 'report'))].filter(
+      ([source, to]) =>
+        !mounted.some(
+          (one) =>
+            one.source === source && (hidden?.has(source) === true || isUnmounted(one.fingerprint, to)),
+        ),
+    );
+    return compare(guest, devices, new Map([...(hidden ?? []), ...found]), uncertain);
   }
 
   return {

@@ -16,6 +16,8 @@ export interface RollingRebootRecord extends Pick<RollingRebootStatus, 'who' | '
   readonly begun: number;
   /** The services that were running at the start, and must run again before each further reboot. */
   readonly services: readonly string[];
+  /** The guests with migrate="fallback" whose return is expected to fail. Earlier releases omit the field. */
+  readonly oneWay?: readonly string[];
   readonly stay: boolean;
   /** The time limit for each step. */
   readonly timeout: Millis;

@@ -32,7 +32,7 @@ export function rollingObstacle(
     ),
     ...(unsynced === undefined ? [] : [{ kind: 'recovery', why: unsynced } as const]),
     ...config.services.flatMap(
-      ({ id }) => (record.services.includes(id) && serviceObstacle(config, ledger, id)) || [],
+      ({ id }) => (record.services.includes(id) && serviceObstacle(config, ledger, record, id)) || [],
     ),
   ];
   return found.find(({ kind }) => kind === 'failed') ?? found[0];
@@ -66,7 +66,12 @@ function nodeObstacle(
   return turn > 0 && incarnation?.boot !== boot ? failed(`${name} rebooted unexpectedly`) : undefined;
 }
 
-function serviceObstacle({ nodes }: ClusterConfig, ledger: Ledger, id: string): Obstacle | undefined {
+function serviceObstacle(
+  { nodes }: ClusterConfig,
+  ledger: Ledger,
+  { oneWay = [] }: RollingRebootRecord,
+  id: string,
+): Obstacle | undefined {
   const entry = serviceEntry(ledger, id);
   if (entry === undefined) return undefined;
   const { state, told } = entry;
@@ -76,6 +81,8 @@ function serviceObstacle({ nodes }: ClusterConfig, ledger: Ledger, id: string): 
   if (state !== 'started') return { kind: 'recovery', why: `${id} ${inState(state)}` };
   const home = nodes.find((node) => node.id === awayFrom(entry));
   if (home === undefined || standbyDirective(ledger, home.id) !== undefined) return undefined;
+  // A return never falls back to a restart, but a later drain does.
+  if (oneWay.includes(id) && entry.notTo?.some(({ node }) => node === home.id)) return undefined;
   const failure = abandonedReturn(entry);
   return failure === undefined
     ? { kind: 'recovery', why: `${id} has not returned to ${home.name} yet` }

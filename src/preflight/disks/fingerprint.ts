@@ -9,12 +9,18 @@ export interface Fingerprint {
   readonly ids: Readonly<Record<string, string>>;
   /** For a file or a directory: `network` or `local`. Absent if the file system may be replicated. */
   readonly fileSystem?: string;
+  /** Only files and directories have one. */
   readonly inode?: string;
 }
 
+export const ROOT = 'root file system';
+
 /** Describes the difference as "X instead of Y". Undefined if the devices may be the same. */
 export function difference(recorded: Fingerprint, found: Fingerprint): string | undefined {
-  if (isUnmounted(recorded, found)) return 'a local file system instead of a network file system';
+  if (isUnmounted(recorded, found))
+    return recorded.fileSystem === 'network'
+      ? 'a local file system instead of a network file system'
+      : 'the root file system instead of a separate file system';
   for (const [kind, expected] of Object.entries(recorded.ids)) {
     const actual = found.ids[kind];
     if (actual !== undefined && (!kind.startsWith('WWN') || formatOf(actual) === formatOf(expected)))
@@ -23,9 +29,12 @@ export function difference(recorded: Fingerprint, found: Fingerprint): string | 
   return undefined;
 }
 
-/** An equal inode number indicates that this host is the file server. */
+/** Whether `found` appears to be a file that a missing mount has exposed. */
 export function isUnmounted(recorded: Fingerprint, found: Fingerprint): boolean {
-  return recorded.fileSystem === 'network' && found.fileSystem === 'local' && recorded.inode !== found.inode;
+  if (recorded.fileSystem !== 'network')
+    return recorded.inode !== undefined && !(ROOT in recorded.ids) && ROOT in found.ids;
+  // An equal inode number indicates that this host is the file server.
+  return found.fileSystem === 'local' && recorded.inode !== found.inode;
 }
 
 /** A LUN can have names of several types and lengths, and kernel versions differ in which one they report. */

@@ -4,7 +4,7 @@ import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { blockIdentifier, type DiskIdentity, networkKeys } from './block-identity.ts';
-import type { Fingerprint } from './fingerprint.ts';
+import { type Fingerprint, ROOT } from './fingerprint.ts';
 
 export interface IdentityDeps {
   readonly clock: Pick<Clock, 'now'>;
@@ -182,10 +182,10 @@ async function fileFingerprint(
   // See makedev(3) for this encoding.
   const code = Number(device);
   const { ids } = await identifyBlock(`${(code >>> 8) & 0xfff}:${(code & 0xff) | ((code >>> 12) & 0xfff00)}`);
-  if (!LOCAL.includes(type)) return { ids };
+  if (!LOCAL.includes(type)) return { ids, inode: number };
   // The ID of XFS depends on the device number, so only that of a file system which never changes hosts is evidence.
-  const root = rootInode.startsWith(`${device}:`) && { 'root file system': id };
-  if (!root && Object.keys(ids).length === 0) return { ids };
+  const root = rootInode.startsWith(`${device}:`) && { [ROOT]: id };
+  if (!root && Object.keys(ids).length === 0) return { ids, inode: number };
   return { ids: { ...ids, ...root }, fileSystem: 'local', inode: number };
 }
 

@@ -44,6 +44,8 @@ test.each<[string, Script]>([
     { domcapabilities: [capabilities('vmx vmx-ept'), capabilities('vmx')] },
   ],
   ['only the second address works', { domcapabilities: [capabilities(), SILENCE, capabilities()] }],
+  ['the target is slow at first', { domcapabilities: [capabilities(), LATE, LATE, capabilities()] }],
+  ['the query fails twice', { domcapabilities: [{ error: 'busy' }, { error: 'busy' }, capabilities()] }],
   ['it has the feature disabled', { dumpxml: [liveXml(DISABLED)] }],
   [
     'libvirt checks its CPU',

@@ -51,6 +51,8 @@ const file = (system: string, inode: string, below: Host = {}): Host => ({
 });
 const onRoot = (id: string, inode = 7): Host => file(`ext2/ext3|${id}`, `1:${inode}`);
 const NFS = file('nfs|0', '40:99');
+const GFS2 = file('gfs/gfs2|1', '2048:7', A);
+const onVolume = (group: string): Host => file('xfs|1', '2048:7', lv(group));
 const card = (model: string): Host => ({
   [`${SLOT}/vendor`]: '0x8086\n',
   [`${SLOT}/device`]: `0x${model}\n`,
@@ -182,13 +184,51 @@ test.for([
   expect([await starts('n2'), await n2.findings('g', xml)]).toEqual([true, []]);
 });
 
-test("each host's own shared directory causes only a warning", async () => {
-  const { n2, starts } = await pair(SHARE, onRoot('a'), onRoot('b'));
-  expect([await starts('n2'), await n2.findings('g', SHARE)]).toMatchObject([
-    true,
-    [{ severity: 'warning' }],
-  ]);
+test.for([
+  ['GFS2', GFS2],
+  ['OCFS2 on DRBD', file('ocfs2|1', '2048:7', drbd('a'))],
+  ['XFS', onVolume('a')],
+] as const)('an old image below a missing mount of %s is refused on both hosts', async ([, mounted]) => {
+  const { hosts, accept, starts } = await pair(IMAGE, mounted, onRoot('b'));
+  hosts.n1 = onRoot('a');
+  expect([await starts('n1'), await starts('n2')]).toEqual([false, false]);
+  await accept();
+  expect(await starts('n2')).toBe(true);
 });
+
+test.for([
+  ['a volume behind a script', DISK, lv, 'anything', 'error'],
+  ['a volume behind an lvm dependency', DISK, lv, { volumes: [], directories: ['/dev'] }, 'error'],
+  ['an image on the root file system behind a script', IMAGE, onRoot, 'anything', 'error'],
+  ['an image that a script may cover with a mount', IMAGE, onVolume, 'anything', 'warning'],
+] as const)('%s is reported and accepted before a failover', async ([, xml, host, provided, severity]) => {
+  const { n2, accept, starts } = await pair(xml, host('a'), host('b'), provided);
+  expect(await n2.findings('g', xml)).toMatchObject([{ severity }]);
+  await accept();
+  expect(await starts('n2')).toBe(true);
+});
+
+test.for([
+  ['anything', onRoot('b')],
+  [{ volumes: [], directories: ['/srv'] }, onVolume('b')],
+] as const)(
+  "an old image below the service's mount is neither reported nor accepted: %j",
+  async ([provided, old]) => {
+    const { n2, accept } = await pair(IMAGE, onVolume('a'), old, provided);
+    expect([await n2.findings('g', IMAGE), (await accept()).differences]).toEqual([[], []]);
+  },
+);
+
+test.for([onRoot('a'), onVolume('a')])(
+  "each host's own shared directory causes only a warning: $system",
+  async (first) => {
+    const { n2, starts } = await pair(SHARE, first, onRoot('b'));
+    expect([await starts('n2'), await n2.findings('g', SHARE)]).toMatchObject([
+      true,
+      [{ severity: 'warning' }],
+    ]);
+  },
+);
 
 test.for([
   ['/dev/mapper/data', true],
@@ -252,9 +292,13 @@ test('only the disk that the operator has seen is accepted', async () => {
 });
 
 test('a disk that the service activates is compared at the start, and can then be accepted', async () => {
-  const { n2, accept, starts } = await pair(DISK, A, B, 'anything');
-  expect([await n2.findings('g', DISK), await starts('n2')]).toEqual([[], false]);
+  const { n2, hosts, accept, starts } = await pair(DISK, A, { stat: '' }, 'anything');
+  expect(await n2.findings('g', DISK)).toEqual([]);
+  hosts.n2 = B;
+  expect(await starts('n2')).toBe(false);
+  hosts.n2 = { stat: '' };
   await accept();
+  hosts.n2 = B;
   expect(await starts('n2')).toBe(true);
 });
 

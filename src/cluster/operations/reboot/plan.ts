@@ -192,3 +192,35 @@ export function migrationObjection({ migrationFaults }: RebootContext): string |
   const fault = [...(migrationFaults?.values() ?? [])].flat().find(({ isConnected }) => !isConnected);
   return fault && `${fault.cause} (${fault.fix.text})`;
 }
+
+/** Why a rolling reboot would leave a guest on a better CPU, and then fail. `nodes` is in the order of the reboots. */
+export function oneWayObjection(
+  context: RebootContext,
+  nodes: readonly NodePlan[],
+  stay: boolean,
+): string | undefined {
+  const { coordinator, oneWay = [], nodeName } = context;
+  // With --stay, only the guests of the first node of a pair are certain to migrate back.
+  const returning = nodes.filter((_, turn) => !stay || (turn === 0 && nodes.length === 2));
+  for (const id of returning.flatMap(({ migrate }) => migrate)) {
+    const service = coordinator.services.index.find(id);
+    const owner = coordinator.services.entry(id)?.owner;
+    if (service === undefined || owner === undefined || fallsBack(service)) continue;
+    const fault = migrationFault({ ...context, migrationFaults: new Map([[owner, oneWay]]) }, owner, service);
+    if (fault !== undefined)
+      return `${oneWayText([id], nodeName(fault.to), fault)}. To allow a restart instead, set migrate="fallback" on the guest`;
+  }
+  return undefined;
+}
+
+/** The guests with migrate="fallback" that are known to be unable to migrate in one direction. */
+export function oneWayFallbacks({
+  coordinator,
+  oneWay = [],
+  migrationFaults,
+}: RebootContext): readonly string[] {
+  const affected = [oneWay, ...(migrationFaults?.values() ?? [])].flat().flatMap(({ services }) => services);
+  return coordinator.services.index.services
+    .filter((one) => affected.includes(one.id) && fallsBack(one))
+    .map(({ id }) => id);
+}

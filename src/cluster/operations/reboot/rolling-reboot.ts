@@ -20,7 +20,15 @@ import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';
-import { migrationObjection, migrationRisks, nodePlan, soleNodeRisk, strictObjection } from './plan.ts';
+import {
+  migrationObjection,
+  migrationRisks,
+  nodePlan,
+  oneWayFallbacks,
+  oneWayObjection,
+  soleNodeRisk,
+  strictObjection,
+} from './plan.ts';
 import type { RebootContext } from './plan-context.ts';
 
 /** A host that has just booted needs this long at most to complete its first checks. */
@@ -55,6 +63,7 @@ export async function beginRollingReboot(
     nodes: order.map(({ id, incarnation }) => ({ id, boot: incarnation.boot })),
     begun: 0,
     services: services.index.services.flatMap(({ id }) => (services.entry(id)?.owner === 0 ? [] : id)),
+    oneWay: oneWayFallbacks(context),
     stay,
     timeout: timeout ?? STEP_TIMEOUT_MS,
     isFixed: isFixedLimit({ timeout, excludeMigrations }),
@@ -64,6 +73,7 @@ export async function beginRollingReboot(
     context.operations.objection('rolling-reboot') ??
     order.flatMap(({ id }) => strictObjection(context, id) ?? [])[0] ??
     migrationObjection(context) ??
+    oneWayObjection(context, nodes, stay) ??
     (obstacle?.kind === 'failed' ? obstacle.why : undefined);
   if (objection !== undefined) return { ...result('FAIL', `Cannot reboot all nodes: ${objection}`), ...plan };
   const names = nodes.map(({ node }) => node).join(', then ');
