@@ -18,11 +18,13 @@ import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, NodeId } from '#src/membership/types.ts';
 import { createDrbdClaims, type DrbdClaims } from './claims.ts';
+import type { CopyTracker } from './copy-tracker.ts';
 import { outranks } from './host-rank.ts';
 
 export interface DrbdClaimingDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;
   readonly operators: () => Pick<NodeCommands, 'fence' | 'fenceAgain' | 'withdraw'>;
+  readonly copies: Pick<CopyTracker, 'hasOvertaken'>;
   readonly forward: ClusterRpc['forward'];
   readonly ask: ClusterRpc['ask'];
   /** `why` is set if the target requested its own fence. */
@@ -130,6 +132,9 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       spare(claim.target, [LOST]);
       return result('AGAIN', 'the claim was withdrawn');
     }
+    // Version 0.2.0 and earlier claim a fence even for a stale copy.
+    if (claim.target === deps.self && deps.copies.hasOvertaken(claim.asker))
+      return result('FAIL', 'the peer has newer data, because this node was fenced; reset this node');
     const failure = recentFailure(claim.target);
     if (failure !== undefined) return result('FAIL', failure);
     const verdict = here.hear(claim);

@@ -44,7 +44,7 @@ import { createUseData, type UseData } from './use-data.ts';
 import { routeUseData } from './use-data-routing.ts';
 
 export interface DrbdControllerDeps
-  extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'operators'>,
+  extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'copies' | 'operators'>,
     Pick<UseAllDataDeps, 'power'>,
     OffNowDeps,
     Pick<OpenCallsDeps, 'suspect'>,
@@ -94,7 +94,6 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const calls = createOpenCalls(deps, notes);
   const kernelStatus = createDrbdStatusCache(deps.drbd, clock);
   const ending = new AbortController();
-  const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began });
   const known = (): readonly (KnownPrerequisite & { readonly name: string })[] =>
     deps.known().map((one) => ({ ...one, name: one.resource.attributes['resource'] ?? '' }));
   const inSync = createInSync({
@@ -105,6 +104,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
   const copies = createCopyTracker({ ...deps, known });
+  const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, kernelStatus, callsOf: calls.of, open: openMissed });
   const allCopies = createUseAllData({

@@ -37,9 +37,7 @@ export function observe(
   previous?: ReplicaState,
 ): CopyRecord {
   const { boot, own, peers } = copies;
-  // With three copies, two stale ones can be in sync while the current data is on a disk that is not attached.
-  const isCompared = state.connected && state.disklessPeer !== 'Secondary';
-  if (isCompared && state.synchronized)
+  if (isCompared(state) && state.synchronized)
     return { boot, verified: true, supersedes: marksOf(peers, ({ isPending }) => isPending !== true) };
   const wasVerified = isVerified(copies);
   const needsComparison = isDoubtful(copies, state, previous);
@@ -55,7 +53,11 @@ export function observe(
   const kept = state.inconsistent ? undefined : confirmed(divergenceOf(copies, own), state);
   const mark: Divergence = own.record === undefined ? { since: now, historyLost: true } : { since: now };
   const verified =
-    wasVerified || isCompared || state.writable || havePeersReported(copies, state) || isUnopposed(copies);
+    wasVerified ||
+    isCompared(state) ||
+    state.writable ||
+    havePeersReported(copies, state) ||
+    isUnopposed(copies);
   return {
     boot,
     verified,
@@ -64,6 +66,11 @@ export function observe(
     diverged: kept ?? (hasMovedOn ? mark : undefined),
     supersedes: own.record?.supersedes,
   };
+}
+
+/** With three copies, two stale ones can be in sync while the current data is on a disk that is not attached. */
+export function isCompared(state: ReplicaState): boolean {
+  return state.connected && state.disklessPeer !== 'Secondary';
 }
 
 /** Once the copy is writable alone, it has a new data generation, and every handshake leads to a resync. */

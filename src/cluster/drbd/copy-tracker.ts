@@ -4,7 +4,7 @@
 
 import type { ReplicaState, Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { wasFencedInBoot } from '#src/cluster/fencing/false-fence.ts';
+import { lastFenceInBoot } from '#src/cluster/fencing/false-fence.ts';
 import {
   type CopyRecord,
   copyRecordsOf,
@@ -29,6 +29,7 @@ import {
   choose,
   created,
   isAhead,
+  isCompared,
   isMissing,
   isPeerMissing,
   neverCopied,
@@ -62,6 +63,8 @@ export interface CopyTracker {
   whyStale(resource: string): string | undefined;
   /** Why this node's copy may lack writes although it is Primary; undefined if it may continue. */
   whyOvertaken(resource: string): string | undefined;
+  /** Whether the member has survived a fence, and still lacks data of one of this node's copies. */
+  hasOvertaken(member: NodeId): boolean;
   /** The agents' reasons why each service cannot run on this node, extended with the reasons from `whyStale`. */
   unready(): ReadonlyMap<string, Unready>;
   /**
@@ -116,6 +119,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const precautions = new Map<string, { readonly mark: Divergence; readonly peers: Set<string> }>();
   /** The marks from `announceAlone`. */
   const announced = new Map<string, Divergence>();
+  /** For each resource, the IDs of the fences that the members had survived when it was last in sync. */
+  const fencesBeforeSync = new Map<string, ReadonlySet<string>>();
   const stored = (resource: string): CopyRecord | undefined =>
     copyRecordsOf(committedLedger(agreement()), self.id)[resource];
   const publisher = createPublisher({
@@ -155,16 +160,33 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     });
   }
 
+  function survivedFences(): readonly string[] {
+    const { ledger, activeView } = agreement();
+    return (activeView?.members ?? []).flatMap(
+      ({ id, incarnation }) => lastFenceInBoot(ledger, id, incarnation.boot)?.id ?? [],
+    );
+  }
+
+  function isFencedSinceSync(resource: string, node: NodeId, nodeBoot: string | undefined): boolean {
+    const fence = lastFenceInBoot(agreement().ledger, node, nodeBoot);
+    return fence !== undefined && fencesBeforeSync.get(resource)?.has(fence.id) !== true;
+  }
+
   const isOverdue = (): boolean => clock.now() - (deps.overdueAt() ?? -Infinity) < LOSS_DETECTION_MS;
 
   function follow(): void {
     if (isOverdue()) for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
+    let survived: readonly string[] | undefined;
     for (const { name, replica, mayBeUp } of known()) {
       const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
       if (missing !== undefined) records.set(name, missing);
       if (replica !== undefined) {
         unobserved.delete(name);
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
+      }
+      if (replica?.synchronized && isCompared(replica)) {
+        survived ??= survivedFences();
+        fencesBeforeSync.set(name, new Set([...(fencesBeforeSync.get(name) ?? []), ...survived]));
       }
       const [record, diverged] = [records.get(name), announced.get(name)];
       if (record !== undefined && diverged !== undefined) records.set(name, { ...record, diverged });
@@ -184,9 +206,15 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     whyOvertaken(resource) {
       if (!known().some(({ name }) => name === resource)) return undefined;
       if (isOverdue()) follow();
-      const why = whyOvertaken(copiesOf(resource), wasFencedInBoot(agreement().ledger, self.id, boot));
+      const why = whyOvertaken(copiesOf(resource), isFencedSinceSync(resource, self.id, boot));
       const isUncompared = deps.overdueAt() !== undefined && records.get(resource)?.needsComparison === true;
       return why ?? (isUncompared ? 'the watchdog has failed to reset this node' : undefined);
+    },
+    hasOvertaken(member) {
+      const { incarnation } = nodeRecord(agreement().ledger, member);
+      return known().some(
+        ({ name }) => isAhead(copiesOf(name)) && isFencedSinceSync(name, member, incarnation?.boot),
+      );
     },
     unready() {
       const restricted = new Map(deps.unready());

@@ -30,9 +30,13 @@ export function wasFenced(ledger: Ledger, id: NodeId): boolean {
   return last?.standing === 'fenced';
 }
 
-/** Whether the fence history has a successful fence of that boot of the node. */
-export function wasFencedInBoot(ledger: Ledger, id: NodeId, boot: string | undefined): boolean {
-  return fenceRecords(ledger).some(
+/** The last successful fence of that boot of the node. */
+export function lastFenceInBoot(
+  ledger: Ledger,
+  id: NodeId,
+  boot: string | undefined,
+): ReturnType<typeof fenceRecords>[number] | undefined {
+  return fenceRecords(ledger).findLast(
     ({ record }) => record.node === id && record.state === 'fenced' && record.boot === boot,
   );
 }

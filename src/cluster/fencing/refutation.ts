@@ -20,7 +20,7 @@ import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Echo, Heartbeat } from '#src/wire/types.ts';
 import { currentFence } from './being-fenced.ts';
 import type { Containment } from './containment.ts';
-import { isConfirmedOff, isFencedAgain, wasFenced, wasFencedInBoot } from './false-fence.ts';
+import { isConfirmedOff, isFencedAgain, lastFenceInBoot, wasFenced } from './false-fence.ts';
 import type { FenceTimes } from './fence-times.ts';
 
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
@@ -190,21 +190,23 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     }
     if (hasOnePeer()) containment.report(peer.id, fencedAt);
     // With the other nodes, the peer may have taken over between two of its fences.
-    else if (!hasRejoinedAfterFence())
+    else if (!hasRejoinedWithout(peer.id))
       containment.report(peer.id, Math.max(fencedAt, fenceTimes.of(peer.id) ?? fencedAt));
   }
 
-  /** Whether this node has rejoined after a false proof in this boot. An absent peer may have missed that. */
-  function hasRejoinedAfterFence(): boolean {
-    return wasFencedInBoot(ledger(), self.id, self.incarnation.boot);
+  /** Whether this node has rejoined after a fence in this boot, and the peer may have missed that. */
+  function hasRejoinedWithout(peer: NodeId): boolean {
+    const fence = lastFenceInBoot(ledger(), self.id, self.incarnation.boot)?.record;
+    return fence !== undefined && fence.rejoinedWith?.includes(peer) !== true;
   }
 
   /** Whether this node may have started its services after the fence that the peer has recorded. */
   function mayHaveContinued(peer: NodeId): boolean {
     const { standing, incarnation } = nodeRecord(ledger(), peer);
-    if (fenceTimes.firstOf(peer) !== undefined || wasFencedInBoot(ledger(), peer, incarnation?.boot))
+    const fence = lastFenceInBoot(ledger(), peer, incarnation?.boot)?.record;
+    if (fenceTimes.firstOf(peer) !== undefined || (fence !== undefined && fence.rejoinedWith === undefined))
       return true;
-    return !hasOnePeer() && (standing === 'left' || hasRejoinedAfterFence());
+    return !hasOnePeer() && (standing === 'left' || hasRejoinedWithout(peer));
   }
 
   function followIdle(peer: Member, { highestEpoch }: Heartbeat): void {

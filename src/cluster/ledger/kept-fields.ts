@@ -94,6 +94,7 @@ const FENCE: Fields<FenceRecord> = {
   answered: true,
   hostSilent: true,
   booted: true,
+  rejoinedWith: true,
 };
 
 const CONFIG: Fields<ConfigRecord> = {

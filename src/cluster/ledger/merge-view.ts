@@ -493,7 +493,7 @@ function mayBePoweredOff(id: NodeId, base: Ledger): boolean {
 function fencesOver(
   { members, epoch, startUp }: MergeInput,
   lost: readonly NodeId[],
-  { now, nodeName }: MergeContext,
+  { now, nodeName, mayFence }: MergeContext,
   base: Ledger,
 ): readonly (readonly [string, FenceRecord])[] {
   return fenceRecords(base).flatMap(({ id, record }) => {
@@ -501,6 +501,9 @@ function fencesOver(
     // again, that fence restores its power.
     const { restore, ...rest } = record;
     const member = members.find((one) => one.id === record.node);
+    const hasSurvived = member && record.state === 'fenced' && record.boot === member.incarnation.boot;
+    if (hasSurvived && mayFence && record.rejoinedWith === undefined)
+      return [[fenceKey(id), { ...rest, rejoinedWith: members.map((one) => one.id) }]];
     if (restore !== undefined && (startUp || member !== undefined)) return [[fenceKey(id), rest]];
     if (!isOpen(record)) return [];
     const returned = member === undefined ? undefined : comeback(member, base, nodeName);

@@ -79,6 +79,8 @@ export interface FenceRecord {
   readonly helper?: NodeId;
   /** The fence was canceled because the node had rebooted in the meantime. */
   readonly booted?: true;
+  /** The node has survived this fence, and these are the members of its first view with quorum since. */
+  readonly rejoinedWith?: readonly NodeId[];
   /**
    * The members no longer acknowledge the node's heartbeats, so it must stop its services or be reset by its watchdog.
    */

@@ -1,5 +1,6 @@
 /** A host of the recommended pair is cut off together with its BMC, and nothing resets it. */
 import { afterEach, expect, test, vi } from 'vitest';
+import { copyRecordsOf } from '#src/cluster/ledger/drbd-records.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { CABLE, NODES, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
@@ -45,11 +46,25 @@ test.each([
   expect(losses(pair)).toEqual(NODES.map((id) => Number(id === node)));
 });
 
-test('a node that has stopped its guest rejoins without a reboot', async () => {
+test('a node that has stopped its guest rejoins without a reboot, and its copy is trusted again', async () => {
+  const starts = vi.spyOn(Membership.prototype, 'start');
   const pair = await overtaken(1, 'ok');
   connect(pair, 1, true);
   await pair.until('"Failover ready"', pair.isReady, 120_000);
   expect(losses(pair)).toEqual([0, 0]);
+
+  const { world } = pair;
+  world.apply({ kind: 'operator', node: 1, verb: 'migrate', service: 'service:guest1', target: 1 });
+  await pair.run(30_000);
+  expect(world.where('service:guest1')).toEqual([1]);
+  // The peer dies just after it has stored a precautionary mark.
+  const diverged = { since: 1, isPending: true };
+  for (const { agreement } of starts.mock.contexts as Membership[])
+    Object.assign(copyRecordsOf(agreement.ledger, 2)['guest1'] ?? {}, { diverged });
+  pair.setBootTime(2, 3_600_000);
+  world.host(2).powerOff();
+  const writesAlone = (): boolean => world.drbd.devices.every((one) => world.drbd.side(one, 1).diverged);
+  await pair.until('both guests to write', writesAlone, 60_000);
 });
 
 test('a stale copy neither claims a fence nor resumes if an older peer admits its node', async () => {
@@ -67,6 +82,8 @@ test('a stale copy neither claims a fence nor resumes if an older peer admits it
   await pair.run(70_000);
   expect([losses(pair), hasDiverged(pair, 1)]).toEqual([[0, 0], false]);
   expect(JSON.stringify(statusOf(pair.world, 1).waits)).toContain('node2 may have newer data');
+  // An earlier release on the stale node would send this claim.
+  expect(pair.world.host(2).daemon?.drbd.claimed({ asker: 1, target: 2, ready: true }).code).toBe('FAIL');
 });
 
 test('no stale copy is used if the peer has died since the takeover, until an operator chooses it', async () => {
