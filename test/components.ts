@@ -33,7 +33,7 @@ const PACKAGES = [
   // The cluster that Picket takes over from.
   ...['pacemaker', 'pacemaker-cli-utils', 'corosync'],
   // Tools for building packages, and for testing man pages and completion.
-  ...['rpm', 'groff-base', 'bash-completion', 'fish', 'zsh'],
+  ...['git', 'rpm', 'groff-base', 'bash-completion', 'fish', 'zsh'],
 ];
 
 /** Installs or downloads whatever is missing. Does nothing without root, and throws if a download fails. */

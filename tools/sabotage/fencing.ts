@@ -36,7 +36,11 @@ export const FENCING: readonly Sabotage[] = [
     name: 'stale-primary-claims-a-fence',
     what: 'A node that has survived its fence rejoins, and its stale Primary has the peer fenced.',
     rules: ['S6'],
-    patches: [NOT_CONTAINED, { file: 'cluster/drbd/decision.ts', find: 'facts.overtaken !== undefined', replace: "facts.overtaken === ''" }],
+    patches: [
+      NOT_CONTAINED,
+      { file: 'cluster/drbd/decision.ts', find: 'facts.overtaken !== undefined', replace: "facts.overtaken === ''" },
+      { file: 'cluster/drbd/claim-requests.ts', find: 'hasOvertaken(claim.asker)', replace: 'hasOvertaken(-1)' },
+    ],
     seeds: 0,
     scenario: 'watchdog-fails-and-the-node-returns',
   },

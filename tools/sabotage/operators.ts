@@ -84,8 +84,8 @@ export const OPERATORS: readonly Sabotage[] = [
       },
       {
         file: 'cluster/operations/reboot/executor.ts',
-        find: 'return here === undefined ? undefined',
-        replace: 'return here !== null ? undefined',
+        find: 'if (here !== undefined) return',
+        replace: "if (here?.id === '') return",
       },
       {
         file: 'cluster/operations/departure.ts',
