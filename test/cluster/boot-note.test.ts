@@ -12,6 +12,7 @@ const NOTE: WatchdogNote = {
   lease: 20_000,
   strict: true,
   heard: true,
+  hasResetTimer: true,
 };
 
 test.each([
