@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
+import { basename } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { DEFINITION_FILE, type Description } from '#src/apps/backup/manifest.ts';
@@ -28,7 +29,7 @@ export function scratchDirectory(): string {
 }
 
 /** Writes a raw disk that starts with `filled` bytes of noise, which depends on `seed`. The rest is a hole. */
-export function writeDisk(path: string, size: number, filled = 0, seed = path): string {
+export function writeDisk(path: string, size: number, filled = 0, seed = basename(path)): string {
   writeFileSync(path, createHash('shake256', { outputLength: filled }).update(seed).digest());
   truncateSync(path, size);
   return path;

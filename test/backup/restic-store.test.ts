@@ -182,6 +182,10 @@ test('a backup whose disk is canceled, or has another size, cannot be committed'
 test('a backup without its index is usable, and a truncated or damaged one is refused', async () => {
   const { store, disk, shell, restore, repository } = setUp();
   await backUp(store, [await disk('vda', 3 * MIB)]);
+  // A later snapshot can have a larger pack, which this backup does not need.
+  const [pack = ''] = globSync(`${repository}/data/*/*`).toSorted(
+    (a, b) => statSync(b).size - statSync(a).size,
+  );
   const [index] = JSON.parse(shell('restic snapshots --no-lock --json --path /web0.index'));
   rmSync(`${repository}/snapshots/${index.id}`);
   const backup = await openBackup('restic:#web0');
@@ -196,11 +200,10 @@ test('a backup without its index is usable, and a truncated or damaged one is re
     'checksum of vda.raw does not match',
   );
 
-  const [pack = ''] = globSync(`${repository}/data/*/*`).toSorted(
-    (a, b) => statSync(b).size - statSync(a).size,
-  );
   chmodSync(pack, 0o600);
-  writeFileSync(pack, readFileSync(pack).fill(0, 100, 200));
+  // The order of the blobs varies, but only the disk's are large enough to reach the middle.
+  const middle = statSync(pack).size >> 1;
+  writeFileSync(pack, readFileSync(pack).fill(0, middle, middle + 100));
   await expect(restore(backup, 0)).rejects.toThrow(/^cannot read from restic:.*Run restic check/);
 });
 
