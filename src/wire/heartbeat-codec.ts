@@ -41,8 +41,8 @@ export function encodeHeartbeat(heartbeat: Heartbeat): Uint8Array {
       ...(echo.off === 'incarnation' && { off: true }),
       ...(echo.off === 'boot' && { bootOff: true }),
       ...(echo.off === 'earlier' && { earlierOff: true }),
-      ...(echo.off === 'idle' && { idle: true }),
-      ...(echo.off === 'earlier-idle' && { earlierIdle: true }),
+      ...(echo.off === 'idle' && { idle: true, earlierOff: true }),
+      ...(echo.off === 'earlier-idle' && { earlierIdle: true, earlierOff: true }),
     })),
     pausedMs: heartbeat.pausedMs,
     ready: heartbeat.ready,
@@ -158,8 +158,8 @@ function readEcho(wire: picket.Echo.$Properties): Echo {
   if (wire.heardOn !== undefined && wire.heardOn !== null && wire.heardOn > 0) echo.heardOn = wire.heardOn;
   if (wire.off === true) echo.off = 'incarnation';
   else if (wire.bootOff === true) echo.off = 'boot';
-  else if (wire.earlierOff === true) echo.off = 'earlier';
   else if (wire.idle === true) echo.off = 'idle';
   else if (wire.earlierIdle === true) echo.off = 'earlier-idle';
+  else if (wire.earlierOff === true) echo.off = 'earlier';
   return echo;
 }
