@@ -271,6 +271,15 @@ export const WARNINGS = {
       ],
     }),
   },
+  'watchdog.pretimeout': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: 'The watchdog has a pretimeout that could not be cleared, because it cannot be stopped.',
+    render: ({ time }: Named<'time'>) => ({
+      summary: `the watchdog's pretimeout can panic this host ${time} before the timeout`,
+      remedies: [advise`set the driver's option pretimeout=0 in /etc/modprobe.d, and reboot this node`],
+    }),
+  },
   'watchdog.softdog': {
     severity: 'warning',
     area: 'fencing',

@@ -397,6 +397,8 @@ export interface Watchdog {
   readonly nowayout: boolean;
   /** The kernel stops the watchdog if the daemon crashes. */
   readonly stopsOnCrash?: boolean;
+  /** How long before its timeout the watchdog raises an interrupt, which usually panics the host. */
+  readonly pretimeout?: Millis;
   /**
    * Resolves with true when the device has been fed, which may take indefinitely long. If the write cannot begin within
    * `within` ms, it never happens, and the result is false. Rejects with HostError.

@@ -56,7 +56,7 @@ export function createWatchdogs(
       if (!running) await closeDevice(await openDevice(thread, device), false);
     });
     const opened = await openDevice(thread, device);
-    const facts = { ...driverFacts(name), stopsOnCrash };
+    const facts = { ...driverFacts(name), stopsOnCrash, pretimeout: 1_000 * pretimeoutOf(name) };
     return fedOnce(hold(opened, { ...facts, timeout: facts.timeout ?? timeout, isFile: false }), running);
   }
 

@@ -8,21 +8,68 @@
 import { latestReset } from '#src/cluster/ledger/watchdog-terms.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import type { Millis, ResetTimer } from '#src/host/ports.ts';
+import type { Clock, Millis, ResetTimer } from '#src/host/ports.ts';
 import type { WatchdogState } from './watchdog-machine.ts';
+import type { WatchdogNote } from './watchdog-note.ts';
 import { type FeedingInput, judgeFeeding, leaseEnd } from './watchdog-policy.ts';
 
+export interface SoftwareResetDeps {
+  readonly clock: Clock;
+  readonly timer: ResetTimer | undefined;
+  /** Called when the host is first found running after the time of its reset. */
+  readonly missed: () => void;
+}
+
+export interface SoftwareReset {
+  /** Continues from the note of the previous daemon in this boot. */
+  inherit(note: WatchdogNote): void;
+  /** Postpones the reset if the watchdog may be fed. */
+  postpone(state: WatchdogState, input: FeedingInput): void;
+  /** Cancels the reset until the next call of `postpone`. */
+  cancel(): void;
+  /** Cancels the reset for the rest of this daemon's run. */
+  end(): void;
+  /** When this host was last found running although it should have been reset, in monotonic ms. */
+  overdueAt(): Millis | undefined;
+  warnings(): readonly Condition[];
+}
+
 /** Returns undefined if the reset must not be postponed. */
-export function softwareResetAt(
-  { device, settings }: WatchdogState,
-  input: FeedingInput,
-): Millis | undefined {
+function resetTime({ device, settings }: WatchdogState, input: FeedingInput): Millis | undefined {
   if (!judgeFeeding(input).feed) return undefined;
   const timeout = device === undefined ? settings.timeout : latestReset(device);
   return (settings.hasFeeder ? leaseEnd(input) : input.now) + 2 * timeout;
 }
 
-export function resetWarnings(timer: ResetTimer | undefined): readonly Condition[] {
-  const cause = timer?.failure();
-  return cause === undefined ? [] : [condition('watchdog.no-software-reset', { cause })];
+export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps): SoftwareReset {
+  let resetAt: Millis | undefined;
+  let overdueAt: Millis | undefined;
+  return {
+    inherit({ hasResetTimer, hasMissedReset }) {
+      if (hasResetTimer) resetAt = timer?.due();
+      if (hasMissedReset) overdueAt = clock.now();
+    },
+    postpone(state, input) {
+      const { device, lease, timeout } = state.settings;
+      const at = resetTime(state, input);
+      timer?.set(device, at);
+      if (input.now > (resetAt ?? Infinity)) {
+        const isFirst = overdueAt === undefined;
+        overdueAt = input.now;
+        if (isFirst) missed();
+      }
+      // Version 0.2.0 leaves no time behind, so the longest one is assumed.
+      resetAt = at ?? resetAt ?? input.now + lease + 4 * timeout;
+    },
+    cancel: () => timer?.cancel(),
+    end() {
+      timer?.cancel();
+      timer = undefined;
+    },
+    overdueAt: () => overdueAt,
+    warnings() {
+      const cause = timer?.failure();
+      return cause === undefined ? [] : [condition('watchdog.no-software-reset', { cause })];
+    },
+  };
 }

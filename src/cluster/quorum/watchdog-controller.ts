@@ -33,7 +33,7 @@ import {
   type Watchdogs,
 } from '#src/host/ports.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
-import { resetWarnings, softwareResetAt } from './software-reset.ts';
+import { createSoftwareReset } from './software-reset.ts';
 import {
   dueAction,
   FEEDINGS,
@@ -76,7 +76,7 @@ export interface WatchdogController extends OwnTimer {
   armed(): boolean;
   /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
   isTakingOver(): boolean;
-  /** When this host was last found running although it should have been reset, in monotonic ms. */
+  /** See SoftwareReset. */
   overdueAt(): Millis | undefined;
   /** Whether a feeder process holds the device. */
   hasFeeder(): boolean;
@@ -115,9 +115,6 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
-  let { resetTimer } = deps.watchdogs;
-  let resetAt: Millis | undefined;
-  let overdueAt: Millis | undefined;
   let lastSupport: Millis | undefined;
   let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
@@ -138,6 +135,16 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       tick();
     },
   });
+
+  const softwareReset = createSoftwareReset({
+    clock,
+    timer: deps.watchdogs.resetTimer,
+    missed: () => void (note && writeNote(note)),
+  });
+
+  function writeNote(next: WatchdogNote): Promise<boolean> {
+    return notes.write(softwareReset.overdueAt() === undefined ? next : { ...next, hasMissedReset: true });
+  }
 
   /** Applies the event, and reports the change. */
   function send(event: WatchdogEvent, now = clock.now()): void {
@@ -171,24 +178,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   function postponeReset(): void {
     const { settings } = state;
     if (note === undefined || settings.guardsDisks !== true || isReleased()) return;
-    if (selfFenceFlaw(state)?.mayOverride === false) {
-      resetTimer?.cancel();
-      return;
-    }
-    const input = observe(settings);
-    const at = softwareResetAt(state, input);
-    resetTimer?.set(settings.device, at);
-    if (input.now > (resetAt ?? Infinity)) recordMissedReset(note);
-    // Version 0.2.0 leaves no time behind, so the longest one is assumed.
-    resetAt = at ?? resetAt ?? input.now + settings.lease + 4 * settings.timeout;
-  }
-
-  function recordMissedReset(last: WatchdogNote): void {
-    overdueAt = clock.now();
-    if (state.settings.hasMissedReset) return;
-    send({ type: 'configured', settings: { ...state.settings, hasMissedReset: true } });
-    note = { ...last, hasMissedReset: true };
-    void notes.write(note);
+    if (selfFenceFlaw(state)?.mayOverride === false) softwareReset.cancel();
+    else softwareReset.postpone(state, observe(settings));
   }
 
   function observe({ lease, strict }: FeedingRules): FeedingInput {
@@ -228,7 +219,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       (!strict || isFresh(now, lease, deps.supportedAt(settings.hasFeeder === true)))
     ) {
       note = { boot, ...settings, heard: true };
-      void notes.write(note);
+      void writeNote(note);
     }
   }
 
@@ -238,7 +229,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     send({ type: 'opening', isRunning });
     const next = { boot, ...settings, heard: false };
     const isForbidden = (): boolean => isRunning && !isUnconditional && !judgeFeeding(observe(settings)).feed;
-    const noted = await notes.write(next);
+    const noted = await writeNote(next);
     try {
       if (!noted) throw new Error('cannot write to the run directory');
       // Writing the note may have taken a long time.
@@ -255,7 +246,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       if (isEvidence() && isRunning) gaps.inherit();
       const message = `watchdog ${settings.device} (${identity}) is armed and will reset this node if it is not fed for ${seconds(timeout)}${latestReset(device) > timeout ? ' (twice as long on some boards)' : ''}`;
       emit({ name: 'watchdog.armed', message, data: { timeout, identity } });
-      if (timeout !== settings.timeout) await notes.write({ ...next, timeout });
+      if (timeout !== settings.timeout) await writeNote({ ...next, timeout });
     } catch (error) {
       if (isReleased()) return;
       if (!isRunning) await notes.forget();
@@ -331,16 +322,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       await deps.test?.load();
       const hasFeeder = note === undefined ? configured?.lease !== undefined : note.hasFeeder === true;
       const rules = stricter(configuredRules(deps.config(), deps.self, hasFeeder), note);
-      const { hasMissedReset, hasResetTimer } = note ?? {};
-      const settings = {
-        device,
-        timeout,
-        ...rules,
-        ...(hasFeeder && { hasFeeder }),
-        ...(hasMissedReset && { hasMissedReset }),
-      };
-      if (hasResetTimer) resetAt = resetTimer?.due();
-      if (hasMissedReset) overdueAt = clock.now();
+      const settings = { device, timeout, ...rules, ...(hasFeeder && { hasFeeder }) };
+      if (note !== undefined) softwareReset.inherit(note);
       const isDeferred =
         note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
       // A feeder needs a lease for the one time that a two-node cluster allows to open the device without quorum.
@@ -366,7 +349,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     guardsDisks: () =>
       (state.phase === 'off' ? configuredRules(deps.config(), deps.self) : state.settings).guardsDisks ===
       true,
-    overdueAt: () => overdueAt,
+    overdueAt: softwareReset.overdueAt,
     usesBmc: () => usesBmc,
     feedsBmc: gaps.feedsBmc,
     feedBeforeFence: gaps.feedBeforeFence,
@@ -384,10 +367,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       await pendingOpen;
       if (state.phase === 'deferred' && !deps.owns()) await open(true);
       publisher.stop();
-      if (state.settings.guardsDisks && !deps.owns()) {
-        resetTimer?.cancel();
-        resetTimer = undefined;
-      }
+      if (state.settings.guardsDisks && !deps.owns()) softwareReset.end();
       const { device } = state;
       if (device === undefined) return;
       const why = 'this node has left the cluster, but resources are still active on it';
@@ -440,7 +420,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     warnings: () => [
       ...warningsOf(state, deps.config().watchdog),
       ...blocked(),
-      ...resetWarnings(resetTimer),
+      ...softwareReset.warnings(),
       ...gaps.warnings(),
     ],
     stop() {
@@ -488,6 +468,7 @@ function warningsOf(state: WatchdogState, wanted?: WatchdogConfig): readonly Con
   if (isClosed && why !== '') found.push(condition('watchdog.not-armed', { cause: why }));
   const flaw = selfFenceFlaw(state);
   if (flaw !== undefined) found.push(flaw.condition);
+  if (device?.pretimeout) found.push(condition('watchdog.pretimeout', { time: seconds(device.pretimeout) }));
   if (device?.isFile === true) found.push(condition('watchdog.plain-file', {}));
   if (device !== undefined && wanted !== undefined) {
     const active = describeTimes(settings.timeout, settings.hasFeeder && settings.lease);

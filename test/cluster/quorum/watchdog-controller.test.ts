@@ -100,6 +100,17 @@ test.each([
 });
 
 test.each([
+  [9_000, ['watchdog.pretimeout']],
+  [0, []],
+])('a pretimeout of %i ms causes the warnings %j', async (pretimeout, warnings) => {
+  const device = { ...FACTS, pretimeout, feed: async () => true, close: async () => {} };
+  const controller = controllerWith({ watchdogs: { open: async () => device } });
+  await controller.begin();
+  expect(controller.warnings().map(({ code }) => code)).toEqual(warnings);
+  controller.stop();
+});
+
+test.each([
   ['iTCO_wdt', 'failed', undefined],
   ['wdat_wdt', 'never', undefined],
   ['Software Watchdog', 'never', expect.stringContaining('not a hardware watchdog')],
