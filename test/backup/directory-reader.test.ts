@@ -77,8 +77,11 @@ test('the stored backup of format 1 is restored', async () => {
 test("a guest's directory means its newest complete backup, and damage to that is not hidden", async () => {
   const { home, disk, store, source } = await setUp();
   const newest = await backUp(store, [disk], { time: '2026-02-01T02:00:00.000Z' });
-  expect(await openBackup(`${home}/web0/`)).toMatchObject({ source: newest.source, isLatest: true });
-  expect((await openBackup(newest.source)).isLatest).toBeUndefined();
+  expect(await openBackup(`${home}/web0/`)).toMatchObject({
+    source: newest.source,
+    latestOf: `${home}/web0`,
+  });
+  expect((await openBackup(newest.source)).latestOf).toBeUndefined();
 
   rmSync(`${newest.source}/vda.qcow2`);
   await expect(openBackup(`${home}/web0`)).rejects.toThrow(

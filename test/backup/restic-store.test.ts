@@ -78,7 +78,7 @@ test('a backup is restored sparsely in any order, and without Picket', async () 
   const summary = await backUp(store, disks);
   expect(summary.source).toMatch(new RegExp(`^restic:${repository}#pair:web0/\\d{4}-\\d\\d-\\d\\dT\\d{6}Z$`));
   const backup = await openBackup(summary.source);
-  expect(backup.isLatest).toBe(false);
+  expect(backup.latestOf).toBeUndefined();
   expect(backup).toMatchObject(summary);
   expect(backup.manifest).toMatchObject(DESCRIPTION);
   expect(await Promise.all(backup.manifest.files.map(backup.readFile))).toEqual([DEFINITION]);
@@ -130,7 +130,7 @@ test('retention removes whole backups of its own cluster and guest, and failed b
   );
   expect((await openBackup('restic:#twin:web0')).manifest.clusterId).toBe('twin');
   const backup = await openBackup('restic:#pair:web0', { cluster: 'pair', ...OWN });
-  expect(backup.isLatest).toBe(true);
+  expect(backup.latestOf).toMatch(/^restic:\/.*#pair:web0$/);
   expect(backup.source).toMatch(/T030000Z$/);
   for (const index of [0, 1]) await restore(backup, index);
 });

@@ -90,7 +90,7 @@ function backupOf(local: Node, contents: Contents): Backup {
   };
   return {
     source: `${place}/2026-01-${day}T020000Z`,
-    isLatest,
+    latestOf: isLatest ? place : undefined,
     skipped: contents.skipped,
     manifest,
     readFile: async ({ role }) =>

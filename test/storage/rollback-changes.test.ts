@@ -101,14 +101,14 @@ test('a disk that has moved to another bus is replaced, and not attached twice',
   expect([sourceOf(world, 'sda'), drbdOf(world)]).toEqual([undefined, ['web-r2']]);
 });
 
-test('a replaced disk that may be another one is not offered for deletion', async () => {
+test('no replaced disk is offered for deletion, because even one of the same name may be a new disk', async () => {
   const contents = { targets: ['vda', 'vdb'] };
   const world = await recovered('drbd', contents);
   edit(world, (xml) => xml.replace(sourceOf(world, 'vdb') ?? '', '/dev/sdc'));
   const { message } = await succeed(world, guestRestore({}, contents));
   expect(message).toContain('/dev/sdc may have no backup');
   expect(message).toContain('all data of a disk that was deleted and created again');
-  expect(message.match(/picket disk remove.*/g)).toEqual(['picket disk remove web']);
+  expect(message).not.toContain('disk remove');
 });
 
 test('without serial numbers, a newer disk that has taken the target of a moved disk stays', async () => {
@@ -170,18 +170,12 @@ test("another cluster's guest of the same name is no reason to remove this one",
 describe('after a recovery', () => {
   const LATEST = { isLatest: true };
 
-  test('the same command reports a rollback if it now selects a newer backup', async () => {
-    const world = await recovered('drbd', { ...LATEST, day: 30 });
-    const { message, warnings } = await succeed(world, guestRestore({ yes: true }, LATEST));
-    for (const text of [message, warnings?.join()])
-      expect(text).toContain('already recovered, so this command is a rollback');
-  });
-
   test.each([
     ['drbd', LATEST, LATEST],
     ['clvm', {}, {}],
     ['gfs2', {}, LATEST],
-  ] as const)('a repetition with --yes changes nothing (%s)', async (design, first, second) => {
+    ['drbd', { ...LATEST, day: 30 }, LATEST],
+  ] as const)('a repetition with --yes changes nothing (%s, %j, %j)', async (design, first, second) => {
     const world = await recovered(design, first);
     for (const request of [{ yes: true }, { yes: true, attributes: { priority: '1' } }])
       expect(await run(world, guestRestore(request, second))).toMatchObject({
@@ -197,12 +191,23 @@ describe('after a recovery', () => {
     ['at the prompt', {}, LATEST],
     ['with --rollback', { yes: true, rollback: true }, LATEST],
     ['to a backup that is now named exactly', { yes: true }, {}],
-    ['to another backup', { yes: true }, { ...LATEST, day: 30 }],
+    ['to the latest backup of another source', { yes: true }, { ...LATEST, place: '/other' }],
   ])('a rollback %s works, and can be repeated', async (_, request, contents) => {
     const world = await recovered('drbd', LATEST);
     await succeed(world, guestRestore(request, contents));
     await succeed(world, guestRestore({ yes: true }, contents));
     expect(drbdOf(world)).toEqual(['web-r3']);
+  });
+
+  test('from an exact backup, a rollback to a newer latest one works', async () => {
+    const world = await recovered('drbd', { day: 30 });
+    await succeed(world, guestRestore({ yes: true }, LATEST));
+    expect(drbdOf(world)).toEqual(['web-r2']);
+  });
+
+  test('the prompt of a repetition reports that it is a rollback', async () => {
+    const { warnings } = await succeed(await recovered('drbd', LATEST), guestRestore({}, LATEST));
+    expect(warnings?.join()).toContain('so this command is a rollback');
   });
 
   test('an interrupted rollback is finished with --yes', async () => {

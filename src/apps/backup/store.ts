@@ -63,8 +63,8 @@ export interface BackupWriter {
 
 /** A backup whose manifest is valid, and whose files exist. The checksums are verified as the files are read. */
 export interface Backup extends BackupSummary {
-  /** Whether it was selected as the latest of several, so that the same SOURCE may later select another backup. */
-  readonly isLatest?: boolean;
+  /** The normalized SOURCE, if it selects the latest of several backups and may therefore select another one later. */
+  readonly latestOf?: string | undefined;
   /** The source of a newer backup that was not selected, because it is from another cluster. */
   readonly skipped?: string | undefined;
   readFile(file: StateFile): Promise<Uint8Array>;

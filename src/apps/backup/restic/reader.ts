@@ -45,7 +45,7 @@ export async function openResticBackup(
   // A complete timestamp has 14 digits.
   return {
     ...(await readBackup(repository, saved)),
-    isLatest: !/\/(\D*\d){14}/.test(selector),
+    latestOf: /\/(\D*\d){14}/.test(selector) ? undefined : `${repository.location}#${selector}`,
     skipped: saved.skipped,
   };
 }

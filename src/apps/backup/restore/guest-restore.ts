@@ -26,7 +26,6 @@ import {
   labelOf,
   leftoverNotes,
   publicSource,
-  recoveryNotes,
   recoveryTag,
   requireSameBackup,
   restoreCommand,
@@ -47,6 +46,19 @@ export interface RestoreRequest extends GuestSettings, Placement {
   /** No operator confirms the plan. */
   readonly yes?: boolean;
 }
+
+/** The options that a suggested command keeps. */
+const REPEATED_OPTIONS = [
+  'as',
+  'definition',
+  'pool',
+  'link',
+  'domain',
+  'connect',
+  'allowHostAccess',
+  'force',
+  'rollback',
+] as const;
 
 const REMEDY =
   "To change the definition, edit a copy of the backup's domain.xml, and specify it with --definition";
@@ -103,9 +115,10 @@ export async function planGuestRestore(
     ...optionsOf({ ...others, attributes: {}, rollback: true }),
   ]);
   const firstDisk = present?.isHeld === false ? diskAt(inventory, replaced[0]?.source ?? '') : undefined;
-  if (isRepeatedRecovery(backup, firstDisk) && request.yes === true && request.rollback !== true)
+  const isRepeated = isRepeatedRecovery(backup, firstDisk);
+  if (isRepeated && request.yes === true && request.rollback !== true)
     fail(
-      `${name} was already recovered from this backup, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
+      `${name} was already recovered from this source, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
     );
   if (
     present !== undefined &&
@@ -166,11 +179,6 @@ export async function planGuestRestore(
       ),
   ];
   const kept = replaced.filter(({ element }) => !isShareable(element)).map((disk) => disk.name);
-  const removals = replaced
-    .filter(
-      (disk) => kept.includes(disk.name) && !disk.isUncertain && diskAt(inventory, disk.source) !== undefined,
-    )
-    .map((disk) => `If you no longer need the data on ${disk.name}, run: picket disk remove ${disk.name}`);
   const { force = false, pool = poolOf(inventory, kept), link } = request;
   const rollback =
     present === undefined || isFinishing
@@ -212,7 +220,9 @@ export async function planGuestRestore(
         : [
             `${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`,
           ]),
-      ...recoveryNotes(name, firstDisk),
+      ...(isRepeated
+        ? [`${name} was already recovered from this source, so this command is a rollback.`]
+        : []),
       ...(isClone || foreign === undefined
         ? []
         : [
@@ -248,16 +258,11 @@ export async function planGuestRestore(
     notes: [
       ...(mayHaveRun
         ? []
-        : [
-            `Its disks have the state of ${manifest.time} (${manifest.consistency}).`,
-            ...recoveryNotes(name, firstDisk),
-            ...diskNotes,
-          ]),
+        : [`Its disks have the state of ${manifest.time} (${manifest.consistency}).`, ...diskNotes]),
       ...(kept.length === 0
         ? []
         : [
-            `Its previous disks are kept: ${listed(kept)}. The backup lacks their later writes, and all data of a disk that was deleted and created again since.`,
-            ...removals,
+            `Its previous disks are kept: ${listed(kept)}. They have the only copy of the writes since the backup, including all data of a disk that was deleted and created again.`,
             `Its previous definition is in ${archive}.`,
           ]),
       ...leftoverNotes(layout),
@@ -284,34 +289,12 @@ async function foreignOrigin({ client, config }: Cluster, { manifest }: Backup):
 }
 
 function optionsOf(request: RestoreRequest): readonly string[] {
-  const {
-    as,
-    definition,
-    pool,
-    link,
-    domain,
-    connect,
-    allowHostAccess,
-    force,
-    rollback,
-    attributes = {},
-  } = request;
-  const given = {
-    as,
-    definition,
-    pool,
-    link,
-    domain,
-    connect,
-    'allow-host-access': allowHostAccess,
-    force,
-    rollback,
-  };
-  const settings = Object.entries(attributes).map(([name, value]) => `${name}=${value}`);
+  const settings = Object.entries(request.attributes ?? {}).map(([name, value]) => `${name}=${value}`);
   return [
-    ...Object.entries(given).flatMap(([name, value]) =>
-      typeof value === 'string' ? [`--${name}`, value] : value === true ? `--${name}` : [],
-    ),
+    ...REPEATED_OPTIONS.flatMap((key) => {
+      const [option, value] = [`--${key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, request[key]];
+      return typeof value === 'string' ? [option, value] : value === true ? option : [];
+    }),
     ...(settings.length === 0 ? [] : ['--set', ...settings]),
   ];
 }

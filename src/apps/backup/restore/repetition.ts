@@ -11,8 +11,6 @@ import { backupName } from '../directory/layout.ts';
 import { RESTIC_PREFIX } from '../restic/location.ts';
 import type { Backup } from '../store.ts';
 
-const RECOVERED = 'picket_recovered_';
-
 export function restoreCommand(args: readonly string[]): string {
   return commandLine(picket('guest', 'restore', ...args));
 }
@@ -37,7 +35,7 @@ export function requireSameBackup(
   { interrupted }: Layout,
   held: string | undefined,
 ): void {
-  if (backup.isLatest !== true) return;
+  if (backup.latestOf === undefined) return;
   const others = interrupted.filter(({ label }) => label !== labelOf(backup));
   const sources = others.map(({ label }) => backup.source.replace(/[^/]*$/, label));
   const earlier = held === undefined || held === publicSource(backup) ? [...new Set(sources)] : [held];
@@ -53,27 +51,18 @@ export function requireSameBackup(
   );
 }
 
-/** The disks of a recovery keep this tag, because its command line is also that of a rollback. */
-export function recoveryTag({ manifest, isLatest = false }: Backup): string {
-  return `${RECOVERED}${digestOf([manifest.uuid, manifest.time, isLatest])}`;
+/** The disks of a recovery keep this tag of its SOURCE, because its command line is also that of a rollback. */
+export function recoveryTag({ manifest, latestOf }: Backup): string {
+  return `picket_recovered_${digestOf([manifest.uuid, latestOf ?? manifest.time])}`;
 }
 
 /**
- * An exact backup after a recovery from the latest one is a deliberate choice. The reverse is not, because an interrupted
- * recovery is continued with the exact backup.
+ * The same SOURCE is a repetition even if it now selects a newer backup, and any other SOURCE is a deliberate choice. The
+ * exception is one that selects an exactly named backup again, because that is how an interrupted recovery is continued.
  */
 export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {
-  const tags = [backup, { ...backup, isLatest: false }].map(recoveryTag);
+  const tags = [backup, { ...backup, latestOf: undefined }].map(recoveryTag);
   return disk?.tags.flat().some((tag) => tags.includes(tag)) === true;
-}
-
-/** With a newer backup, a repeated recovery is indistinguishable from a deliberate rollback, so it is only reported. */
-export function recoveryNotes(guest: string, disk: Disk | undefined): readonly string[] {
-  return disk?.tags.flat().some((tag) => tag.startsWith(RECOVERED))
-    ? [
-        `${guest} was already recovered, so this command is a rollback. The guest loses its writes since the backup.`,
-      ]
-    : [];
 }
 
 export function leftoverNotes({ interrupted, disks }: Layout): readonly string[] {
