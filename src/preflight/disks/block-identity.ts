@@ -39,10 +39,13 @@ export function blockIdentifier(
     const lower = await Promise.all(numbers.filter((one) => one !== '').map(identify));
     const file = await read('loop/backing_file');
     const lowerKeys = [...lower.flatMap(({ keys }) => keys), ...(file === '' ? [] : [`path ${file}`])];
-    const ids = await Promise.all(['dm/uuid', 'md/uuid', 'wwid', 'device/wwid'].map(read));
-    const [mapper = '', raid = '', nvme = '', scsi = ''] = ids;
+    const [mapper = '', nvme = '', scsi = ''] = await Promise.all(
+      ['dm/uuid', 'wwid', 'device/wwid'].map(read),
+    );
+    // The UUID of an array with firmware metadata is zero, and that of an array without metadata is random.
+    const raid = /^\d/.test(await read('md/metadata_version')) ? await read('md/uuid') : '';
     // QEMU gives the same default serial numbers to the disks of every virtual host.
-    const id = ids.find((one) => one !== '' && !/\bQM0000\d/.test(one));
+    const id = [mapper, raid, nvme, scsi].find((one) => one !== '' && !/\bQM0000\d/.test(one));
     // A partition is the same one on every path to its disk. kpartx prefixes the disk's UUID with the number.
     const part = (await read('partition')) || /^part(\d+)-/.exec(id ?? '')?.[1];
     const isWhole = id?.startsWith('mpath-') === true || (await read('loop/offset')) === '0';
@@ -79,7 +82,7 @@ function ownIds({ mapper, raid, wwid, name, udev }: DeviceTexts): Fingerprint['i
   const [, luks] = /^CRYPT-LUKS\d-(\w{32})-/.exec(mapper) ?? [];
   if (luks !== undefined) return { 'LUKS volume': luks };
   if (mapper !== '') return {};
-  if (/[1-9a-f]/.test(raid)) return { 'RAID array': raid };
+  if (raid !== '') return { 'RAID array': raid };
   const [, wwn] = /^E:ID_WWN_WITH_EXTENSION=(0x\w+)$/m.exec(udev) ?? /^E:ID_WWN=(0x\w+)$/m.exec(udev) ?? [];
   return { ...wwnOf(wwid), ...(wwn !== undefined && { 'WWN (udev)': wwn }) };
 }

@@ -123,6 +123,7 @@ test('storage that hangs is probed once, hides no other disk, and fails a start 
   expect(await identities.require(['/mnt/nfs/a'], 1_000)).toBeInstanceOf(Error);
 });
 
+const NO_UUID = '00000000-0000-0000-0000-000000000000';
 /** The files in /sys/dev/block, with names in place of device numbers. */
 const SYSFS: Record<string, string> = {
   'sda/device/wwid': 'naa.1',
@@ -138,6 +139,8 @@ const SYSFS: Record<string, string> = {
     'lv2/slaves/sdc/dev': 'sdc',
   },
   'drbd/slaves/dm-1/dev': 'lv1',
+  ...{ 'imsm1/md/uuid': NO_UUID, 'imsm1/md/metadata_version': 'external:/md127/0' },
+  ...{ 'imsm2/md/uuid': NO_UUID, 'imsm2/md/metadata_version': 'external:/md125/0' },
 };
 const below = (path: string) => path.slice('/sys/dev/block/'.length);
 const identifyBlock = blockIdentifier({
@@ -160,6 +163,7 @@ test.for([
   ['sda2', 'mpath1', 0],
   ['lv1', 'lv2', 0],
   ['drbd', 'lv2', 0],
+  ['imsm1', 'imsm2', 0],
 ] as const)('%s and %s have %i conflicts, also between hosts', async ([one, other, count]) => {
   const [here, there] = await Promise.all([identifyBlock(one), identifyBlock(other)]);
   for (const identity of [there, portable(there) ?? there]) {
