@@ -134,7 +134,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       const remedy = lacksMount ? 'mount the file system on this host' : remedyFor(device);
       const fix = `${remedy}. If the difference is intended, run: picket guest accept-devices ${guest} ${nodeName}`;
       // Hosts often share a directory of their own with a guest, for example for logs.
-      const isOwn = kind === 'directory' && (!lacksMount || from.fileSystem === 'local');
+      const isOwn = kind === 'directory' && !(lacksMount && from.fileSystem === 'shared');
       const finding = isOwn || uncertain.includes(source) ? warning('start', text, fix) : error(text, fix);
       return [{ replacement, finding }];
     });

@@ -7,20 +7,21 @@
 export interface Fingerprint {
   /** Identifiers by kind, such as `WWN`, the most reliable first. A file has those of its file system's device. */
   readonly ids: Readonly<Record<string, string>>;
-  /** For a file or a directory: `network` or `local`. Absent if the file system may be replicated. */
+  /** For a file or a directory: `shared` or `local`. Absent if that is unknown, as on DRBD. */
   readonly fileSystem?: string;
   /** Only files and directories have one. */
   readonly inode?: string;
 }
 
-export const ROOT = 'root file system';
+/** The kind of identifier of the file systems at / and /var, which never change hosts. */
+export const ROOT = 'host file system';
 
 /** Describes the difference as "X instead of Y". Undefined if the devices may be the same. */
 export function difference(recorded: Fingerprint, found: Fingerprint): string | undefined {
   if (isUnmounted(recorded, found))
-    return recorded.fileSystem === 'network'
-      ? 'a local file system instead of a network file system'
-      : 'the root file system instead of a separate file system';
+    return recorded.fileSystem === 'shared'
+      ? 'a local file system instead of a shared file system'
+      : 'the file system of / or /var instead of a separate file system';
   for (const [kind, expected] of Object.entries(recorded.ids)) {
     const actual = found.ids[kind];
     if (actual !== undefined && (!kind.startsWith('WWN') || formatOf(actual) === formatOf(expected)))
@@ -31,7 +32,7 @@ export function difference(recorded: Fingerprint, found: Fingerprint): string | 
 
 /** Whether `found` appears to be a file that a missing mount has exposed. */
 export function isUnmounted(recorded: Fingerprint, found: Fingerprint): boolean {
-  if (recorded.fileSystem !== 'network')
+  if (recorded.fileSystem !== 'shared')
     return recorded.inode !== undefined && !(ROOT in recorded.ids) && ROOT in found.ids;
   // An equal inode number indicates that this host is the file server.
   return found.fileSystem === 'local' && recorded.inode !== found.inode;

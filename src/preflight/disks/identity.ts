@@ -30,12 +30,12 @@ export interface DiskIdentities {
 }
 
 const SCRIPT = `realpath -m -- "$@" || exit
-stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" / 2>/dev/null
+stat -L -c 'file|%F|%d:%i|%t:%T|%n' -- "$@" / /var 2>/dev/null
 stat -f -c 'system|%T|%i|%n' -- "$@" 2>/dev/null
 exit 0`;
 /** File systems that only one host mounts at a time, as stat names them. */
 const LOCAL = ['ext2/ext3', 'xfs', 'btrfs', 'zfs', 'f2fs', 'tmpfs'];
-const NETWORK = ['nfs', 'cifs', 'smb2', 'ceph'];
+const SHARED = ['nfs', 'cifs', 'smb2', 'ceph', 'gfs/gfs2', 'ocfs2'];
 /** ZFS volumes and RAM disks. */
 const LOCAL_DEVICE = /^\/dev\/(?:zd|z?ram)\d/;
 /** Keeps the script's output within the limit for a command. */
@@ -77,6 +77,7 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     const byPath = (line: RegExp) => new Map([...output.matchAll(line)].map((row) => [row.at(-1), row]));
     const stats = byPath(/^file\|(.*?)\|(.*?)\|(.*?)\|(.*)$/gm);
     const systems = byPath(/^system\|(.*?)\|(.*?)\|(.*)$/gm);
+    const hostInodes = ['/', '/var'].map((path) => stats.get(path)?.[2] ?? '');
     const identifyBlock = blockIdentifier(deps.files);
     for (const [index, path] of paths.entries()) {
       const [, kind = '', inode = '', hex = ''] = stats.get(path) ?? [];
@@ -89,7 +90,7 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
       ];
       const own = block?.keys ?? (kind.startsWith('regular') ? inodes : []);
       const fingerprint = /^(?:regular|directory)/.test(kind)
-        ? await fileFingerprint({ type, id, inode, rootInode: stats.get('/')?.[2] ?? '' }, identifyBlock)
+        ? await fileFingerprint({ type, id, inode }, hostInodes, identifyBlock)
         : { ids: block?.ids ?? {} };
       const resolved = real[index] ?? path;
       const keys = [
@@ -174,17 +175,18 @@ function filesIn(keys: readonly string[]): readonly string[] {
 
 /** `type` and `id` are those of the file system. An inode has the form `DEVICE:NUMBER`. */
 async function fileFingerprint(
-  { type, id, inode, rootInode }: Readonly<Record<'type' | 'id' | 'inode' | 'rootInode', string>>,
+  { type, id, inode }: Readonly<Record<'type' | 'id' | 'inode', string>>,
+  hostInodes: readonly string[],
   identifyBlock: ReturnType<typeof blockIdentifier>,
 ): Promise<Fingerprint> {
   const [device = '', number = ''] = inode.split(':');
-  if (NETWORK.includes(type)) return { ids: {}, fileSystem: 'network', inode: number };
   // See makedev(3) for this encoding.
   const code = Number(device);
   const { ids } = await identifyBlock(`${(code >>> 8) & 0xfff}:${(code & 0xff) | ((code >>> 12) & 0xfff00)}`);
+  if (SHARED.includes(type)) return { ids, fileSystem: 'shared', inode: number };
   if (!LOCAL.includes(type)) return { ids, inode: number };
   // The ID of XFS depends on the device number, so only that of a file system which never changes hosts is evidence.
-  const root = rootInode.startsWith(`${device}:`) && { [ROOT]: id };
+  const root = hostInodes.some((one) => one.startsWith(`${device}:`)) && { [ROOT]: id };
   if (!root && Object.keys(ids).length === 0) return { ids, inode: number };
   return { ids: { ...ids, ...root }, fileSystem: 'local', inode: number };
 }

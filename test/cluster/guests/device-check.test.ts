@@ -50,9 +50,14 @@ const file = (system: string, inode: string, below: Host = {}): Host => ({
   ...below,
 });
 const onRoot = (id: string, inode = 7): Host => file(`ext2/ext3|${id}`, `1:${inode}`);
+const onVar = (id: string): Host => file(`ext2/ext3|${id}`, '2:7');
 const NFS = file('nfs|0', '40:99');
-const GFS2 = file('gfs/gfs2|1', '2048:7', A);
+const GFS2 = file('gfs/gfs2|1', '2048:99', A);
 const onVolume = (group: string): Host => file('xfs|1', '2048:7', lv(group));
+const array = (uuid: string, metadata = '1.2'): Host => ({
+  '8:0/md/uuid': uuid,
+  '8:0/md/metadata_version': metadata,
+});
 const card = (model: string): Host => ({
   [`${SLOT}/vendor`]: '0x8086\n',
   [`${SLOT}/device`]: `0x${model}\n`,
@@ -81,7 +86,8 @@ async function pair(xml: string, first: Host, second: Host, provided = NOTHING) 
     async function run({ args }: { readonly args: readonly string[] }) {
       const { stat = 'block special file|5:1|8:0', system = 'tmpfs|0', kind = 'exited' } = hosts[nodeName];
       const path = args.at(-1);
-      const stdout = `${path}\nfile|${stat}|${path}\nfile|directory|1:2|0:0|/\nsystem|${system}|${path}\n`;
+      const own = 'file|directory|1:2|0:0|/\nfile|directory|2:2|0:0|/var';
+      const stdout = `${path}\nfile|${stat}|${path}\n${own}\nsystem|${system}|${path}\n`;
       return { kind, code: 0, stdout } as never;
     }
     const deps = { nodeName, clock, files, ledger, provided: () => provided };
@@ -134,6 +140,7 @@ test.for([
   ['another LUN', DISK, A, B],
   ['another LUN behind multipath', DISK, multipath('naa.60a'), multipath('naa.60b')],
   ['a partition of another LUN', DISK, partition('naa.60a'), partition('naa.60b')],
+  ['another md array', DISK, array('a'), array('b')],
   ['another shareable LUN', disk('/dev/sdc', '<shareable/>'), A, B],
   [
     'an image on another local volume',
@@ -142,8 +149,11 @@ test.for([
     file('xfs|1', '2048:7', lv('b')),
   ],
   ["an image on the host's root file system", IMAGE, onRoot('a'), onRoot('b')],
+  ['an image on a separate /var', IMAGE, onVar('a'), onVar('b')],
   ['an image below a missing mount', IMAGE, NFS, onRoot('b')],
   ['a share below a missing mount', SHARE, NFS, onRoot('b')],
+  ['an image on a local volume instead of GFS2', IMAGE, GFS2, onVolume('b')],
+  ['a share below a missing mount of GFS2', SHARE, GFS2, onVar('b')],
   ['another model of card', PCI, card('1521'), card('2822')],
   ['another USB device', USB, stick('0001'), stick('0002')],
   ['another SCSI device', SCSI, tape('naa.50a'), tape('naa.50b')],
@@ -167,6 +177,7 @@ test.for([
   ['XFS on a DRBD replica', IMAGE, file('xfs|1', '2048:7', drbd('a')), file('xfs|2', '2048:7', drbd('b'))],
   ['a volume that was created again in the shared group', DISK, lv('a', '1'), lv('a', '2')],
   ['one LUN with and without multipath', DISK, multipath('naa.60a'), A],
+  ['the random UUID of an array without metadata', DISK, array('a', 'none'), array('b', 'none')],
   ['another type of WWN', DISK, A, lun('eui.60b')],
   ['a longer WWN', DISK, A, lun('naa.60a1')],
   ["a vendor's text", DISK, lun('t10.ATA  x'), lun('t10.ATA x ')],
@@ -186,11 +197,12 @@ test.for([
 
 test.for([
   ['GFS2', GFS2],
-  ['OCFS2 on DRBD', file('ocfs2|1', '2048:7', drbd('a'))],
+  ['OCFS2 on DRBD', file('ocfs2|1', '2048:99', drbd('a'))],
+  ['XFS on DRBD', file('xfs|1', '2048:7', drbd('a'))],
   ['XFS', onVolume('a')],
 ] as const)('an old image below a missing mount of %s is refused on both hosts', async ([, mounted]) => {
   const { hosts, accept, starts } = await pair(IMAGE, mounted, onRoot('b'));
-  hosts.n1 = onRoot('a');
+  hosts.n1 = onVar('a');
   expect([await starts('n1'), await starts('n2')]).toEqual([false, false]);
   await accept();
   expect(await starts('n2')).toBe(true);
@@ -219,7 +231,7 @@ test.for([
   },
 );
 
-test.for([onRoot('a'), onVolume('a')])(
+test.for([onRoot('a'), onVolume('a'), file('zfs|1', '50:7')])(
   "each host's own shared directory causes only a warning: $system",
   async (first) => {
     const { n2, starts } = await pair(SHARE, first, onRoot('b'));
