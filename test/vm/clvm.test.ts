@@ -1,7 +1,10 @@
 /** A guest whose disk is a volume in a shared volume group, with GFS2 on another volume. */
 import { expect, test } from 'vitest';
+import type { UsageRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { DurableState } from '#src/membership/ledger-store.ts';
 import type { Finding } from '#src/views/doctor/finding.ts';
-import { WAIT_MS } from './cluster.ts';
+import { until } from '#test/lab/until.ts';
+import { POLL_MS, WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
 import { defineSharedScenarios } from './shared-scenarios.ts';
 
@@ -10,6 +13,8 @@ const REFRESH = 'lvchange --refresh vg1/images';
 
 /** The findings of doctor before and after the refresh. */
 const reported: (readonly object[])[] = [];
+/** The identity of the guest's volume as each host has recorded it, or why there is none. */
+const identities: unknown[] = [];
 
 /** Follows "Grow shared storage" in docs/shared-storage.md. */
 function defineGrowth(guest: () => DrbdGuest): void {
@@ -35,6 +40,16 @@ function defineGrowth(guest: () => DrbdGuest): void {
     return attempts > 1 ? sizeFindings(attempts - 1) : unchecked;
   }
 
+  /** A slow host may record the identity only in a later round. Never rejects, so that no test is skipped. */
+  function identityOn(node: string): Promise<unknown> {
+    async function read(): Promise<object | undefined> {
+      const { records } = JSON.parse(await shell(node, 'tail -n 1 /var/lib/picket/ledger')) as DurableState;
+      const usage = records.find(({ key }) => key === 'guest-usage:web0')?.value as UsageRecord | undefined;
+      return usage?.by === node ? usage.devices?.[0]?.fingerprint.ids : undefined;
+    }
+    return until(`the identity on ${node}`, read, WAIT_MS / 5, undefined, POLL_MS).catch(String);
+  }
+
   test('GFS2 grows, and both hosts use the added space', async () => {
     const before = await fileSystemSize('n1');
     await shell('n1', 'lvextend --lockopt norefresh --size +48M vg1/images');
@@ -57,7 +72,9 @@ function defineGrowth(guest: () => DrbdGuest): void {
 
   test("the guest's volume grows after a migration, and the guest migrates back with the new size", async () => {
     const starts = await guest().starts();
+    identities.push(await identityOn('n1'));
     await guest().migrate('n2');
+    identities.push(await identityOn('n2'));
     await shell('n2', 'picket freeze web0');
     await shell('n2', 'lvextend --lockopt shupdate,norefresh --size 72M vg1/web0');
     await shell('n2', 'virsh blockresize web0 /dev/vg1/web0 72M');
@@ -71,7 +88,11 @@ function defineGrowth(guest: () => DrbdGuest): void {
 
 defineSharedScenarios('clvm', ['power loss', 'daemons'], defineGrowth);
 
-// This test is last, because a failure skips the tests that follow it.
-test('doctor reported the host with the old size until its volume was refreshed', () => {
-  expect(reported).toMatchObject([[{ severity: 'error', nodes: ['n2'], command: REFRESH }], []]);
+// These assertions are last and in one test, because a failure skips the tests that follow it.
+test("doctor reported the old size until the refresh, and both hosts identified the guest's volume", () => {
+  expect.soft(reported).toMatchObject([[{ severity: 'error', nodes: ['n2'], command: REFRESH }], []]);
+  expect
+    .soft(identities[0])
+    .toEqual({ 'logical volume': expect.stringMatching(/^vg1-web0 in group \S{32}$/) });
+  expect.soft(identities[1]).toEqual(identities[0]);
 });
