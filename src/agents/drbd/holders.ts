@@ -18,9 +18,14 @@ interface Device {
 /** The errors of drbdmeta and of the kernel if they cannot open a disk exclusively. */
 export const DISK_BUSY = /Device or resource busy|Can ?not open backing device|already claimed/;
 
-/** Returns each backing disk, followed by all devices on it. `resource` may be `all`. */
-export async function backingStacks(query: Query, resource: string): Promise<readonly (readonly Device[])[]> {
-  const disks = (await query('drbdadm', ['sh-ll-dev', resource]))?.match(/^\/dev\/.+/gm) ?? [];
+/** Returns each backing disk and each of the `others`, followed by all devices on it. `resource` may be `all`. */
+export async function backingStacks(
+  query: Query,
+  resource: string,
+  others: readonly string[] = [],
+): Promise<readonly (readonly Device[])[]> {
+  const backing = (await query('drbdadm', ['sh-ll-dev', resource]))?.split('\n') ?? [];
+  const disks = [...backing, ...others].filter((path) => path.startsWith('/dev/'));
   if (disks.length === 0) return [];
   const output = await query('lsblk', ['--json', '--paths', '--output', 'NAME,TYPE,MOUNTPOINT', ...disks]);
   const tree = parseJson<{ readonly blockdevices?: readonly Device[] } | null>(output ?? '');

@@ -5,9 +5,11 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
+import { usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
@@ -20,7 +22,7 @@ export interface HardwareWatch extends SensorWatch {
   warnings(): readonly Condition[];
 }
 
-export interface HardwareWatchDeps extends SensorWatchDeps, Pick<NodeContext, 'emit'> {
+export interface HardwareWatchDeps extends SensorWatchDeps, Pick<NodeContext, 'emit' | 'ledger'> {
   readonly ports: SensorWatchDeps['ports'] & { readonly files: Pick<Files, 'read' | 'list'> };
 }
 
@@ -77,6 +79,11 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
         });
   }
 
+  const guestDisks = (): readonly string[] =>
+    [...guestsOf(deps.config()).keys()].flatMap(
+      (guest) => usageRecord(deps.ledger(), guest)?.disks.map(({ source }) => source) ?? [],
+    );
+
   const read = async (path: string): Promise<string> => new TextDecoder().decode(await files.read(path));
 
   /**
@@ -87,7 +94,9 @@ export function createHardwareWatch(deps: HardwareWatchDeps): HardwareWatch {
     try {
       const faults: Fault[] = [];
       for (const fault of raidFaults(await read('/proc/mdstat')))
-        faults.push((await mayBelongToGuest(deps.ports, fault)) ? { ...fault, state: 'guest' } : fault);
+        faults.push(
+          (await mayBelongToGuest(deps.ports, fault, guestDisks())) ? { ...fault, state: 'guest' } : fault,
+        );
       // The directory exists only while the bonding module is loaded.
       for (const bond of await files.list(BONDS).catch(() => []))
         faults.push(...bondFaults(bond, await read(`${BONDS}/${bond}`)));

@@ -80,3 +80,14 @@ test.each([
   const fault = { name: 'md127', members: ['sdb'] };
   expect(await mayBelongToGuest(ports, fault)).toBe(expected);
 });
+
+test.each([
+  ['/dev/disk/by-id/lun', true],
+  ['/srv/image', false],
+])('an array may belong to the guest whose disk is %s: %s', async (source, expected) => {
+  const lun = host(device('sdb', 'disk', device('sdb1', 'part', device('md127', 'raid1'))));
+  const run: Commands['run'] = async (command) =>
+    command.args.includes(source) ? lun.run(command) : { kind: 'not-started', reason: 'missing' };
+  const ports = { commands: { run }, files: { read: async () => undefined } };
+  expect(await mayBelongToGuest(ports, { name: 'md127', members: ['sdb1'] }, [source])).toBe(expected);
+});

@@ -195,6 +195,7 @@ describe('sensors', () => {
     const watch = createHardwareWatch({
       self: 1,
       config: () => config,
+      ledger: () => new Map(),
       emit: ({ name }) => void state.events.push(name),
       wouldFence: () => state.wouldFence,
       mayRead: () => state.isUp,
