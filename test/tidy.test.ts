@@ -63,6 +63,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/operations.ts',
     'libvirt/',
     'preflight/disks/',
+    'preflight/drbd/stranded-copies.ts',
     'preflight/guests/',
     'preflight/host-facts.ts',
     'preflight/paths.ts',

@@ -1,38 +1,59 @@
-/** `picket node remove` drops no DRBD copy silently. The hosts and the daemon are fake. */
+/** `picket node remove` with fake hosts. test/cluster/operations/node-removal.test.ts covers the daemon's check. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import promises from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
+import { ControlError } from '#src/api/client-error.ts';
+import type { ConfigApplyCommand } from '#src/api/types/rolling.ts';
 import { nodeRemoveCommand } from '#src/apps/cli/setup/node-command.ts';
+import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { fakeDevices } from './fake-devices.ts';
 
 const SERVICE = '<rm><service name="web"><drbd name="web" resource="web"/></service></rm>';
-const HANDLER =
-  '<section name="handlers"><option name="fence-peer" value="picket-drbd-fence-peer"/></section>';
 
-function dump(hosts: readonly string[], more = ''): string {
+function dump(hosts: readonly string[]): string {
   const sections = hosts.map(
     (name) => `<host name="${name}"><device minor="0"/><disk>/dev/vg0/web</disk></host>`,
   );
-  return `<config><resource name="web">${sections.join('')}${more}</resource></config>`;
+  return `<config><resource name="web">${sections.join('')}</resource></config>`;
 }
 
 const PAIR = dump(['host1', 'host2.example.org']);
-const MOVED = dump(['host1', 'host3']);
 const DEAD = undefined;
 
 /** The output of `drbdadm dump-xml` on each host. */
 type Dumps = readonly (string | typeof DEAD)[];
 
-afterEach(() => vi.restoreAllMocks());
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
 
-function fakeClient(text: string, onApply: () => void): ControlClient {
+const REAL = { ...promises };
+
+/** Makes the command read this file instead of the host's cluster.xml. */
+function withoutDaemon(file: string): ControlClient {
+  for (const name of ['stat', 'readFile'] as const) {
+    const real = REAL[name] as (...args: readonly unknown[]) => never;
+    vi.spyOn(promises, name).mockImplementation((path: unknown, ...rest: readonly unknown[]) =>
+      real(path === CLUSTER_FILE ? file : path, ...rest),
+    );
+  }
+  syncBuiltinESMExports();
+  const fail = (): Promise<never> => Promise.reject(new ControlError('no-daemon', 'picketd is not running'));
+  return { status: fail, config: { show: fail } } as unknown as ControlClient;
+}
+
+function fakeClient(text: string, hasDaemon: boolean, onApply: () => void): ControlClient {
   const directory = mkdtempSync(`${tmpdir()}/picket-test-`);
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const stored = `${directory}/cluster.xml`;
   writeFileSync(stored, text);
+  if (!hasDaemon) return withoutDaemon(stored);
   const done = { state: 'done', message: '', problems: [] };
   const plan = { effects: { services: [], others: [] }, restarts: [], preview: { warnings: ['predicted'] } };
   const operations = { begin: async () => done, end: async () => done };
@@ -42,8 +63,9 @@ function fakeClient(text: string, onApply: () => void): ControlClient {
     operations,
     withTimeout: () => ({ operations }),
     rolling: {
-      async applyConfig({ dryRun = false }) {
-        if (dryRun) return { ...done, state: 'planned', plan };
+      async applyConfig({ dryRun, dropCopies }: ConfigApplyCommand) {
+        if (dropCopies !== true) return { ...done, state: 'refused', message: 'host2 has a copy' };
+        if (dryRun === true) return { ...done, state: 'planned', plan };
         onApply();
         return done;
       },
@@ -51,7 +73,7 @@ function fakeClient(text: string, onApply: () => void): ControlClient {
   } as unknown as ControlClient;
 }
 
-async function removeHost2(dumps: Dumps, elements: string, force = false) {
+async function removeHost2(dumps: Dumps, elements: string, { force = false, hasDaemon = true } = {}) {
   const nodes = dumps
     .map((_, index) => index + 1)
     .map(
@@ -76,7 +98,8 @@ async function removeHost2(dumps: Dumps, elements: string, force = false) {
     return true;
   };
   vi.spyOn(process.stdout, 'write').mockImplementation(record);
-  const client = fakeClient(text, () => {
+  vi.spyOn(process.stderr, 'write').mockImplementation(record);
+  const client = fakeClient(text, hasDaemon, () => {
     outcome.hasChanged = true;
   });
   const ports = { ...fakeDevices({}), open, random: createRandom() };
@@ -84,32 +107,25 @@ async function removeHost2(dumps: Dumps, elements: string, force = false) {
   return outcome;
 }
 
-test.each<[string, Dumps, string]>([
-  ['a copy', [PAIR, PAIR, ''], SERVICE],
-  ['a copy on a dead host', [PAIR, DEAD], SERVICE],
-  ['a copy that only the third node lists', ['', DEAD, dump(['host2', 'host3'])], SERVICE],
-  ['the only copy of an unused disk', ['', dump(['host1', 'host2'], HANDLER)], ''],
-  ['an unreadable DRBD configuration', ['<config', DEAD], SERVICE],
-])('%s requires --force', async (_, dumps, elements) => {
-  expect(await removeHost2(dumps, elements)).toEqual({
+test("the daemon's refusal leaves the node running, and --force shows the preview and overrides it", async () => {
+  expect(await removeHost2([PAIR, PAIR], SERVICE)).toEqual({
     hasChanged: false,
-    output: expect.stringMatching(/host2 was not removed.*a copy of DRBD web.*Replace a host.*--force/s),
+    output: expect.stringContaining('host2 has a copy'),
   });
-  expect(await removeHost2(dumps, elements, true)).toEqual({
+  expect(await removeHost2([PAIR, PAIR], SERVICE, { force: true })).toEqual({
     hasChanged: true,
-    output: expect.stringMatching(/warning: predicted\nwarning: host2 .* a copy of DRBD web/),
+    output: expect.stringContaining('warning: predicted'),
   });
 });
 
-test.each<[string, Dumps, string]>([
-  ['the cluster has no DRBD', ['', '', ''], ''],
-  ['its copy was moved', [MOVED, PAIR, MOVED], SERVICE],
-  ['it is dead and has no copy', [MOVED, DEAD, MOVED], SERVICE],
-  ['Picket does not manage its DRBD resource', [PAIR, PAIR], ''],
-])('a node is removed if %s', async (_, dumps, elements) => {
-  expect(await removeHost2(dumps, elements)).toEqual({
+test('without a daemon, a copy requires --force too', async () => {
+  expect(await removeHost2([PAIR, DEAD], SERVICE, { hasDaemon: false })).toEqual({
+    hasChanged: false,
+    output: expect.stringMatching(/host2 has a copy of DRBD web.*Replace a host.*--force/s),
+  });
+  expect(await removeHost2([PAIR, DEAD], SERVICE, { hasDaemon: false, force: true })).toEqual({
     hasChanged: true,
-    output: expect.not.stringContaining('DRBD'),
+    output: expect.stringContaining('warning: host2 has a copy of DRBD web'),
   });
 });
 

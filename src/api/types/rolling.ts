@@ -27,6 +27,7 @@ export const configApplyFields = {
   operation,
   base: optional(shortText('Refuse the change unless the active version has this digest')),
   force: optional(flag('Replace newer files on the nodes that were never applied')),
+  dropCopies: optional(flag('In a node change, remove a node even if it has DRBD copies')),
 };
 
 /** What status would report after a change. */
@@ -35,7 +36,7 @@ export const ConfigPreview = object({
   hosts: list(ConfigNodeCheck, 'The host checks of the members'),
   warnings: list(
     text(),
-    'The errors of the added guests, and the services that would stop for a new dependency',
+    'The errors of the added guests, the services that would stop, and the DRBD copies that would be dropped',
   ),
   fencing: list(
     object({ node: text('Node that the device fences'), ...fencePathFields }),

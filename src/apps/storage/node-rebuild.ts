@@ -1,6 +1,7 @@
 /** `picket node rebuild`: restores the DRBD copies of a node from its peers, one resource at a time. */
 import { findNode } from '#src/config/node-names.ts';
 import { HostError } from '#src/host/ports.ts';
+import { MOVE_COPIES, strandedCopies, undefinedResources } from '#src/preflight/drbd/stranded-copies.ts';
 import { isIncomplete, type SurveyedNode } from './designs/design.ts';
 import {
   backed,
@@ -22,7 +23,6 @@ import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts
 import { followResync } from './resync.ts';
 import { sectorSizeOf, sectorSizesIn } from './sector-sizes.ts';
 import { planSshTrust } from './ssh-trust.ts';
-import { MOVE_COPIES, strandedCopies, undefinedResources } from './stranded-copies.ts';
 import { copyProblem, hostOf, isStandAlone, isUpToDate, requireDrbd } from './tools/drbd.ts';
 import { groupOn, requireSpace, tagVolume } from './tools/lvm.ts';
 

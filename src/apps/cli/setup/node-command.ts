@@ -21,7 +21,6 @@ import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
-import { MOVE_COPIES } from '#src/apps/storage/stranded-copies.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
@@ -31,10 +30,16 @@ import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
+import {
+  type CopyHolders,
+  copyHolders,
+  droppedCopies,
+  REPLACE_HOST,
+  removalRefusal,
+} from '#src/preflight/drbd/stranded-copies.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
-import { droppedCopies } from './dropped-copies.ts';
 import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summary.ts';
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
@@ -48,7 +53,6 @@ export type RemoveOptions = ChangeOptions & { readonly force?: boolean };
 
 const RESTART_WITHIN: Millis = 120_000;
 const JOIN_TIMEOUT_MS: Millis = 90_000;
-const REPLACE_HOST = 'To replace the hardware, keep the node and follow "Replace a host" in docs/runbooks.md';
 
 interface DaemonHost {
   readonly name: string;
@@ -72,7 +76,9 @@ interface NodeChange {
   readonly hosts: readonly DaemonHost[];
   /** Further fields for the JSON output. */
   readonly details?: object;
-  readonly warnings?: readonly string[];
+  readonly dropCopies?: boolean;
+  /** Describes the DRBD copies that the change drops. It is used only if no daemon runs that could check them. */
+  losses?(): Promise<readonly string[]>;
   /** Runs after the confirmation, and before any cluster.xml of the existing nodes is changed. */
   prepare(): Promise<void>;
   /** Starts the added node, once the other daemons accept it. */
@@ -163,12 +169,6 @@ export function nodeRemoveCommand(
     const edited = valid(removeNode(text, node.name));
     const hosts = await hostsOf(good(edited.text).nodes, ports);
     const leaving = await reachHost(ports.open, routeTo(node));
-    const checkCopies = async (): Promise<readonly string[]> => {
-      const shells = hosts.map(({ shell }) => shell);
-      const loss = await droppedCopies(config, node, shells, 'shell' in leaving ? leaving.shell : undefined);
-      return loss === undefined ? [] : [acceptLoss(loss, node.name, options)];
-    };
-    const warnings = await checkCopies();
     if ('why' in leaving && ['member', 'held', 'lost'].includes((await standingOf(client, node.name)) ?? ''))
       throw new CliError(
         `${node.name} must leave the cluster first, but the SSH login as root failed (${leaving.why}). On that node, run: systemctl disable --now picket`,
@@ -177,10 +177,13 @@ export function nodeRemoveCommand(
       edited,
       why: `node ${node.name} was removed`,
       hosts,
-      warnings,
+      dropCopies: options.force === true,
+      async losses() {
+        const kept = await Promise.all(hosts.map(({ shell }) => holdersOn(shell, config)));
+        const own = 'shell' in leaving ? await holdersOn(leaving.shell, config) : [];
+        return droppedCopies(config, node, kept.flat(), own);
+      },
       async prepare() {
-        // A disk may have been created while the prompt was open.
-        await checkCopies();
         // A clean stop moves the node's services away and avoids a fence.
         if ('shell' in leaving)
           await runOnNode({ name: node.name, shell: leaving.shell }, 'systemctl disable --now picket');
@@ -191,18 +194,9 @@ export function nodeRemoveCommand(
   return inSession(client, `node remove ${name}`, options, remove, setupPorts);
 }
 
-/** Returns the warning about the dropped copies, or throws CliError without --force. */
-function acceptLoss(loss: string, node: string, { force }: RemoveOptions): string {
-  const impact = `${loss}. The removal discards any writes that reached only ${node}. Until another node has a copy, the services on that storage cannot fail over, and may stay down after a reboot`;
-  if (force === true) return `warning: ${impact}; ${MOVE_COPIES}`;
-  throw new CliError(
-    [
-      `${node} was not removed`,
-      impact,
-      REPLACE_HOST,
-      `To remove it anyway, specify --force, and ${MOVE_COPIES}`,
-    ].join('\n  '),
-  );
+async function holdersOn(shell: Shell, config: ClusterConfig): Promise<readonly CopyHolders[]> {
+  const { stdout } = await shell.run(`${PATH_LINE}timeout 30 drbdadm dump-xml 2>/dev/null`, RESTART_WITHIN);
+  return copyHolders(stdout, config);
 }
 
 function inSession(
@@ -232,20 +226,22 @@ function inSession(
 
 async function applyChange(session: Session, change: NodeChange): Promise<number> {
   const { client, operation, digest, options, ports } = session;
-  const { edited, why, hosts, warnings = [] } = change;
+  const { edited, why, hosts, dropCopies = false } = change;
   const file = fileOf(edited.text, session.text);
   const detailsOf = ({ plan }: Partial<ConfigApplyResult> = {}): object => ({
     ...change.details,
-    ...(warnings.length > 0 && { warnings }),
     ...(plan && { effects: plan.effects, restarts: plan.restarts, preview: plan.preview }),
   });
   function isConfirmed(planned: Partial<ConfigApplyResult> = {}): Promise<boolean> {
     const { plan, problems = [] } = planned;
     const predicted = plan === undefined ? [] : [...planLines(plan), ...previewLines(plan.preview)];
-    const effects = [...predicted, ...[...problems, ...warnings].map(oneLine)];
+    const effects = [...predicted, ...problems.map(oneLine)];
     return isAgreed({ diff: edited.diff.map(withoutSecrets) }, options, ports, detailsOf(planned), effects);
   }
   if (client === undefined || operation === undefined || digest === undefined) {
+    const losses = (await change.losses?.()) ?? [];
+    if (losses.length > 0 && !dropCopies) throw new CliError(refusalText(removalRefusal(losses)));
+    for (const loss of losses) printError(`warning: ${oneLine(loss)}`);
     if (!(await isConfirmed())) return 0;
     await change.prepare();
     for (const host of hosts) await place(host, [file]);
@@ -255,7 +251,14 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     return 0;
   }
   const { node, view } = await client.status();
-  const command = { text: edited.text, base: digest, who: `${user()} on ${node}`, why, ...operation.fields };
+  const command = {
+    text: edited.text,
+    base: digest,
+    who: `${user()} on ${node}`,
+    why,
+    ...operation.fields,
+    ...(dropCopies && { dropCopies }),
+  };
   // If the command was interrupted after restarting the only node, that node has no view until the added one runs.
   const startsFirst = view === null && hosts.length === 1 && edited === session.unfinished;
   const check = async (): Promise<Partial<ConfigApplyResult>> => {

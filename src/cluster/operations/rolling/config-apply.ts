@@ -12,6 +12,7 @@ import { nodeChanges, withRunning } from '#src/cluster/config/restart-parts.ts';
 import type { Preview } from '#src/cluster/readiness/preview.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { type CopyHolders, droppedCopies, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
 import type { OperationTracker } from '../tracker.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
 import { hasSameNodes } from './mixed-settings.ts';
@@ -69,6 +70,14 @@ export async function applyStep(
   if (isActive && restarts.length + foreign.length === 0)
     return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
 
+  const losses: string[] = [];
+  for (const node of removed) {
+    const leaving = await deps.members.survey(next.text, [node]);
+    const own = 'state' in leaving ? [] : leaving.members;
+    losses.push(...droppedCopies(current.config, node, holdersOf(members), holdersOf(own)));
+  }
+  if (losses.length > 0 && command.dropCopies !== true) return removalRefusal(losses);
+
   const effects = diffConfig({
     inUse: current,
     running: withRunning(running, next.config),
@@ -99,8 +108,9 @@ export async function applyStep(
   if (obstacle !== undefined) return obstacle;
   if (dryRun === true) {
     const text = maskSecrets(next.text, secretAttributes(agents));
-    const { outage, ...preview } = await deps.preview.of(next, command.name ?? 'cluster.xml');
+    const { outage, ...predicted } = await deps.preview.of(next, command.name ?? 'cluster.xml');
     if (outage.length > 0) return step('refused', OUTAGE, outage);
+    const preview = { ...predicted, warnings: [...predicted.warnings, ...losses] };
     const plan = { text, effects, preview, restarts: restarts.map(({ name }) => name) };
     return { ...step('planned', `${nameOf(next)} can be applied`, next.warnings), plan };
   }
@@ -132,6 +142,10 @@ export async function applyStep(
   const { who, why, name = 'cluster.xml' } = command;
   const { ok, code, message, problems } = await deps.configManager.push({ text: next.text, name, who, why });
   return step(ok ? 'done' : code === 'AGAIN' ? 'waiting' : 'refused', message, problems);
+}
+
+function holdersOf(members: readonly ConfigState[]): readonly CopyHolders[] {
+  return members.flatMap(({ copyHolders = [] }) => copyHolders);
 }
 
 /** Restores the masked values and sets config_version. Returns the active version if nothing else differs from it. */

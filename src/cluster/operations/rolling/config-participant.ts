@@ -10,6 +10,7 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { HostError } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
+import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
 import { type Participant, type RollingDeps, step } from './members.ts';
 import { mixedObjections } from './mixed-settings.ts';
 
@@ -126,5 +127,13 @@ export function createConfigParticipant(
     return undefined;
   }
 
-  return { state: async (text) => state((await source.parse(text, 'cluster.xml')).configuration), execute };
+  async function report(text: string): Promise<ConfigState> {
+    const { configuration: next } = await source.parse(text, 'cluster.xml');
+    const { config } = localConfig.current;
+    const removesNode = next !== undefined && nodeChanges(config, next.config).removed.length > 0;
+    const copyHolders = removesNode ? await copyHoldersHere(ports, config) : undefined;
+    return { ...(await state(next)), ...(copyHolders && { copyHolders }) };
+  }
+
+  return { state: report, execute };
 }
