@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { drivesOf, withDevice } from '#src/apps/storage/managed-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskAttach, diskRemove, guestRemove } from './commands.ts';
-import { type Contents, diskElement, guestRestore } from './copies.ts';
+import { type Contents, diskElement, firmwareFilesOf, guestRestore, withFirmware } from './copies.ts';
 import { configOf } from './model/daemon.ts';
 import { run } from './model/run.ts';
-import type { World } from './model/state.ts';
+import { putFile, type World } from './model/state.ts';
 import { DESIGNS, populatedWorld, succeed } from './worlds.ts';
 
 const definitionOf = ({ hosts }: World): string => hosts[0].definitions.get('web') ?? '';
@@ -147,6 +147,18 @@ test('the plan shows each change, without passwords, and the snapshots are saved
   ]);
   for (const { files } of world.hosts)
     expect(files.get('/var/lib/libvirt/images/picket/web/before-web-r2/snapshot-first.xml')).toBeDefined();
+});
+
+test('the saved TPM state of a kept disk survives when a later rollback reuses the name of its archive', async () => {
+  const world = await recovered();
+  withFirmware(world);
+  await succeed(world, guestRestore());
+  await succeed(world, guestRestore());
+  await succeed(world, diskRemove('web-r2'));
+  for (const { files } of world.hosts) putFile(files, firmwareFilesOf('web')[1], 'later', 0o600);
+  await succeed(world, guestRestore());
+  const saved = [...world.hosts[0].files].filter(([path]) => path.includes('before-web-r2/tpm2-00.permall'));
+  expect(saved.map(([, { content }]) => content)).toEqual(['later', 'present']);
 });
 
 test('the plan names another cluster of the same name as the origin', async () => {

@@ -218,7 +218,7 @@ export async function planGuestRestore(
       ...(present === undefined
         ? []
         : [
-            `${name} returns to its state of ${manifest.time}. Its later writes remain only on its present disks: ${listed(kept)}.`,
+            `${name} returns to its state of ${manifest.time}.${kept.length === 0 ? '' : ` Its later writes remain only on its present disks: ${listed(kept)}.`}`,
           ]),
       ...(isRepeated
         ? [`${name} was already recovered from this source, so this command is a rollback.`]

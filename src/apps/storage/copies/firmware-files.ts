@@ -2,6 +2,7 @@
 import { basename, dirname, join } from 'node:path';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { CHUNK_BYTES } from '#src/host/remote-port.ts';
+import { digestOf } from '../guest-disks.ts';
 import { filesAt, type Node } from '../node.ts';
 import { element, rewritten, withChild, withoutAttributes, withoutChildren } from './definition.ts';
 
@@ -123,7 +124,12 @@ export async function installFirmware(
       const present = await readAll(node, path);
       const wanted = files.get(path);
       if (present === undefined || (wanted !== undefined && present.equals(wanted))) continue;
-      await node.write(`${archive}/${basename(path)}`, present, 0o600);
+      const saved = `${archive}/${basename(path)}`;
+      // The name of an archive is used again once its disk has been deleted, but the disk before that one may remain.
+      const earlier = await readAll(node, saved);
+      if (earlier?.equals(present) === false)
+        await node.write(`${saved}.${digestOf([earlier.toString('base64')])}`, earlier, 0o600);
+      await node.write(saved, present, 0o600);
       await node.run(['rm', '-f', path]);
     }
   for (const [path, data] of files) {
