@@ -18,7 +18,7 @@ const CONDITION =
   'while picket and lvmlockd are running and the volumes of the group are inactive on all nodes';
 
 /** Without --nolocking, vgs would wait for the locks of shared volume groups. */
-const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
+export const VGS_OPTIONS = ['--nolocking', '--readonly', '--foreign', '--shared', '--noheadings'];
 
 /** Returns undefined if vgs fails or times out. */
 async function volumeGroups(ports: AskPorts): Promise<readonly VolumeGroup[] | undefined> {

@@ -10,10 +10,18 @@ import {
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
 import { readTree } from '#src/config/xml/tree.ts';
-import { type Clock, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { type Clock, type Commands, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import type { Ledger } from '#src/membership/types.ts';
-import { difference, type Fingerprint, isUnmounted, ROOT } from '#src/preflight/disks/fingerprint.ts';
+import {
+  difference,
+  type Fingerprint,
+  isUnmounted,
+  ROOT,
+  volumeId,
+  volumeOf,
+} from '#src/preflight/disks/fingerprint.ts';
+import { groupIdentifier } from '#src/preflight/disks/group-uuids.ts';
 import type { DiskIdentities } from '#src/preflight/disks/identity.ts';
 import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
 import { error, type GuestFinding, type GuestFit, warning } from '#src/preflight/guests/guest-types.ts';
@@ -33,6 +41,7 @@ export interface DeviceCheckDeps {
   readonly identities: Pick<DiskIdentities, 'refresh' | 'require' | 'fingerprintOf'>;
   readonly clock: Pick<Clock, 'now' | 'after'>;
   readonly files: Pick<Files, 'read'>;
+  readonly commands: Pick<Commands, 'run'>;
 }
 
 /** No method rejects. */
@@ -70,6 +79,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   const { nodeName, ledger, identities, clock } = deps;
   /** The devices at each guest's refused start. The service deactivates its storage after that. */
   const refused = new Map<string, Fingerprints>();
+  const uuidOf = groupIdentifier(deps);
 
   /** Only `report` uses earlier results, so that a slow response does not clear a finding. */
   async function examine(
@@ -87,6 +97,19 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
           ? await hardwareFingerprint(deps.files, source)
           : identities.fingerprintOf(source, since);
       if (one !== undefined) found.set(source, one);
+    }
+    return found;
+  }
+
+  /** What a start would find on the logical volumes that the guest's services activate. */
+  async function predict(used: readonly UsedDevice[], provided: Provided): Promise<Fingerprints> {
+    const found = new Map<string, Fingerprint>();
+    // A script may attach the disks of another group of the same name.
+    for (const { source, fingerprint } of provided === 'anything' ? [] : used) {
+      const volume = volumeOf(fingerprint);
+      if (volume === undefined || belongsToHost(`/dev/mapper/${volume.name}`, provided)) continue;
+      const uuid = await uuidOf(volume.group);
+      if (uuid !== undefined) found.set(source, { ...fingerprint, ids: volumeId(volume.name, uuid) });
     }
     return found;
   }
@@ -148,8 +171,10 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   ): Promise<readonly Difference[]> {
     const devices = comparable(guest, definition, hidden !== undefined);
     const provided = deps.provided(guest);
+    const used = usageRecord(ledger(), guest)?.devices ?? [];
+    const predicted = await predict(used, provided);
     // A device that exists stays the same when the service starts, but a mount can cover a file.
-    const mounted = (usageRecord(ledger(), guest)?.devices ?? []).filter(
+    const mounted = used.filter(
       ({ source, fingerprint: { ids, inode } }) =>
         inode !== undefined && !(ROOT in ids && provided === 'anything') && !belongsToHost(source, provided),
     );
@@ -162,7 +187,13 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
             one.source === source && (hidden?.has(source) === true || isUnmounted(one.fingerprint, to)),
         ),
     );
-    return compare(guest, devices, new Map([...(hidden ?? []), ...found]), uncertain);
+    const all = new Map([...predicted, ...(hidden ?? []), ...found]);
+    return compare(
+      guest,
+      devices,
+      all,
+      uncertain.filter((source) => !predicted.has(source)),
+    );
   }
 
   return {

@@ -106,6 +106,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ledger,
     provided: (guest) => providedFor(config(), guest),
     identities: deps.disks.identities,
+    commands: node.ports.commands,
     clock,
     files,
   });

@@ -1,7 +1,7 @@
 /** Identifies block devices and the devices that they are stacked on. It reads only sysfs and /run, which never hang. */
 
 import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
-import { type Fingerprint, wwnOf } from './fingerprint.ts';
+import { type Fingerprint, volumeId, wwnOf } from './fingerprint.ts';
 
 export interface DiskIdentity {
   /** Two disks are the same if they have a key in common. Only keys that start with `id` are valid on other hosts. */
@@ -78,7 +78,7 @@ type DeviceTexts = Readonly<Record<'mapper' | 'raid' | 'wwid' | 'name' | 'udev',
 function ownIds({ mapper, raid, wwid, name, udev }: DeviceTexts): Fingerprint['ids'] {
   // The volume's own UUID is omitted. A volume that is created again in a shared group changes for all hosts.
   const [, group] = /^LVM-(.{32})/.exec(mapper) ?? [];
-  if (group !== undefined && name !== '') return { 'logical volume': `${name} in group ${group}` };
+  if (group !== undefined && name !== '') return volumeId(name, group);
   const [, luks] = /^CRYPT-LUKS\d-(\w{32})-/.exec(mapper) ?? [];
   if (luks !== undefined) return { 'LUKS volume': luks };
   if (mapper !== '') return {};

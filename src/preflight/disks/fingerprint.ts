@@ -15,6 +15,7 @@ export interface Fingerprint {
 
 /** The kind of identifier of the file systems at / and /var, which never change hosts. */
 export const ROOT = 'host file system';
+const VOLUME = 'logical volume';
 
 /** Describes the difference as "X instead of Y". Undefined if the devices may be the same. */
 export function difference(recorded: Fingerprint, found: Fingerprint): string | undefined {
@@ -36,6 +37,17 @@ export function isUnmounted(recorded: Fingerprint, found: Fingerprint): boolean 
     return recorded.inode !== undefined && !(ROOT in recorded.ids) && ROOT in found.ids;
   // An equal inode number indicates that this host is the file server.
   return found.fileSystem === 'local' && recorded.inode !== found.inode;
+}
+
+/** `name` is device-mapper's name of the volume, and `uuid` is that of its group. */
+export function volumeId(name: string, uuid: string): Fingerprint['ids'] {
+  return { [VOLUME]: `${name} in group ${uuid}` };
+}
+
+/** Device-mapper's name of the logical volume that holds all the data, and the name of its group. */
+export function volumeOf({ ids }: Fingerprint): Readonly<Record<'name' | 'group', string>> | undefined {
+  const [, name, group] = /^(((?:[^-]|--)+)-\S+) in group \S+$/.exec(ids[VOLUME] ?? '') ?? [];
+  return name === undefined || group === undefined ? undefined : { name, group: group.replaceAll('--', '-') };
 }
 
 /** A LUN can have names of several types and lengths, and kernel versions differ in which one they report. */

@@ -84,16 +84,17 @@ async function pair(xml: string, first: Host, second: Host, provided = NOTHING) 
           .map((name) => name.slice(key(path).length + 1).split('/')[0] ?? ''),
     };
     async function run({ args }: { readonly args: readonly string[] }) {
+      if (args.includes('vgs'))
+        return { kind: 'exited', code: 0, stdout: hosts[nodeName]['vgs'] ?? '' } as never;
       const { stat = 'block special file|5:1|8:0', system = 'tmpfs|0', kind = 'exited' } = hosts[nodeName];
       const path = args.at(-1);
       const own = 'file|directory|1:2|0:0|/\nfile|directory|2:2|0:0|/var';
       const stdout = `${path}\nfile|${stat}|${path}\n${own}\nsystem|${system}|${path}\n`;
       return { kind, code: 0, stdout } as never;
     }
-    const deps = { nodeName, clock, files, ledger, provided: () => provided };
+    const deps = { nodeName, clock, files, ledger, commands: { run }, provided: () => provided };
     const identities = createDiskIdentities({
       ...deps,
-      commands: { run },
       volumePath: async () => undefined,
     });
     return createDeviceCheck({ ...deps, identities });
@@ -301,6 +302,32 @@ test('only the disk that the operator has seen is accepted', async () => {
   hosts.n2 = C;
   expect(await accept({ expect: differences })).toMatchObject({ code: 'AGAIN' });
   expect(await starts('n2')).toBe(false);
+});
+
+const ACTIVATED: Provided = { volumes: ['/dev/vg0/', '/dev/mapper/vg0-'], directories: ['/srv'] };
+/** A host on which the guest's volume is inactive. vgs prints a UUID in seven parts. */
+const inactive = (...groups: readonly string[]): Host => ({
+  stat: '',
+  vgs: groups.map((id) => `  vg0 ${[6, 4, 4, 4, 4, 4, 6].map((n) => id.repeat(n)).join('-')}\n`).join(''),
+});
+
+test.for([
+  ['a volume', DISK, lv],
+  ['an image on a volume', IMAGE, onVolume],
+] as const)(
+  '%s in a local group that the service activates is accepted before a failover',
+  async ([, xml, host]) => {
+    const { n2, hosts, accept, starts } = await pair(xml, host('a'), inactive('b'), ACTIVATED);
+    expect(await n2.findings('g', xml)).toMatchObject([{ severity: 'error' }]);
+    await accept();
+    hosts.n2 = host('b');
+    expect(await starts('n2')).toBe(true);
+  },
+);
+
+test.for([[['a']], [[]], [['b', 'a']]])('the inactive groups %j cause no finding', async ([groups = []]) => {
+  const { n2 } = await pair(DISK, lv('a'), inactive(...groups), ACTIVATED);
+  expect(await n2.findings('g', DISK)).toEqual([]);
 });
 
 test('a disk that the service activates is compared at the start, and can then be accepted', async () => {
