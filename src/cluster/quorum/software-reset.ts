@@ -61,7 +61,10 @@ export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps)
       // Version 0.2.0 leaves no time behind, so the longest one is assumed.
       resetAt = at ?? resetAt ?? input.now + lease + 4 * timeout;
     },
-    cancel: () => timer?.cancel(),
+    cancel() {
+      timer?.cancel();
+      resetAt = undefined;
+    },
     end() {
       timer?.cancel();
       timer = undefined;

@@ -323,7 +323,9 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       const hasFeeder = note === undefined ? configured?.lease !== undefined : note.hasFeeder === true;
       const rules = stricter(configuredRules(deps.config(), deps.self, hasFeeder), note);
       const settings = { device, timeout, ...rules, ...(hasFeeder && { hasFeeder }) };
-      if (note !== undefined) softwareReset.inherit(note);
+      // The previous daemon may have scheduled a reset for a method `self` that has been removed since.
+      if (settings.guardsDisks !== true) softwareReset.cancel();
+      else if (note !== undefined) softwareReset.inherit(note);
       const isDeferred =
         note !== undefined && settings.strict && !(note.heard && deps.config().quorum.twoNode);
       // A feeder needs a lease for the one time that a two-node cluster allows to open the device without quorum.

@@ -127,3 +127,13 @@ test.each([1, 2, 3, 4])(
     await guestsRunOn(pair, survivors[0]?.id ?? 0);
   },
 );
+
+test('a witness that was added with self-fencing is removed again without a reset', async () => {
+  const pair = await withoutWitness(1);
+  const undisturbed = watchGuests(pair);
+  await apply(pair, witnessed(PLAIN));
+  await undisturbed();
+  await apply(pair, WITHOUT_SELF);
+  await apply(pair, TWO_NODE);
+  await undisturbed();
+});

@@ -409,3 +409,38 @@ test('a watchdog that was armed without a lease keeps its terms, and status repo
     ),
   ]);
 });
+
+test('a canceled reset in software is not reported as missed when the device fails later', async () => {
+  const base = clusterConfig({ nodes: 3, services: [] });
+  const nodes = base.nodes.map((node) => ({ ...node, fence: [{ name: 'self', self: true, devices: [] }] }));
+  const watchdog = { device: '/dev/watchdog', timeout: 10_000 };
+  const note = {
+    boot: 'b',
+    ...watchdog,
+    lease: 20_000,
+    strict: true,
+    guardsDisks: true,
+    heard: true,
+  } as const;
+  const clock = manualClock();
+  let isRejected = false;
+  const feed = async (): Promise<boolean> => {
+    if (isRejected) throw new HostError('EINVAL', 'the BMC is restarting');
+    return true;
+  };
+  const controller = controllerWith({
+    clock,
+    config: () => ({ ...base, nodes, watchdog }) as never,
+    notes: { read: async () => note, write: async () => true, forget: async () => {} },
+    supportedAt: () => clock.now(),
+    watchdogs: { open: async () => ({ ...FACTS, isBmc: true, feed, close: async () => {} }) },
+  });
+  await controller.begin();
+  for (let second = 0; second < 65; second++) {
+    isRejected = second === 60;
+    clock.advance(1_000);
+    await turn();
+  }
+  expect([controller.armed(), controller.overdueAt()]).toEqual([true, undefined]);
+  controller.stop();
+});
