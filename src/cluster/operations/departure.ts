@@ -271,9 +271,20 @@ export function createDeparture(deps: DepartureDeps): Departure {
     await takeDisksDown();
     // If a watchdog protects the devices, peers treat this announcement alone as proof that they are down.
     if (!guardsDisks() || !deps.local.prerequisites.mayBeUp()) deps.membership().announce('left');
+    await probeUncertain();
     await deps.quorum.left();
     await repeatAnnouncement();
     return undefined;
+  }
+
+  /** The watchdog is disarmed only if nothing may run here. A failed migration leaves that unknown on its target. */
+  async function probeUncertain(): Promise<void> {
+    const active = (): readonly string[] =>
+      deps.config().services.flatMap(({ id }) => (deps.local.localState(id) === 'stopped' ? [] : id));
+    if (deps.quorum.watchdog?.armed() !== true || active().length === 0) return;
+    await Promise.all(active().map(deps.local.probe));
+    if (active().length > 0)
+      deps.log.warn({ services: active() }, 'services may still be active, so the watchdog stays armed');
   }
 
   function guardsDisks(): boolean {
