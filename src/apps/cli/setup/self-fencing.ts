@@ -1,7 +1,8 @@
 /** Decides whether a cluster with a witness also gets `<method name="self">`, and verifies the result. */
-import type { StatusDocument } from '#src/api/types/status.ts';
+import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
 import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
+import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -63,6 +64,16 @@ export async function chooseSelfFencing(
   return false;
 }
 
+function hasFailedDrill({ watchdog }: NodeStatus): boolean {
+  return watchdog?.tested === 'failed';
+}
+
+function unarmedText(node: NodeStatus): string {
+  return hasFailedDrill(node)
+    ? `the watchdog of ${node.name} has failed its drill. To fix this, ${REPAIR_WATCHDOG}. Then run: picket drill ${node.name} --watchdog`
+    : `the watchdog of ${node.name} is not armed. For the cause, run there: picket status`;
+}
+
 /** Waits until every node with the method has reported an armed watchdog. Returns a message for each that has not. */
 export async function unarmedWatchdogs(
   config: ClusterConfig,
@@ -73,10 +84,7 @@ export async function unarmedWatchdogs(
   for (const until = clock.now() + ARMED_WITHIN; names.length > 0; await pause(clock, 300)) {
     const { nodes } = await readStatus();
     const unarmed = nodes.filter(({ name, watchdog }) => names.includes(name) && watchdog?.armed !== true);
-    if (unarmed.length === 0 || clock.now() > until)
-      return unarmed.map(
-        ({ name }) => `the watchdog of ${name} is not armed. For the cause, run there: picket status`,
-      );
+    if (unarmed.every(hasFailedDrill) || clock.now() > until) return unarmed.map(unarmedText);
   }
   return [];
 }
