@@ -90,6 +90,7 @@ export const LAB_ONLY_TESTS: readonly string[] = [
   'membership-5',
   'membership-restarts',
   'node-add',
+  'node-add-witness',
   'npm-package',
   'one-fault',
   'operations',

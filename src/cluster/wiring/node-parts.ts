@@ -244,6 +244,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     ...daemon,
     configManager,
+    witness: quorum.witness,
     witnessKey: quorum.witnessKey,
   });
   const operators = createNodeCommands({ ...shared, fenceTimes });

@@ -92,8 +92,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     const fresh = await joinHost(valid(readHost(host)), ports);
     const { name, shell } = fresh;
     const isListed = findNode(config.nodes, name) !== undefined;
-    // An interrupted command may have activated the new file without starting the new node.
-    if (isListed && (session.client === undefined || (await standingOf(client, name)) !== 'never'))
+    if (isListed && (session.client === undefined || !(await isHalfAdded(client, fresh))))
       throw new CliError(`${name} is already a cluster node`);
     let edited = isListed ? { text, diff: [] } : unfinished;
     let secrets: readonly HostFile[] = [];
@@ -142,6 +141,14 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       },
     });
   });
+}
+
+/** An interrupted command may have activated the new file without starting the node, or an operator has only started it. */
+async function isHalfAdded(client: ControlClient, { name, shell }: SetupHost): Promise<boolean> {
+  const standing = await standingOf(client, name);
+  if (standing !== 'member') return standing === 'never';
+  const unit = await shell?.run(`${PATH_LINE}systemctl is-enabled picket 2>/dev/null`, RESTART_WITHIN);
+  return unit?.stdout.trim() === 'disabled';
 }
 
 /** Returns exit code 0 once the node has left and the new file is active. */
@@ -250,7 +257,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     print(options.json === true ? JSON.stringify({ ok: true, ...detailsOf() }) : message);
     return 0;
   }
-  const { node, view } = await client.status();
+  const { node } = await client.status();
   const command = {
     text: edited.text,
     base: digest,
@@ -259,8 +266,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     ...operation.fields,
     ...(dropCopies && { dropCopies }),
   };
-  // If the command was interrupted after restarting the only node, that node has no view until the added one runs.
-  const startsFirst = view === null && hosts.length === 1 && edited === session.unfinished;
+  const startsFirst = edited === session.unfinished && (await needAddedNode(hosts, good(edited.text)));
   const check = async (): Promise<Partial<ConfigApplyResult>> => {
     const planned = await runSteps(client, options, () =>
       client.rolling.applyConfig({ ...command, dryRun: true }),
@@ -293,6 +299,22 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     code: result.state === 'done' ? 'SUCCESS' : 'FAIL',
     ...detailsOf(checked),
   });
+}
+
+/** Whether all daemons have the new node list, and cannot continue the change without the added node's vote. */
+async function needAddedNode(hosts: readonly DaemonHost[], next: ClusterConfig): Promise<boolean> {
+  const statuses = await Promise.all(hosts.map(({ shell }) => statusOn(shell)));
+  return (
+    statuses.every((status) => status?.nodes.length === next.nodes.length) &&
+    statuses.some((status) => status?.view?.quorate !== true)
+  );
+}
+
+async function statusOn(shell: Shell): Promise<StatusDocument | undefined> {
+  const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
+  // Without a daemon, the command prints an error object.
+  const status = parseJson<StatusDocument | null>(stdout);
+  return status?.nodes === undefined ? undefined : status;
 }
 
 async function timerDriver(
@@ -364,12 +386,7 @@ async function runOnNode({ name, shell }: DaemonHost, line: string): Promise<voi
 
 /** Waits until the host's daemon is in a view with all of the given nodes. Otherwise throws CliError with the causes. */
 async function awaitJoin({ name, shell }: DaemonHost, names: readonly string[]): Promise<void> {
-  const { causes } = await awaitMembers(names, JOIN_TIMEOUT_MS, async () => {
-    const { stdout } = await shell.run(`${PATH_LINE}picket status --json 2>/dev/null`, RESTART_WITHIN);
-    // Without a daemon, the command prints an error object.
-    const status = parseJson<StatusDocument | null>(stdout);
-    return status?.nodes === undefined ? undefined : status;
-  });
+  const { causes } = await awaitMembers(names, JOIN_TIMEOUT_MS, () => statusOn(shell));
   const next = `${name} joins as soon as the cause is fixed. Then run the same command again. It finishes the change, or reports that ${name} is already a cluster node`;
   if (causes !== undefined)
     throw new CliError([`${name} did not join the cluster.`, ...causes, next].join('\n'));

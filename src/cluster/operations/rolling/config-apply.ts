@@ -3,6 +3,7 @@
  * every node and the daemons are restarted one at a time. The last step is an ordinary push.
  */
 import type { ConfigApplyCommand, ConfigApplyResult, StepResult } from '#src/api/types/rolling.ts';
+import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { ConfigRequest, ConfigState } from '#src/cluster/base/call-schemas.ts';
 import { type Configuration, nameOf } from '#src/cluster/base/configuration.ts';
 import { diffConfig } from '#src/cluster/config/diff.ts';
@@ -15,13 +16,14 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { type CopyHolders, droppedCopies, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
 import type { OperationTracker } from '../tracker.ts';
 import { type MemberState, type Members, namesOf, type RollingDeps, step } from './members.ts';
-import { hasSameNodes } from './mixed-settings.ts';
+import { hasSameNodes, nodeChangeObjection } from './mixed-settings.ts';
 
 export interface ConfigApplyDeps extends RollingDeps {
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'push'>;
   readonly preview: Pick<Preview, 'of'>;
   readonly members: Members<ConfigRequest, ConfigState>;
   readonly operations: Pick<OperationTracker, 'enter' | 'current'>;
+  readonly witness: () => WitnessStatus | undefined;
 }
 
 export async function applyStep(
@@ -69,6 +71,19 @@ export async function applyStep(
     );
   if (isActive && restarts.length + foreign.length === 0)
     return step('done', `${nameOf(current)} is ${dryRun === true ? 'already active' : 'active'}`);
+
+  const present = deps.membership().agreement.activeView?.members.map(({ id }) => id) ?? [];
+  // Once a daemon counts the new votes, finishing the change is the quickest way back to quorum.
+  if (changesNodes && restarts.length === members.length) {
+    const objection = nodeChangeObjection(
+      current.config,
+      next.config,
+      present,
+      reachesWitness(deps, members),
+    );
+    if (objection !== undefined)
+      return step('refused', 'the cluster would lose quorum during this change', [objection]);
+  }
 
   const losses: string[] = [];
   for (const node of removed) {
@@ -141,7 +156,20 @@ export async function applyStep(
   }
   const { who, why, name = 'cluster.xml' } = command;
   const { ok, code, message, problems } = await deps.configManager.push({ text: next.text, name, who, why });
+  // If the witness has failed since the first restart, only the added node's vote restores quorum.
+  const voter = code === 'QUORUM' ? added.find(({ id }) => !present.includes(id)) : undefined;
+  if (voter !== undefined)
+    return { ...step('waiting', `waiting for picketd on ${voter.name}`), needsDaemon: voter.name };
   return step(ok ? 'done' : code === 'AGAIN' ? 'waiting' : 'refused', message, problems);
+}
+
+/** The witness is reported as reachable for a deadtime after it has failed, so this applies the shorter warntime. */
+function reachesWitness(deps: ConfigApplyDeps, members: readonly MemberState<ConfigState>[]): boolean {
+  const { keepalive, warntime } = deps.config().heartbeat;
+  return (
+    (deps.witness()?.silentFor ?? Infinity) < warntime + keepalive &&
+    members.every(({ id }) => deps.membership().peer(id)?.heartbeat?.lacksWitness !== true)
+  );
 }
 
 function holdersOf(members: readonly ConfigState[]): readonly CopyHolders[] {

@@ -1,9 +1,14 @@
 /** Decides whether daemons with the old and the new startup settings can form one cluster during a rolling restart. */
 import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { listed } from '#src/conditions/format.ts';
+import { START_WITNESS } from '#src/conditions/remedies.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { judgeQuorum } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
 
 const WHILE_STOPPED = 'stop Picket on all nodes, copy the file to each, and start Picket again';
 /** The peers must wait at least this long for a restarting daemon. */
@@ -87,6 +92,33 @@ function quorumObjection({ nodes, quorum }: ClusterConfig): string | undefined {
     `the nodes would have only ${votes} of ${quorum.expectedVotes} votes, and could lose quorum during the restarts. ` +
     `Correct the votes, or ${WHILE_STOPPED}`
   );
+}
+
+/** Checks the votes while an added node is not running yet, or while a removed member has left but is still counted. */
+export function nodeChangeObjection(
+  active: ClusterConfig,
+  next: ClusterConfig,
+  members: readonly NodeId[],
+  reachesWitness: boolean,
+): string | undefined {
+  const { added, removed, kept } = nodeChanges(active, next);
+  const names = listed(kept.map(({ name }) => name));
+  const ids = kept.map(({ id }) => id);
+  // A removal does not wait for the witness, because the restarts restore quorum within seconds.
+  const drained = judgeQuorum(votesOf(active), ids, true);
+  const leaving = removed.find(({ id }) => members.includes(id));
+  if (leaving !== undefined && !drained.quorate)
+    return `${names} would have only ${drained.reason}, once ${leaving.name} has left. First change the votes or two_node with picket config edit`;
+  // The peer of a single node is started together with the restart.
+  const voters = [...ids, ...added.slice(0, kept.length === 1 ? 1 : 0).map(({ id }) => id)];
+  const isSameWitness = sameJson(active.quorum.witness, next.quorum.witness);
+  const { quorate, reason } = judgeQuorum(votesOf(next), voters, reachesWitness && isSameWitness);
+  if (quorate) return undefined;
+  const remedy =
+    isSameWitness && judgeQuorum(votesOf(next), voters, true).quorate
+      ? `The witness (${next.quorum.witness?.host}) does not respond to every node. First ${START_WITNESS.text}. If it is permanently lost, run: picket witness remove`
+      : 'Change the votes or the witness separately, with picket config edit';
+  return `after their restarts, ${names} would have only ${reason}. ${remedy}`;
 }
 
 /** The old fence methods apply until the last step, and an armed watchdog keeps its timeout until the next boot. */

@@ -1,0 +1,89 @@
+/** A node change does not cost the cluster its quorum, whichever client requests it. */
+import { expect, test } from 'vitest';
+import type { ConfigApplyCommand, ConfigApplyResult } from '#src/api/types/rolling.ts';
+import type { Node } from '#src/cluster/node.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
+import { configText } from '#src/sim/daemon-run.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
+import type { World } from '#src/sim/world-type.ts';
+import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { operate } from './steps.ts';
+
+const services = [{ name: 'a' }];
+const witness = { host: '10.0.0.250', port: 694, votes: 1 };
+const operation = { kind: 'node-change', command: 'node', who: 'root', pid: 1, startTicks: 0 } as const;
+
+function witnessed(nodes: number): ClusterPlan {
+  return { nodes, services, quorum: { twoNode: false, expectedVotes: nodes + 1, witness } };
+}
+
+function change(next: ClusterConfig, fields: Partial<ConfigApplyCommand> = {}) {
+  return ({ rolling }: Node): Promise<ConfigApplyResult> =>
+    rolling.applyConfig({ text: configText(next), who: 'root', why: '', operation, ...fields });
+}
+
+function ask(world: World, request: ReturnType<typeof change>): Promise<ConfigApplyResult> {
+  const { daemon } = world.host(1);
+  return asked(world, daemon && request(daemon));
+}
+
+function withHeavyNode3(config: ClusterConfig): ClusterConfig {
+  const nodes = config.nodes.map((node) => (node.id === 3 ? { ...node, votes: 3 } : node));
+  return { ...config, nodes, quorum: { ...config.quorum, expectedVotes: 5 } };
+}
+
+const GROWN = clusterConfig(witnessed(3));
+
+test.each([
+  ['has just stopped', {}, 3_000],
+  ['is unreachable from the peer', { node: 2 }, 8_000],
+])('no node is added to a pair whose witness %s', async (_, where, wait) => {
+  const world = await runningCluster(witnessed(2));
+  world.apply({ kind: 'witness', up: false, ...where });
+  await world.run(wait);
+  for (const dryRun of [true, false])
+    expect(await ask(world, change(GROWN, { dryRun }))).toMatchObject({
+      state: 'refused',
+      problems: [expect.stringMatching(/2 of 4 votes.*start picket-witness/)],
+    });
+});
+
+test('no node is added whose votes the others would need', async () => {
+  const world = await runningCluster({ nodes: 2, services });
+  const next = withHeavyNode3(clusterConfig({ nodes: 3, services }));
+  expect((await ask(world, change(next))).problems.join()).toContain('2 of 5 votes');
+});
+
+test('no member is removed whose votes the others need', async () => {
+  const world = createWorldFrom(withHeavyNode3(clusterConfig({ nodes: 3, services })), 1);
+  world.powerOnAll();
+  await world.until('everything runs', () => isWhole(world));
+  const request = change(clusterConfig({ nodes: 2, services }), { dryRun: true });
+  expect((await ask(world, request)).problems.join()).toContain('2 of 5 votes');
+});
+
+test('a node is added to a pair with a working witness', async () => {
+  const world = await runningCluster(witnessed(2));
+  expect(await operate(world, [{ at: 1, request: change(GROWN) }])).toMatchObject([{ state: 'done' }]);
+});
+
+test('if the witness fails after the first restart, the client is asked to start the new node', async () => {
+  const world = await runningCluster(witnessed(2));
+  await operate(world, [{ at: 1, request: change(GROWN) }], 2);
+  world.apply({ kind: 'witness', up: false });
+  const request = async (daemon: Node): Promise<ConfigApplyResult> => {
+    const result = await change(GROWN)(daemon);
+    return result.needsDaemon === undefined ? result : { ...result, state: 'done' };
+  };
+  expect(await operate(world, [{ at: 1, request }])).toMatchObject([{ needsDaemon: 'node3' }]);
+  expect([statusOf(world, 2).nodes.length, world.where('service:a').length]).toEqual([3, 1]);
+});
+
+test('a third node is removed while the witness is down', async () => {
+  const world = await runningCluster(witnessed(3));
+  world.apply({ kind: 'witness', up: false });
+  await world.run(8_000);
+  const request = change(clusterConfig(witnessed(2)), { dryRun: true });
+  expect(await ask(world, request)).toMatchObject({ state: 'planned' });
+});
