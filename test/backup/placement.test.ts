@@ -82,6 +82,29 @@ it.each([
   await expect(previewBackup(deps, 'db')).rejects.toThrow(outcome);
 });
 
+it.each([
+  ['member', [], 'reached n2'],
+  ['member', ['n2'], 'reached n1'],
+  ['left', ['n1'], 'on n1, the disk differs'],
+])(
+  'never reads a disk that the guest did not use last (n2: %s, other disks: %j)',
+  async (peer, nodes, outcome) => {
+    const otherData = nodes.map((name) => ({ node: name, cause: 'the disk differs' }));
+    const deps = {
+      client: {
+        status: async () => status({}, peer),
+        explain: async () => [{ nodes: ['n1', 'n2'].map((name) => ({ node: name, storageReady: true })) }],
+        guests: { storedState: async () => ({ ok: true, otherData }) },
+      },
+      clock: { now: () => 0 },
+      readConfig: async () => ({ text: TEXT, config }),
+      connect: async ({ name }: { name: string }) => fail(`reached ${name}`),
+      interrupted: new AbortController().signal,
+    } as unknown as CaptureDeps;
+    await expect(previewBackup(deps, 'db')).rejects.toThrow(outcome);
+  },
+);
+
 it('discards the backup of a stopped guest that has run in the meantime', () => {
   const placement = place(status()) as Placement;
   expect(objection(placement, status())).toBeUndefined();

@@ -168,13 +168,19 @@ test('a guest does not move to a different disk of the same name until an operat
   await status().toContain(`${differs} n1`);
   expect(await picket('n1', 'doctor db0')).toContain(`${differs} n1`);
   expect(await picket('n1', 'migrate vm:db0 n2')).toContain(`${differs} n1`);
-  expect(await picket('n1', 'relocate vm:db0 n2')).toContain(`${differs} n1`);
-  await hosts.startedOn('vm:db0', 'n1');
+  const domain = await hosts.virsh('n1', 'domid', 'db0');
+  for (const line of ['relocate vm:db0 n2', 'relocate vm:db0'])
+    expect(await picket('n1', `${line} --json`)).toMatch(new RegExp(`^exit 1.*"RELO".*${differs} n1`));
+  expect(await hosts.virsh('n1', 'domid', 'db0')).toBe(domain);
   expect(await picket('n2', 'guest accept-devices db0 n2 --yes')).toMatch(
     /^exit 0.*0x6002 instead of 0x6001/,
   );
+  expect(await picket('n1', 'reboot n1 --dry-run')).toMatch(
+    /^exit 1.*vm:db0 cannot migrate live.*picket relocate db0 n2/,
+  );
   expect(await picket('n1', 'relocate vm:db0 n2')).toContain('exit 0');
   await status().toContain(`${differs} n2`);
+  expect(await picket('n1', 'disable vm:db0')).toContain('exit 0');
 });
 
 test('a file system does not move while a container has it mounted', async () => {
@@ -193,4 +199,12 @@ test('without picketd, the hook refuses the copy, but not a guest with its own d
   await copy.define('n2');
   await hosts.virsh('n2', 'start', 'copy');
   await expectOneWriter();
+});
+
+test('a backup does not read the outdated disk of a guest that last ran on the absent node', async () => {
+  await expect.poll(async () => (await hosts.status('n1')).view?.members).toEqual(['n1']);
+  await shell('n1', `mkdir ${hosts.lab.shared}/backups`);
+  expect(await picket('n1', `guest backup db0 --to ${hosts.lab.shared}/backups --keep 1`)).toMatch(
+    /^exit 1.*on n1, disk \/run\/local is not the one that the guest had on n2/,
+  );
 });

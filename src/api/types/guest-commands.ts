@@ -188,6 +188,12 @@ export const StoredState = object({
   message: text('Why the state is unavailable or outdated; empty if `ok`'),
   definition: text('The domain XML'),
   firmware: text('One line per file: its path, a tab, and its gzip data in base64'),
+  otherData: optional(
+    list(
+      object({ node: text(), cause: text() }),
+      'The members on which the paths of the disks must not be read, because they lead to other disks than the guest last used',
+    ),
+  ),
 });
 
 export type GuestEditCommand = Fields<typeof guestEditFields>;

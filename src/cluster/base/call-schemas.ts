@@ -315,7 +315,7 @@ export const PortReply = object({
   result: optional(oneOf([...BLOCKED, 'open', 'untested'])),
 });
 
-/** Guests that a member cannot migrate to the node `to`, because it cannot connect to libvirt there. */
+/** Guests that a member cannot migrate to the node `to`, because of the connection, the CPU or a device. */
 export type MigrationFault = Infer<typeof MigrationFault>;
 export const MigrationFault = object({
   to: number(),
@@ -337,3 +337,7 @@ export const fingerprint = object({
 export const replacementList = object({
   replacements: list(object({ source: text(), from: fingerprint, to: fingerprint, text: text() })),
 });
+
+/** A device of a member that differs from the one that the guest has. `start` also prevents a live migration. */
+export type DeviceObstacle = Infer<typeof DeviceObstacle>;
+export const DeviceObstacle = object({ prevents: oneOf(['start', 'migration']), cause: text(), fix: text() });

@@ -209,6 +209,8 @@ export const CALLS = {
   /** Stores a checked definition, provided that the recorded digest is still `replaces`. */
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
   'guest-replacements': member(guest, schemas.replacementList, 20_000),
+  'guest-obstacle': member(guest, object({ obstacle: optional(schemas.DeviceObstacle) }), 5_000),
+  'guest-other-data': member(guest, object({ cause: optional(text()) }), 25_000),
   'guest-accept-devices': command(object(acceptDevicesFields), { differences: list(text()) }),
   /** Tests the member's migration connections and compares the CPUs now. Each address of a node may take 10 s. */
   'check-migration': member(

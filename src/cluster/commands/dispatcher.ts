@@ -1,10 +1,12 @@
 /** Executes service commands on the coordinator, in order and subject to the active directives. */
 
 import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
+import type { DeviceObstacleDeps } from '#src/cluster/guests/device-obstacles.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { type CancelMigrationDeps, cancelMigration } from './cancel-migration.ts';
 import { withPreferred } from './directive-check.ts';
-import { type CommandQueue, createCommandQueue } from './queue.ts';
+import { type CommandQueue, createCommandQueue, VIEW_CHANGED } from './queue.ts';
+import { refusedTargets } from './refused-targets.ts';
 import { createServiceCommands, type ServiceCommands, type ServiceCommandsDeps } from './service-commands.ts';
 
 export interface CommandDispatcher
@@ -15,15 +17,26 @@ export interface CommandDispatcher
 }
 
 export function createCommandDispatcher(
-  deps: ServiceCommandsDeps & Pick<CancelMigrationDeps, 'rpc' | 'leaving' | 'skipRebalance'>,
+  deps: ServiceCommandsDeps &
+    Omit<DeviceObstacleDeps, 'rpc'> &
+    Pick<CancelMigrationDeps, 'rpc' | 'leaving' | 'skipRebalance'>,
 ): CommandDispatcher {
   const { coordinator, clock } = deps;
   const commands = createServiceCommands(deps);
   const nodeName = (id: number): string => nameOfNode(deps.nodes(), id);
+  let isStopped = false;
   const queue = createCommandQueue({
-    // The preferred node is resolved when the command starts, because the node may have joined or left by then.
-    run: async (command, overruled) =>
-      coordinator.annotate(await commands.run(withPreferred(coordinator, command), overruled)),
+    async run(command, overruled) {
+      const isMove = command.verb === 'relocate' || command.verb === 'migrate';
+      const refused = isMove
+        ? await refusedTargets({ ...deps, rpc: () => deps.rpc }, coordinator, command)
+        : undefined;
+      if (isStopped) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
+      // The preferred node is resolved when the command starts, because the node may have joined or left by then.
+      return coordinator.annotate(
+        await commands.run(withPreferred(coordinator, command), overruled, refused),
+      );
+    },
     entry: (service) => coordinator.services.entry(service),
     nodeName,
     clock,
@@ -37,6 +50,7 @@ export function createCommandDispatcher(
     waits: queue.waits,
     check: commands.check,
     stop() {
+      isStopped = true;
       queue.stop();
       commands.stop();
     },

@@ -3,12 +3,21 @@ import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { best } from '#src/resources/rules/placement.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
+import type { RefusedTargets } from './refused-targets.ts';
 
 /** The best other node that can run the whole group, or 0. */
-export function migrationTarget(services: Pick<ServiceController, 'entry' | 'ranks'>, id: string): NodeId {
+export function migrationTarget(
+  services: Pick<ServiceController, 'entry' | 'ranks'>,
+  id: string,
+  refused?: RefusedTargets,
+): NodeId {
   const owner = services.entry(id)?.owner;
   const bestOther = (live: boolean): NodeId =>
-    best(services.ranks(id, { withGroup: true, live }).filter(({ node }) => node !== owner));
+    best(
+      services
+        .ranks(id, { withGroup: true, live })
+        .filter(({ node }) => node !== owner && !refused?.has(node)),
+    );
   // The live ranking avoids nodes to which a migration has failed, but it excludes all nodes during a cleanup.
   return bestOther(true) || bestOther(false);
 }

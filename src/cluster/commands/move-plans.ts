@@ -19,10 +19,11 @@ import type { NodeId } from '#src/membership/types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';
 import { explainTogether } from '#src/resources/rules/placement.ts';
 import { VIEW_CHANGED } from './queue.ts';
+import { refusedTargets } from './refused-targets.ts';
 import { createServiceCommands } from './service-commands.ts';
 
 export interface PlanContext
-  extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'>,
+  extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'nodeName' | 'rpc'>,
     Pick<DryRunDeps, 'migrationFault'> {
   readonly coordinator: Coordinator;
   readonly hasGuest: (service: ServiceConfig) => boolean;
@@ -61,10 +62,9 @@ export async function planMove(
     }
     // The service may have moved along with an earlier one.
     if (dryRun.moves().some((one) => one.service === service)) continue;
-    const outcome = await commands.run(
-      { verb, service, ...(node !== undefined && { node }) },
-      () => undefined,
-    );
+    const move = { service, ...(node !== undefined && { node }) };
+    const refused = await refusedTargets(context, coordinator, move);
+    const outcome = await commands.run({ verb, ...move }, () => undefined, refused);
     const waits = `${service} is waiting for another operation; try again when that has finished`;
     // The real result would describe the predicted failure as one that has happened.
     const fault = outcome.code === 'SUCCESS' ? undefined : dryRun.failure(service);

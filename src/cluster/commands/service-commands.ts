@@ -29,6 +29,7 @@ import { directiveObjection } from './directive-check.ts';
 import { followers, migrationTarget, migrationWaits } from './migration-plan.ts';
 import { findObjection } from './objections.ts';
 import { type Overruled, VIEW_CHANGED } from './queue.ts';
+import type { RefusedTargets } from './refused-targets.ts';
 
 export interface ServiceCommandsDeps {
   readonly coordinator: Coordinator;
@@ -37,7 +38,7 @@ export interface ServiceCommandsDeps {
 }
 
 export interface ServiceCommands {
-  run(command: ServiceCommand, overruled: Overruled): Promise<CommandResult>;
+  run(command: ServiceCommand, overruled: Overruled, unfit?: RefusedTargets): Promise<CommandResult>;
   /**
    * Returns a refusal that applies before the command is queued. A guest that is migrating to one node must not be
    * migrated to another node as soon as it arrives.
@@ -116,7 +117,11 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return promise;
   }
 
-  async function run(command: ServiceCommand, overruled: Overruled): Promise<CommandResult> {
+  async function run(
+    command: ServiceCommand,
+    overruled: Overruled,
+    unfit: RefusedTargets = new Map(),
+  ): Promise<CommandResult> {
     const id = serviceId(command.service);
     const instances = services.index.instances(id);
     if (instances.length > 0) {
@@ -142,7 +147,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     // The operator may have fixed the cause of an earlier failure, and only another attempt can show that.
     if ('target' in event && directiveObjection(deps.coordinator, command) === undefined)
       services.retry(id, target);
-    const taken = await submit(id, command, event, overruled);
+    const taken = await submit(id, command, event, overruled, unfit);
     if ('code' in taken) return taken;
     if (event.type === 'convalesce') {
       return convalesce({ services, perform: deps.coordinator.perform, nodeName: nameOf }, id);
@@ -176,6 +181,7 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     command: ServiceCommand,
     requested: OperatorEvent,
     overruled: Overruled,
+    unfit: RefusedTargets,
   ): Promise<CommandResult | Accepted> {
     let from = services.entry(id)?.owner ?? 0;
     let accepted: Accepted | undefined;
@@ -189,13 +195,18 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
         if (joined.code === 'SUCCESS') accepted = { event: requested, from, group: [] };
         return joined;
       }
-      const event = withTarget(id, requested);
+      const event = withTarget(id, requested, unfit);
       if (event.type === 'migrate' && migrationWaits(services, id, event.target)) return undefined;
       const objection = findObjection(services, id, event, from);
       if (objection !== undefined) return { ...objection, owner: nameOf(entry?.owner ?? 0) };
       const group = event.type === 'migrate' ? followers(services, id, event.target) : [];
-      const aimed = withRelocationTarget(id, event, from);
+      const aimed = withRelocationTarget(id, event, from, unfit);
       const isMove = aimed.type === 'migrate' || aimed.type === 'relocate';
+      const cause =
+        isMove && entry?.state === 'started' && !entry.frozen ? unfit.get(aimed.target) : undefined;
+      // rgmanager returns this code if the service ends up on its original owner.
+      if (cause !== undefined)
+        return result('RELO', `${id} was not moved and keeps running on ${nameOf(from)}. ${cause}`, entry);
       const effects = isMove && moveEffects(services.index, [id], aimed.type, aimed.target);
       const { refusal } = applyEvent(id, aimed);
       if (refusal === undefined) {
@@ -212,9 +223,9 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
     return accepted ?? first;
   }
 
-  function withTarget(id: string, event: OperatorEvent): OperatorEvent {
+  function withTarget(id: string, event: OperatorEvent, unfit: RefusedTargets): OperatorEvent {
     return event.type === 'migrate' && event.target === 0
-      ? { ...event, target: migrationTarget(services, id) }
+      ? { ...event, target: migrationTarget(services, id, unfit) || migrationTarget(services, id) }
       : event;
   }
 
@@ -255,11 +266,17 @@ export function createServiceCommands(deps: ServiceCommandsDeps): ServiceCommand
   }
 
   /** A target of 0 means any other node. */
-  function withRelocationTarget(id: string, event: OperatorEvent, from: NodeId): OperatorEvent {
+  function withRelocationTarget(
+    id: string,
+    event: OperatorEvent,
+    from: NodeId,
+    unfit: RefusedTargets,
+  ): OperatorEvent {
     if (event.type !== 'relocate' || event.target !== 0) return event;
     const ranks = services.ranks(id, { avoid: from, withGroup: true });
     // Even a node where the service recently failed is preferred to the node that it must leave.
-    return { ...event, target: best(ranks.filter(({ node }) => node !== from)) };
+    const others = ranks.filter(({ node }) => node !== from);
+    return { ...event, target: best(others.filter(({ node }) => !unfit.has(node))) || best(others) };
   }
 
   /** Applies the event. A relocation also moves the services that must run together with this one. */

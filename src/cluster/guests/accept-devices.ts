@@ -1,7 +1,12 @@
 /** On the coordinator, records that a guest may use the devices that differ on a node, and retries its failed starts. */
 import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { acceptedReplacements, guestKey, type Replacement } from '#src/cluster/ledger/guest-records.ts';
+import {
+  acceptedReplacements,
+  guestKey,
+  type Replacement,
+  usageRecord,
+} from '#src/cluster/ledger/guest-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { sameJson } from '#src/host/json.ts';
@@ -36,9 +41,15 @@ export async function acceptDevices(
     return result('AGAIN', `the devices on ${node.name} have just changed; try again`);
   if (found.length === 0)
     return { ...result('SUCCESS', `No device of ${guest} is known to differ on ${node.name}`), differences };
+  const { by, disks = [] } = usageRecord(deps.ledger(), guest) ?? {};
+  const loss = disks.some(({ source }) =>
+    found.some((one) => [source, `volume:${source}`].includes(one.source)),
+  )
+    ? `, so the disk on ${node.name} lacks the writes that ${guest} made on ${by}, unless you have copied them`
+    : '';
   const effect = interchangeable
-    ? `${guest} may use these devices and the previous ones interchangeably. No data is copied between them`
-    : `${guest} may use these devices instead of the previous ones. No data is copied. To allow a return to the previous ones, specify --interchangeable`;
+    ? `${guest} may use these devices and the previous ones interchangeably. No data is copied between them${loss}`
+    : `${guest} may use these devices instead of the previous ones. No data is copied${loss}. If each host has its own, such as a swap disk, specify --interchangeable`;
   if (dryRun) return { ...result('SUCCESS', effect), differences };
 
   const coordinator = deps.coordinator();

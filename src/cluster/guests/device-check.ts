@@ -3,6 +3,7 @@
  * proven difference is reported, so a device that is missing, slow or without an identifier prevents nothing.
  */
 
+import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
 import {
   acceptedReplacements,
   type Replacement,
@@ -12,6 +13,7 @@ import {
 import { readTree } from '#src/config/xml/tree.ts';
 import { type Clock, type Commands, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
+import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import {
   difference,
@@ -57,7 +59,11 @@ export interface DeviceCheck {
   refusal(guest: string, definition: string, isMigration?: boolean): Promise<string | undefined>;
   /** The differences that are visible while the guest's service is not running here. */
   findings(guest: string, definition: string): Promise<readonly GuestFinding[]>;
-  /** Adds those findings to the result of `picket doctor`. */
+  /** The most severe of those differences that would make a start or a live migration fail. */
+  obstacle(guest: string, definition: string): Promise<DeviceObstacle | undefined>;
+  /** Why the paths of a stopped guest's disks do not lead to its data on this host. */
+  otherData(guest: string, definition: string): Promise<string | undefined>;
+  /** Adds the findings to the result of `picket doctor`. */
   amend(fit: GuestFit, definition: string): Promise<GuestFit>;
   /** The differences that an operator can accept, or has accepted. */
   replacements(guest: string, definition: string): Promise<readonly Replacement[]>;
@@ -101,13 +107,15 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     return found;
   }
 
-  /** What a start would find on the logical volumes that the guest's services activate. */
-  async function predict(used: readonly UsedDevice[], provided: Provided): Promise<Fingerprints> {
+  /** What these devices would be after the activation of the selected logical volumes. */
+  async function predict(
+    used: readonly UsedDevice[],
+    isSelected: (path: string) => boolean,
+  ): Promise<Fingerprints> {
     const found = new Map<string, Fingerprint>();
-    // A script may attach the disks of another group of the same name.
-    for (const { source, fingerprint } of provided === 'anything' ? [] : used) {
+    for (const { source, fingerprint } of used) {
       const volume = volumeOf(fingerprint);
-      if (volume === undefined || belongsToHost(`/dev/mapper/${volume.name}`, provided)) continue;
+      if (volume === undefined || !isSelected(`/dev/mapper/${volume.name}`)) continue;
       const uuid = await uuidOf(volume.group);
       if (uuid !== undefined) found.set(source, { ...fingerprint, ids: volumeId(volume.name, uuid) });
     }
@@ -129,6 +137,22 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     );
   }
 
+  function replacementOf(
+    guest: string,
+    { source, what }: HostDevice,
+    found: Fingerprints,
+  ): Replacement | undefined {
+    const { by, devices = [] } = usageRecord(ledger(), guest) ?? {};
+    const [from, to] = [devices.find((one) => one.source === source)?.fingerprint, found.get(source)];
+    const detail = from && to && difference(from, to);
+    if (from === undefined || to === undefined || detail === undefined) return undefined;
+    return { source, from, to, text: `${what} is not the one that the guest had on ${by}: ${detail}` };
+  }
+
+  function isAccepted(guest: string, replacement: Replacement): boolean {
+    return acceptedReplacements(ledger(), guest).some((one) => covers(one, replacement));
+  }
+
   /** A difference in one of the `uncertain` sources causes only a warning. */
   function compare(
     guest: string,
@@ -136,25 +160,23 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     found: Fingerprints,
     uncertain: readonly string[] = [],
   ): readonly Difference[] {
-    const { by, devices: used = [] } = usageRecord(ledger(), guest) ?? {};
+    const { by = '', devices: used = [] } = usageRecord(ledger(), guest) ?? {};
     return devices.flatMap((device): readonly Difference[] => {
       const { kind, source, what } = device;
-      const [from, to] = [used.find((one) => one.source === source)?.fingerprint, found.get(source)];
-      const detail = from && to && difference(from, to);
-      if (from === undefined || to === undefined || detail === undefined) return [];
+      const replacement = replacementOf(guest, device, found);
+      if (replacement === undefined) return [];
+      const { from, to, text } = replacement;
       const lacksMount = isUnmounted(from, to);
       // On the same host, only an operator can have put another disk under a persistent name.
       if (by === nodeName && !hasUnstableName(device) && !lacksMount) return [];
-      const text = `${what} is not the one that the guest had on ${by}: ${detail}`;
-      const replacement = { source, from, to, text };
-      if (acceptedReplacements(ledger(), guest).some((one) => covers(one, replacement))) {
+      if (isAccepted(guest, replacement)) {
         const isOpen =
           kind === 'disk' && used.some((one) => one.source === source && one.openedBy !== undefined);
         const cause = `${what} differs from that on ${by}, and a live migration does not copy it`;
         const restart = `restart the guest there instead: picket relocate ${guest} ${nodeName}`;
         return [{ replacement, finding: isOpen ? warning('migration', cause, restart) : undefined }];
       }
-      const remedy = lacksMount ? 'mount the file system on this host' : remedyFor(device);
+      const remedy = lacksMount ? `mount the file system on ${nodeName}` : remedyFor(device, nodeName, by);
       const fix = `${remedy}. If the difference is intended, run: picket guest accept-devices ${guest} ${nodeName}`;
       // Hosts often share a directory of their own with a guest, for example for logs.
       const isOwn = kind === 'directory' && !(lacksMount && from.fileSystem === 'shared');
@@ -172,7 +194,11 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     const devices = comparable(guest, definition, hidden !== undefined);
     const provided = deps.provided(guest);
     const used = usageRecord(ledger(), guest)?.devices ?? [];
-    const predicted = await predict(used, provided);
+    // A script may attach the disks of another group of the same name.
+    const predicted = await predict(
+      used,
+      (path) => provided !== 'anything' && !belongsToHost(path, provided),
+    );
     // A device that exists stays the same when the service starts, but a mount can cover a file.
     const mounted = used.filter(
       ({ source, fingerprint: { ids, inode } }) =>
@@ -227,6 +253,37 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       return fault && `${fault.text}. To fix this, ${fault.fix}`;
     },
     findings: async (guest, definition) => findingsOf(await differences(guest, definition)),
+    async obstacle(guest, definition) {
+      const defined = hostDevicesOf(definition).map(({ source }) => source);
+      const obstacles = (await differences(guest, definition, new Map())).flatMap(
+        ({ replacement, finding }): readonly DeviceObstacle[] => {
+          if (finding === undefined || (finding.stops === 'start' && finding.severity !== 'error')) return [];
+          const prevents = defined.includes(replacement.source) ? finding.stops : 'migration';
+          return [{ prevents, cause: finding.text, fix: finding.fix }];
+        },
+      );
+      return obstacles.find(({ prevents }) => prevents === 'start') ?? obstacles[0];
+    },
+    async otherData(guest, definition) {
+      const { by, devices: used = [] } = usageRecord(ledger(), guest) ?? {};
+      const own = guestDiskUses(definition).filter(({ access }) => access === 'exclusive');
+      const disks = comparable(guest, definition, false).filter(({ source }) =>
+        own.some((one) => one.source === source),
+      );
+      const active = await examine(disks, 'start');
+      // A backup reads an inactive volume from its physical volumes.
+      const inactive = used.filter(({ source }) => !active.has(source));
+      const found = new Map([...(await predict(inactive, () => true)), ...active]);
+      return disks
+        .flatMap((disk) => replacementOf(guest, disk, found) ?? [])
+        .find((one) => {
+          const { from, to } = one;
+          // The identifier of a file system may change at a reboot, or when an operator moves the files.
+          if (by === nodeName && from.inode !== undefined && !isUnmounted(from, to)) return false;
+          // An accepted disk may still be empty, whereas interchangeable disks are equivalent.
+          return !(isAccepted(guest, one) && isAccepted(guest, { ...one, from: to, to: from }));
+        })?.text;
+    },
     async amend(fit, definition) {
       const found = await differences(fit.name, definition);
       const judged = diskImages(definition).filter(({ source }) =>
@@ -255,10 +312,10 @@ function findingsOf(differences: readonly Difference[]): readonly GuestFinding[]
   return differences.flatMap(({ finding }) => finding ?? []);
 }
 
-function remedyFor(device: HostDevice): string {
+function remedyFor(device: HostDevice, node: string, lastNode: string): string {
   if (device.kind === 'hardware')
     return 'install the right device at that address, or change the address in the guest';
   return hasUnstableName(device)
     ? "give the guest the original disk's path in /dev/disk/by-id"
-    : 'connect this host to the original storage, or move the data to DRBD or shared storage';
+    : `connect ${node} to the storage that the guest had on ${lastNode}, or move the data to DRBD or shared storage`;
 }

@@ -67,7 +67,7 @@ export interface GuestManagerDeps
 export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfAdded'> {
   readonly handlers: GuestCommands['handlers'] &
     GuestEditor['handlers'] &
-    CallHandlers<'guest-replacements' | 'guest-accept-devices'> &
+    CallHandlers<'guest-replacements' | 'guest-obstacle' | 'guest-other-data' | 'guest-accept-devices'> &
     CallHandlers<'guest-edit' | 'guest-runs-here' | 'guest-definition' | 'guest-store' | 'guest-sync'>;
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
@@ -271,6 +271,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     return done;
   }
 
+  const members = (): readonly number[] => (agreement().activeView?.members ?? []).map(({ id }) => id);
   const commit: GuestEditorDeps['commit'] = (request) => commitEdit({ ...deps, record }, request);
   const editor = createGuestEditor({
     ...deps,
@@ -278,7 +279,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       deps.coordinator() === undefined ? deps.rpc().forward('guest-edit', request) : commit(request),
     self: self.id,
     ledger,
-    members: () => (agreement().activeView?.members ?? []).map(({ id }) => id),
+    members,
     store,
     peers,
     synchronizer,
@@ -297,7 +298,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
 
   return {
     definition: editor.definition,
-    storedState: (name) => storedState({ ledger, store, peers, synchronizer, ports }, name),
+    storedState: (name) => storedState({ ...deps, ledger, store, peers, synchronizer, ports, members }, name),
     edit: editor.edit,
     acceptDevices: (request) =>
       deps.coordinator() === undefined
@@ -331,6 +332,14 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       'guest-replacements': async ({ guest }) => ({
         replacements: await devices.replacements(guest, (await storedDefinition(guest)) ?? ''),
       }),
+      async 'guest-obstacle'({ guest }) {
+        const obstacle = await devices.obstacle(guest, (await storedDefinition(guest)) ?? '');
+        return obstacle === undefined ? {} : { obstacle };
+      },
+      async 'guest-other-data'({ guest }) {
+        const cause = await devices.otherData(guest, (await storedDefinition(guest)) ?? '');
+        return cause === undefined ? {} : { cause };
+      },
       async 'guest-runs-here'({ guest }) {
         const found = kept().get(guest)?.resource;
         return { runs: found && (await runsHere(await libvirtOf(ports, found.attributes), guest)) };

@@ -1,6 +1,6 @@
 /** Returns the definition and the firmware state from which a stopped guest would start, for its backup. */
 import type { StoredState } from '#src/api/types/guest-commands.ts';
-import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import type { GuestEditorDeps } from './edit.ts';
@@ -9,16 +9,13 @@ import { unavailable } from './sync-context.ts';
 
 const STORAGE_MS: Millis = 20_000;
 
-export async function storedState(
-  {
-    ledger,
-    store,
-    peers,
-    synchronizer,
-    ports,
-  }: Pick<GuestEditorDeps, 'ledger' | 'store' | 'peers' | 'synchronizer' | 'ports'>,
-  guest: string,
-): Promise<StoredState> {
+type Deps = Pick<
+  GuestEditorDeps,
+  'ledger' | 'store' | 'peers' | 'synchronizer' | 'ports' | 'members' | 'rpc' | 'nodeName'
+>;
+
+export async function storedState(deps: Deps, guest: string): Promise<StoredState> {
+  const { ledger, store, peers, synchronizer, ports } = deps;
   const refused = (message: string): StoredState => ({ ok: false, message, definition: '', firmware: '' });
   const own = await synchronizer.sync(guest, 'flush');
   const unrecorded = (await peers.collect(guest)) ?? own.unrecorded;
@@ -33,6 +30,7 @@ export async function storedState(
   }
   if (texts.definition === '')
     return refused('the cluster has no definition of the guest. Start the guest once, and try again');
+  const comparison = findOtherData(deps, guest);
   const disks = diskImages(texts.definition);
   const outdated = await whyDisksOutdated({
     guest,
@@ -41,5 +39,25 @@ export async function storedState(
     commands: ports.commands,
     timeout: STORAGE_MS,
   });
-  return outdated === undefined ? { ok: true, message: '', ...texts } : refused(outdated);
+  if (outdated !== undefined) return refused(outdated);
+  const otherData = await comparison;
+  return { ok: true, message: '', ...texts, ...(otherData.length > 0 && { otherData }) };
+}
+
+async function findOtherData(
+  { ledger, members, rpc, nodeName }: Deps,
+  guest: string,
+): Promise<NonNullable<StoredState['otherData']>> {
+  const { by, devices = [] } = usageRecord(ledger(), guest) ?? {};
+  if (devices.length === 0) return [];
+  const requests = members().map(async (id) => {
+    const node = nodeName(id);
+    const reply = await rpc().ask(id, 'guest-other-data', { guest });
+    if (!(reply instanceof Error)) return reply.cause === undefined ? [] : [{ node, cause: reply.cause }];
+    // A lost reply must not let an outdated disk replace the last good backup.
+    return reply.kind === 'too-old' || node === by
+      ? []
+      : [{ node, cause: `the disks could not be compared with those on ${by}: ${reply.message}` }];
+  });
+  return (await Promise.all(requests)).flat();
 }

@@ -124,6 +124,8 @@ export function coordinate(
     coordinator,
     serviceCommands: createCommandDispatcher({
       coordinator,
+      config,
+      ledger: () => agreement.ledger,
       nodes,
       rpc,
       skipRebalance: parts.moves.skip,

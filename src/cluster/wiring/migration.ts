@@ -1,14 +1,17 @@
 /** Constructs the watches of the migration connections and the CPUs, and the warnings about unencrypted migrations. */
 
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { combined } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CpuWatch, createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
+import { deviceObstacles } from '#src/cluster/guests/device-obstacles.ts';
 import {
   createMigrationWatch,
   type MigrationWatch,
   type MigrationWatchDeps,
 } from '#src/cluster/guests/migration-watch.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import {
   createUnencryptedMigrations,
@@ -47,14 +50,27 @@ export function wireMigrationWatch(
     localUri: ({ attributes }) => libvirtUri(ports, attributes),
     virshAt: (uri) => virshAt(ports, uri),
   });
+  async function deviceFaults(): Promise<readonly MigrationFault[]> {
+    const requests = connections
+      .candidates()
+      .filter(({ service }) => serviceEntry(context.ledger(), service)?.owner === context.self)
+      .map(({ service, to }) => deviceObstacles(context, [service], [to]));
+    return (await Promise.all(requests)).flat().map(({ service, to, cause, fix }) => ({
+      to,
+      services: [service],
+      cause: `on ${context.nodeName(to)}, ${cause}`,
+      fix: { text: fix, steps: [] },
+      isConnected: true,
+    }));
+  }
   return {
     ...combined([connections, cpus]),
     candidates: connections.candidates,
     oneWay: cpus.oneWay,
     async refresh() {
-      const faults = await connections.refresh();
+      const [faults, devices] = await Promise.all([connections.refresh(), deviceFaults()]);
       await waitAtMost(ports.clock, COMPARE_MS, cpus.refresh());
-      return [...faults, ...cpus.faults()];
+      return [...faults, ...cpus.faults(), ...devices];
     },
   };
 }

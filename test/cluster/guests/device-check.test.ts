@@ -349,3 +349,61 @@ test.for([
   const { findings } = await inspectResources({ files } as never, readTree(PCI), NOTHING);
   expect(findings.map(({ text }) => text)).toEqual(expected);
 });
+
+test.for([
+  ['another LUN', DISK, A, B, true],
+  ['an inactive volume of another group', DISK, lv('a'), inactive('b'), true],
+  ['an image on another volume', IMAGE, onVolume('a'), onVolume('b'), true],
+  ['the same LUN', DISK, A, A, false],
+  ['an inactive volume of the same group', DISK, lv('a'), inactive('a'), false],
+  ['a disk without an identifier', DISK, A, {}, false],
+  ['another shareable LUN', disk('/dev/sdc', '<shareable/>'), A, B, false],
+  ['another card', PCI, card('1521'), card('2822'), false],
+] as const)('whether %s prevents a backup', async ([, xml, first, second, expected]) => {
+  for (const provided of [NOTHING, ACTIVATED, 'anything'] as const) {
+    const { n1, n2 } = await pair(xml, first, second, provided);
+    expect(await n1.otherData('g', xml)).toBeUndefined();
+    expect((await n2.otherData('g', xml)) !== undefined).toBe(expected);
+  }
+});
+
+test('a backup reads an accepted or replaced disk only after the guest has used it', async () => {
+  const { n1, n2, hosts, accept, runOn } = await pair(DISK, A, B);
+  await accept();
+  expect(await n2.otherData('g', DISK)).toContain('had on n1');
+  await runOn('n2');
+  expect(await n2.otherData('g', DISK)).toBeUndefined();
+  expect(await n1.otherData('g', DISK)).toContain('had on n2');
+  hosts.n2 = C;
+  expect(await n2.otherData('g', DISK)).toContain('naa.60c instead of naa.60b');
+});
+
+test('a backup reads either of two interchangeable disks', async () => {
+  const { n2, accept } = await pair(DISK, A, B);
+  await accept({ interchangeable: true });
+  expect(await n2.otherData('g', DISK)).toBeUndefined();
+});
+
+test('a move is predicted to fail until the disk is accepted, and a live migration even then', async () => {
+  const { n2, accept } = await pair(DISK, A, B);
+  expect(await n2.obstacle('g', DISK)).toMatchObject({ prevents: 'start' });
+  await accept();
+  expect(await n2.obstacle('g', DISK)).toMatchObject({
+    prevents: 'migration',
+    fix: expect.stringContaining('picket relocate g n2'),
+  });
+});
+
+test('a disk that only the running guest has is no obstacle to a relocation', async () => {
+  const { n2, runOn } = await pair(domain(''), A, B);
+  await runOn('n1', false, DISK);
+  expect(await n2.obstacle('g', domain(''))).toMatchObject({ prevents: 'migration' });
+});
+
+test('the advice names the node that has the data, and an acceptance warns about its writes', async () => {
+  const { n2, accept } = await pair(DISK, A, B);
+  expect(await n2.refusal('g', DISK)).toContain('connect n2 to the storage that the guest had on n1');
+  expect((await accept({ dryRun: true })).message).toContain('lacks the writes that g made on n1');
+  const cards = await pair(PCI, card('1521'), card('2822'));
+  expect((await cards.accept({ dryRun: true })).message).not.toContain('writes');
+});

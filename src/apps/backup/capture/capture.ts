@@ -1,6 +1,7 @@
 /** Backs up one guest: finds its node, has the helper there export it, and copies the export to a store. */
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
+import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { type Report, waitFor } from '#src/apps/storage/plan.ts';
@@ -116,12 +117,10 @@ async function withExport(
   dryRun: boolean,
   work: (exported: Export, socket: string, signal: AbortSignal) => Promise<void>,
 ): Promise<Export & { readonly node: string }> {
-  const { config, guest, status, placement } = await settle(deps, name);
+  const { config, status, placement, stopped } = await settle(deps, name);
   const node =
     config.nodes.find((one) => one.name === placement.node) ?? fail(`there is no node ${placement.node}`);
-  const stopped = placement.isRunning
-    ? {}
-    : { stopped: await stateOf(deps, config, guest), storage: placement.storage };
+  const source = stopped && { stopped, storage: placement.storage };
   const connection = await deps.connect(node, status, name);
   const over = new AbortController();
   const aborted = AbortSignal.any([deps.interrupted, over.signal]);
@@ -131,7 +130,7 @@ async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const exported = await connection.export({ guest: name, scratch: deps.scratch, ...stopped, dryRun });
+    const exported = await connection.export({ guest: name, scratch: deps.scratch, ...source, dryRun });
     try {
       await work(exported, connection.socket, signal);
     } finally {
@@ -165,8 +164,11 @@ async function settle(deps: CaptureDeps, name: string) {
       () => locate(deps, name),
       interrupted,
     );
-    const placement = placeBackup(config, guest, status, ranks);
-    if (typeof placement !== 'string') return { config, guest, status, placement };
+    const first = placeBackup(config, guest, status, ranks);
+    const state =
+      typeof first === 'string' || first.isRunning ? undefined : await stateOf(deps, config, guest);
+    const placement = placeBackup(config, guest, status, ranks, state?.otherData);
+    if (typeof placement !== 'string') return { config, status, placement, stopped: state?.stopped };
     if (status.services.some(({ id, state }) => id === guest.service && state === 'migrating'))
       end = clock.now() + SETTLE_MS;
     if (clock.now() >= end) fail(placement);
@@ -179,14 +181,14 @@ async function stateOf(
   { client, clock, interrupted }: CaptureDeps,
   config: ClusterConfig,
   guest: KeptGuest,
-): Promise<StoppedGuest> {
+): Promise<{ readonly stopped: StoppedGuest; readonly otherData: StoredState['otherData'] }> {
   const query = () => client.guests.storedState(guest.resource.name);
-  const { ok, message, definition, firmware } = await retryTemporary(clock, query, interrupted);
+  const { ok, message, definition, firmware, otherData } = await retryTemporary(clock, query, interrupted);
   if (!ok) fail(message);
   const resources = config.services
     .filter(({ id }) => id === guest.service)
     .flatMap((service) => [...startOrder(service), ...resourcesBefore(service, config)]);
-  return { definition, firmware, mountPoints: mountPointsOf(resources) };
+  return { stopped: { definition, firmware, mountPoints: mountPointsOf(resources) }, otherData };
 }
 
 async function watch(

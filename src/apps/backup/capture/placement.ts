@@ -1,4 +1,5 @@
 /** Decides on which node a guest is read, and whether a later status invalidates that. */
+import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
@@ -24,6 +25,7 @@ export function placeBackup(
   guest: KeptGuest,
   status: StatusDocument,
   ranks: Explanation['nodes'],
+  otherData: StoredState['otherData'] = [],
 ): Placement | string {
   const id = guest.service;
   const advice = `see picket why ${id}`;
@@ -52,9 +54,15 @@ export function placeBackup(
     .filter((node) => mayRunOn(configured, config, node.id) && isCurrent(node.name))
     .map(({ name }) => name)
     .filter((name) => storageOn(name).every((one) => one.state === 'started'));
+  const wrong = otherData.filter((one) => candidates.includes(one.node));
+  const readable = candidates.filter((name) => !wrong.some((one) => one.node === name));
   const node =
-    [lastOwner, status.node, ...candidates].find((name) => name !== null && candidates.includes(name)) ??
-    fail(`no member has a current copy of the guest's disks; see picket explain ${id}`);
+    [lastOwner, status.node, ...readable].find((name) => name !== null && readable.includes(name)) ??
+    fail(
+      wrong[0] === undefined
+        ? `no member has a current copy of the guest's disks; see picket explain ${id}`
+        : `on ${wrong[0].node}, ${wrong[0].cause}. Run the backup again when the node with the guest's last disks is online, or while the guest is running`,
+    );
   return { node, isRunning: false, service, storage: storageOn(node).map((one) => one.id) };
 }
 

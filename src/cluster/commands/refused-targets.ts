@@ -1,0 +1,33 @@
+/** Finds the nodes that would refuse a guest only after a move has stopped it. */
+import type { ServiceCommand } from '#src/api/types/commands.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/guests/device-obstacles.ts';
+import { serviceId } from '#src/config/no-service.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import type { NodeId } from '#src/membership/types.ts';
+
+/** The reason for each node. */
+export type RefusedTargets = ReadonlyMap<NodeId, string>;
+
+export async function refusedTargets(
+  deps: DeviceObstacleDeps,
+  { services, view }: Pick<Coordinator, 'services' | 'view'>,
+  { service, node }: Pick<ServiceCommand, 'service' | 'node'>,
+): Promise<RefusedTargets> {
+  const nameOf = (id: NodeId): string => nameOfNode(deps.config().nodes, id);
+  const moving = new Set([serviceId(service)]);
+  for (const id of moving) {
+    const dependents = services.index.dependents(id).filter(({ dependMode }) => dependMode === 'hard');
+    for (const other of [...services.companions(id), ...dependents.map((one) => one.id)]) moving.add(other);
+  }
+  const targets = view.members.map(({ id }) => id).filter((id) => node === undefined || nameOf(id) === node);
+  const obstacles = await deviceObstacles(deps, [...moving], targets);
+  return new Map(
+    obstacles
+      .filter(({ prevents }) => prevents === 'start')
+      .map(({ service: id, to, cause, fix }) => [
+        to,
+        `${id} cannot start on ${nameOf(to)}: ${cause}. To fix this, ${fix}`,
+      ]),
+  );
+}
