@@ -79,7 +79,7 @@ test("a guest's directory means its newest complete backup, and damage to that i
   const newest = await backUp(store, [disk], { time: '2026-02-01T02:00:00.000Z' });
   expect(await openBackup(`${home}/web0/`)).toMatchObject({
     source: newest.source,
-    latestOf: `${home}/web0`,
+    latestOf: '',
   });
   expect((await openBackup(newest.source)).latestOf).toBeUndefined();
 

@@ -130,7 +130,7 @@ test('retention removes whole backups of its own cluster and guest, and failed b
   );
   expect((await openBackup('restic:#twin:web0')).manifest.clusterId).toBe('twin');
   const backup = await openBackup('restic:#pair:web0', { cluster: 'pair', ...OWN });
-  expect(backup.latestOf).toMatch(/^restic:\/.*#pair:web0$/);
+  expect(backup.latestOf).toBe('');
   expect(backup.source).toMatch(/T030000Z$/);
   for (const index of [0, 1]) await restore(backup, index);
 });

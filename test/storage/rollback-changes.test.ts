@@ -111,6 +111,13 @@ test('no replaced disk is offered for deletion, because even one of the same nam
   expect(message).not.toContain('disk remove');
 });
 
+test('a disk that a restore has created is not reported to lack a backup', async () => {
+  const contents = { edit: (xml: string) => xml.replace('drbd1', 'sdc') };
+  const { message } = await succeed(await recovered('drbd', contents), guestRestore({}, contents));
+  expect(message).toContain('kept: web.');
+  expect(message).not.toContain('may have no backup');
+});
+
 test('without serial numbers, a newer disk that has taken the target of a moved disk stays', async () => {
   const world = await recovered();
   edit(world, (xml) => withDevice(xml, diskElement('vdb', '/dev/sdd') + diskElement('vdc', '/dev/sdc')));
@@ -203,7 +210,6 @@ describe('after a recovery', () => {
     ['at the prompt', {}, LATEST],
     ['with --rollback', { yes: true, rollback: true }, LATEST],
     ['to a backup that is now named exactly', { yes: true }, {}],
-    ['to the latest backup of another source', { yes: true }, { ...LATEST, place: '/other' }],
   ])('a rollback %s works, and can be repeated', async (_, request, contents) => {
     const world = await recovered('drbd', LATEST);
     await succeed(world, guestRestore(request, contents));

@@ -63,7 +63,10 @@ export interface BackupWriter {
 
 /** A backup whose manifest is valid, and whose files exist. The checksums are verified as the files are read. */
 export interface Backup extends BackupSummary {
-  /** The normalized SOURCE, if it selects the latest of several backups and may therefore select another one later. */
+  /**
+   * Set if SOURCE selects the latest of several backups, and may therefore select another one later. It has the digits of
+   * the period to which SOURCE is limited, such as 202601, or is empty.
+   */
   readonly latestOf?: string | undefined;
   /** The source of a newer backup that was not selected, because it is from another cluster. */
   readonly skipped?: string | undefined;

@@ -194,5 +194,5 @@ test("the peer's retention removes this cluster's backups, and a repeated recove
   await picket('guest remove db --yes');
   const recover = `guest restore ${shared('backups/db')} --allow-host-access --yes`;
   await picket(recover);
-  await expect(picket(recover)).rejects.toThrow('db was already recovered from this source');
+  await expect(picket(recover)).rejects.toThrow('db was already recovered from a backup');
 });

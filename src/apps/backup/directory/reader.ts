@@ -51,7 +51,7 @@ export async function openDirectoryBackup(source: string, local?: ClusterIdentit
     fail(`${errorMessage(error)}${previous === undefined ? '' : `. The previous backup is ${previous}`}`),
   );
   const last = complete.at(-1)?.path;
-  return { ...backup, latestOf: directory, ...(last !== newest && { skipped: last }) };
+  return { ...backup, latestOf: '', ...(last !== newest && { skipped: last }) };
 }
 
 export async function listDirectory(

@@ -42,10 +42,11 @@ export async function openResticBackup(
   const repository = repositoryOf(source.slice(0, at), environment);
   const selector = source.slice(at + 1);
   const saved = selectBackup(repository, await listBackups(repository), selector, local);
+  const period = selector.replaceAll(/^[^/]*|\D/g, '');
   // A complete timestamp has 14 digits.
   return {
     ...(await readBackup(repository, saved)),
-    latestOf: /\/(\D*\d){14}/.test(selector) ? undefined : `${repository.location}#${selector}`,
+    latestOf: period.length < 14 ? period : undefined,
     skipped: saved.skipped,
   };
 }

@@ -118,7 +118,7 @@ export async function planGuestRestore(
   const isRepeated = isRepeatedRecovery(backup, firstDisk);
   if (isRepeated && request.yes === true && request.rollback !== true)
     fail(
-      `${name} was already recovered from this source, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
+      `${name} was already recovered from a backup, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,
     );
   if (
     present !== undefined &&
@@ -220,9 +220,7 @@ export async function planGuestRestore(
         : [
             `${name} returns to its state of ${manifest.time}.${kept.length === 0 ? '' : ` Its later writes remain only on its present disks: ${listed(kept)}.`}`,
           ]),
-      ...(isRepeated
-        ? [`${name} was already recovered from this source, so this command is a rollback.`]
-        : []),
+      ...(isRepeated ? [`${name} was already recovered from a backup, so this command is a rollback.`] : []),
       ...(isClone || foreign === undefined
         ? []
         : [

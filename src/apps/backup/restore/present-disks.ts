@@ -69,7 +69,10 @@ export function matchDisks(
   return present.map((disk) => {
     const saved = pairs.get(disk);
     const isUncertain =
-      saved && !hasSameSerial(disk, saved) && (disk.source !== saved.source || disk.target !== saved.target);
+      saved &&
+      !hasSameSerial(disk, saved) &&
+      (disk.target !== saved.target ||
+        (disk.source !== saved.source && (isOther(disk, saved) || !isRestored(disk, saved))));
     return {
       ...disk,
       name: nameOf(disk.source),

@@ -51,13 +51,16 @@ export function requireSameBackup(
   );
 }
 
-/** The disks of a recovery keep this tag of its SOURCE, because its command line is also that of a rollback. */
+/**
+ * The disks of a recovery keep this tag of its selection, because its command line is also that of a rollback. The tag
+ * omits the location, because the same backups can be reached through a link, another mount point or another host name.
+ */
 export function recoveryTag({ manifest, latestOf }: Backup): string {
   return `picket_recovered_${digestOf([manifest.uuid, latestOf ?? manifest.time])}`;
 }
 
 /**
- * The same SOURCE is a repetition even if it now selects a newer backup, and any other SOURCE is a deliberate choice. The
+ * The same selection is a repetition even if it now finds a newer backup, and any other one is a deliberate choice. The
  * exception is one that selects an exactly named backup again, because that is how an interrupted recovery is continued.
  */
 export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {

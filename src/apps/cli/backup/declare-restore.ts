@@ -19,7 +19,7 @@ export function declareRestore(guest: Command, run: Run): void {
   )
     .argument('<source>', "directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST")
     .option('--as <name>', 'create a clone with this name, a new UUID and new MAC addresses', newName)
-    .option('--rollback', 'with --yes, roll a guest back although it was recovered from the same source')
+    .option('--rollback', 'with --yes, roll a guest back although the command repeats its recovery')
     .option('--connect', 'connect the network interfaces of the clone')
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
     .option(
