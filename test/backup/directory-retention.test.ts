@@ -86,9 +86,19 @@ test.each([
   expect([...new Set(parsePolicy(text)?.(times))].map((time) => times.indexOf(time))).toEqual(indexes);
 });
 
-test.each(['0', '-1', '7d', '1,000', '7 days', 'daily=0', 'daily=7d', 'within=2', 'daily=7,weakly=4'])(
-  '--keep %j is refused',
-  (text) => expect(() => parsePolicy(text)).toThrow('is not a valid rule'),
+test.each([
+  '0',
+  '-1',
+  '7d',
+  '1,000',
+  '7 days',
+  '7,daily',
+  'daily=0',
+  'daily=7d',
+  'within=2',
+  'daily=7,weakly=4',
+])('--keep %j is refused', (text) =>
+  expect(() => parsePolicy(text)).toThrow(`"${text}" is not a valid value`),
 );
 
 const FORGET = 'restic unlock && restic forget --tag=picket --keep-within 2d --keep-daily 7 --prune';

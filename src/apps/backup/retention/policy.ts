@@ -21,11 +21,11 @@ export function parsePolicy(text: string): Policy | undefined {
   const rules = text
     .replace(/^\s*(\d+)\s*$/, 'last=$1')
     .match(/[^\s,]+/g)
-    ?.map(parseRule);
+    ?.map((rule) => parseRule(rule, text));
   return rules && ((times) => rules.flatMap((rule) => rule(times)));
 }
 
-function parseRule(rule: string): Policy {
+function parseRule(rule: string, value: string): Policy {
   const [, name = '', digits, unit] = /^([a-z]+)=([1-9]\d*)(d?)$/.exec(rule) ?? [];
   const count = Number(digits);
   if (name === 'within' && unit === 'd')
@@ -33,7 +33,7 @@ function parseRule(rule: string): Policy {
   const periodOf = PERIODS.get(name);
   if (periodOf === undefined || unit !== '')
     fail(
-      `"${rule}" is not a valid rule for --keep (KEEP). Specify a number of at least 1, or rules such as last=3,within=2d,daily=7,weekly=4,monthly=6,yearly=2`,
+      `"${value}" is not a valid value for --keep (KEEP). Specify either a single number, or rules such as last=3,within=2d,daily=7,weekly=4,monthly=6,yearly=2. Each number must be at least 1`,
     );
   return (times) =>
     [...Map.groupBy(times, periodOf).values()].slice(0, count).flatMap((period) => period.slice(0, 1));
