@@ -87,3 +87,8 @@ test.each([false, true])('an armed watchdog is not mistaken for a tested one (--
   expect(shown('never')).toMatch(/never tested on .*picket drill \S+ --watchdog/);
   expect(shown('passed')).not.toContain('--watchdog');
 });
+
+test('a node that has never joined has no time', () => {
+  const nodes = [node(1), node(2, { standing: 'never', peer: 'unknown', why: 'never seen' })];
+  expect(text(healthy({ nodes }))).toMatch(/node2 +never seen$/m);
+});

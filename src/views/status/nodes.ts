@@ -8,6 +8,8 @@ import { duration } from '#src/config/elapsed-time.ts';
 import { since } from '../../conditions/times.ts';
 import type { Cell, Paint, Palette } from '../columns.ts';
 
+const NEVER_SEEN = 'never seen';
+
 /** `node1 (this node), node2; all links up`; undefined if any node needs its own line. */
 export function healthyNodesLine({ nodes: all, view }: StatusDocument): string | undefined {
   const nodes = withoutDeafLinks(all);
@@ -124,7 +126,7 @@ function nodeState(node: NodeStatus): string {
 }
 
 function standingText(node: NodeStatus, sinceText = ''): string {
-  const standing = `${node.standing}${sinceText}`;
+  const standing = node.standing === 'never' ? NEVER_SEEN : `${node.standing}${sinceText}`;
   if (isPeerExpected(node)) return standing;
   return `${standing}, ${node.standing === 'member' ? node.peer : 'with recent heartbeats'}`;
 }
@@ -161,7 +163,7 @@ function reasons(node: NodeStatus): readonly string[] {
   if (node.watchdog?.tested === 'failed') parts.push('its watchdog failed a drill');
   else if (node.watchdog?.armed === false && node.standing === 'member')
     parts.push('its watchdog is not armed');
-  return parts.filter((part) => part !== '');
+  return parts.filter((part) => part !== '' && part !== NEVER_SEEN);
 }
 
 function linkReasons({ links: all, local }: NodeStatus): readonly string[] {
