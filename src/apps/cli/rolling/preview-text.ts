@@ -12,8 +12,13 @@ export function previewLines({
   readiness,
 }: Partial<ConfigPreview> = {}): readonly string[] {
   const level = (ok: boolean): string => (ok ? '' : 'warning: ');
+  // These findings do not stop the change. The daemon refuses it if one of them would take down a service.
+  const findings = hosts.map(({ node, problems }) => ({
+    node,
+    problems: (problems ?? []).map((problem) => ({ ...problem, severity: 'warning' as const })),
+  }));
   return [
-    ...findingLines(hosts),
+    ...findingLines(findings),
     ...hosts.flatMap(({ node, reason }) => (reason === null ? [] : `${node}: not checked: ${reason}`)),
     ...warnings.map((warning) => `warning: ${warning}`),
     ...fencing.map(

@@ -15,7 +15,9 @@ import { findNode } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { commandFile } from '#src/host/installation.ts';
 import type { Millis, Shell } from '#src/host/ports.ts';
+import { isStandIn } from '#src/libvirt/stand-in-name.ts';
 import { columns } from '#src/views/columns.ts';
+import { drbdResourcesOf } from '#src/views/web/storage.ts';
 import { agrees } from './ask.ts';
 import { applyBmcWatchdogs, type HostChange, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { confirmPlan } from './confirm-plan.ts';
@@ -285,7 +287,7 @@ async function waitForMembers(
 }
 
 /** Suggests the next commands, based on what was found on the hosts. */
-function nextSteps(
+export function nextSteps(
   { config, hosts }: Pick<Plan, 'config' | 'hosts'>,
   running: readonly string[],
   hasWitness: boolean,
@@ -294,9 +296,12 @@ function nextSteps(
   const { witness } = config.quorum;
   const kept = new Set(config.services.map(({ name }) => name));
   const guests = new Set(
-    hosts.flatMap(({ inventory }) => inventory?.guests ?? []).filter((name) => !kept.has(name)),
+    hosts
+      .flatMap(({ inventory }) => inventory?.guests ?? [])
+      .filter((name) => !kept.has(name) && !isStandIn(name)),
   );
-  const [resource] = hosts.flatMap(({ inventory }) => inventory?.drbd ?? []);
+  const used = drbdResourcesOf(config);
+  const resource = hosts.flatMap(({ inventory }) => inventory?.drbd ?? []).find((name) => !used.has(name));
   const steps: (readonly [command: string, why: string])[] = [
     ...(idle.length === 0 ? [] : [['systemctl enable --now picket', `on ${listed(idle)}`] as const]),
     ...(witness === undefined || hasWitness
