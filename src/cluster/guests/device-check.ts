@@ -6,6 +6,7 @@
 import type { DeviceObstacle } from '#src/cluster/base/call-schemas.ts';
 import {
   acceptedReplacements,
+  lastUsage,
   type Replacement,
   type UsedDevice,
   usageRecord,
@@ -124,10 +125,14 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
 
   /** `withLive` adds the disks that only the running guest has. */
   function comparable(guest: string, definition: string, withLive: boolean): readonly HostDevice[] {
-    const { devices = [], disks = [] } = usageRecord(ledger(), guest) ?? {};
-    const used = devices.filter(
-      ({ fingerprint: { ids, inode } }) => Object.keys(ids).length > 0 || inode !== undefined,
-    );
+    const { devices = [], disks = [] } = lastUsage(ledger(), guest) ?? {};
+    const isRestored = usageRecord(ledger(), guest) === undefined;
+    const used = devices.filter(({ source, fingerprint: { ids, inode, fileSystem } }) => {
+      // A rollback may have created a disk with the same path on new shared storage.
+      if (isRestored && (fileSystem === 'shared' || !belongsToHost(source, deps.provided(guest))))
+        return false;
+      return Object.keys(ids).length > 0 || inode !== undefined;
+    });
     const defined = hostDevicesOf(definition);
     const live = (withLive ? disks : []).filter(
       ({ source }) => !defined.some((one) => one.source === source),
@@ -142,7 +147,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     { source, what }: HostDevice,
     found: Fingerprints,
   ): Replacement | undefined {
-    const { by, devices = [] } = usageRecord(ledger(), guest) ?? {};
+    const { by, devices = [] } = lastUsage(ledger(), guest) ?? {};
     const [from, to] = [devices.find((one) => one.source === source)?.fingerprint, found.get(source)];
     const detail = from && to && difference(from, to);
     if (from === undefined || to === undefined || detail === undefined) return undefined;
@@ -160,7 +165,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     found: Fingerprints,
     uncertain: readonly string[] = [],
   ): readonly Difference[] {
-    const { by = '', devices: used = [] } = usageRecord(ledger(), guest) ?? {};
+    const { by = '', devices: used = [] } = lastUsage(ledger(), guest) ?? {};
     return devices.flatMap((device): readonly Difference[] => {
       const { kind, source, what } = device;
       const replacement = replacementOf(guest, device, found);
@@ -193,7 +198,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   ): Promise<readonly Difference[]> {
     const devices = comparable(guest, definition, hidden !== undefined);
     const provided = deps.provided(guest);
-    const used = usageRecord(ledger(), guest)?.devices ?? [];
+    const used = lastUsage(ledger(), guest)?.devices ?? [];
     // A script may attach the disks of another group of the same name.
     const predicted = await predict(
       used,
@@ -265,7 +270,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       return obstacles.find(({ prevents }) => prevents === 'start') ?? obstacles[0];
     },
     async otherData(guest, definition) {
-      const { by, devices: used = [] } = usageRecord(ledger(), guest) ?? {};
+      const { by, devices: used = [] } = lastUsage(ledger(), guest) ?? {};
       const own = guestDiskUses(definition).filter(({ access }) => access === 'exclusive');
       const disks = comparable(guest, definition, false).filter(({ source }) =>
         own.some((one) => one.source === source),

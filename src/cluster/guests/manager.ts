@@ -8,8 +8,8 @@ import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   guestName,
   guestRecord,
-  isGuestKey,
   nextGuestRecord,
+  obsoleteRecords,
   PARTS,
   type TextReport,
   type UsageRecord,
@@ -17,6 +17,7 @@ import {
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import { heldGuests } from '#src/config/held-guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -250,8 +251,12 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
   /** Removes the records of guests that are no longer managed. */
   function forget(): void {
     const guests = kept();
-    const gone = [...ledger().keys()].filter((key) => isGuestKey(key) && !guests.has(guestName(key)));
-    if (gone.length > 0) void agreement().replicate(new Map(gone.map((key) => [key, null])));
+    const isHeld = (guest: string): boolean =>
+      heldGuests(deps.configManager().localConfig.current.text).some(({ name }) => name === guest);
+    const changes = obsoleteRecords(ledger(), (guest) =>
+      guests.has(guest) ? 'managed' : isHeld(guest) ? 'held' : 'removed',
+    );
+    if (changes.size > 0) void agreement().replicate(changes);
   }
 
   function record(

@@ -1,6 +1,6 @@
 /** Returns the definition and the firmware state from which a stopped guest would start, for its backup. */
 import type { StoredState } from '#src/api/types/guest-commands.ts';
-import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
+import { guestRecord, lastUsage } from '#src/cluster/ledger/guest-records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import type { GuestEditorDeps } from './edit.ts';
@@ -48,7 +48,7 @@ async function findOtherData(
   { ledger, members, rpc, nodeName }: Deps,
   guest: string,
 ): Promise<NonNullable<StoredState['otherData']>> {
-  const { by, devices = [] } = usageRecord(ledger(), guest) ?? {};
+  const { by, devices = [] } = lastUsage(ledger(), guest) ?? {};
   if (devices.length === 0) return [];
   const requests = members().map(async (id) => {
     const node = nodeName(id);

@@ -66,6 +66,7 @@ const PREFIXES = {
   firmware: 'guest-firmware:',
   usage: 'guest-usage:',
   accepted: 'guest-accepted:',
+  held: 'guest-held:',
 } as const;
 const EARLIER_KEPT = 8;
 
@@ -92,6 +93,34 @@ export function guestRecord(
 export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefined {
   const value = ledger.get(guestKey(guest, 'usage'))?.value;
   return conforms(UsageRecord, value) ? value : undefined;
+}
+
+/** From a rollback until the guest's next start, this is the record from before the rollback. */
+export function lastUsage(ledger: Ledger, guest: string): UsageRecord | undefined {
+  const held = ledger.get(guestKey(guest, 'held'))?.value;
+  return usageRecord(ledger, guest) ?? (conforms(UsageRecord, held) ? held : undefined);
+}
+
+/**
+ * The changes that remove the records of guests that are not in cluster.xml. A guest that is `held` for a rollback keeps
+ * the identities of its devices, because a disk that is not in the backup stays attached.
+ */
+export function obsoleteRecords(
+  ledger: Ledger,
+  stateOf: (guest: string) => 'managed' | 'held' | 'removed',
+): ReadonlyMap<string, UsageRecord | null> {
+  const changes = new Map<string, UsageRecord | null>();
+  for (const key of [...ledger.keys()].filter(isGuestKey)) {
+    const guest = guestName(key);
+    const [state, usage, heldKey] = [stateOf(guest), usageRecord(ledger, guest), guestKey(guest, 'held')];
+    if (state === 'managed') {
+      if (key === heldKey && usage !== undefined) changes.set(key, null);
+    } else if (state === 'removed' || ![heldKey, guestKey(guest, 'accepted')].includes(key)) {
+      changes.set(key, null);
+      if (state === 'held' && usage !== undefined) changes.set(heldKey, { ...usage, disks: [] });
+    }
+  }
+  return changes;
 }
 
 export type Replacement = Infer<typeof replacementList>['replacements'][number];

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { acceptDevices } from '#src/cluster/guests/accept-devices.ts';
 import { createDeviceCheck } from '#src/cluster/guests/device-check.ts';
-import { guestKey } from '#src/cluster/ledger/guest-records.ts';
+import { guestKey, obsoleteRecords } from '#src/cluster/ledger/guest-records.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
@@ -406,4 +406,33 @@ test('the advice names the node that has the data, and an acceptance warns about
   expect((await accept({ dryRun: true })).message).toContain('lacks the writes that g made on n1');
   const cards = await pair(PCI, card('1521'), card('2822'));
   expect((await cards.accept({ dryRun: true })).message).not.toContain('writes');
+});
+
+/** Applies the coordinator's cleanup while the guest is in that state. */
+function cleanUp(records: Map<string, { value: unknown }>, state: 'managed' | 'held' | 'removed'): void {
+  for (const [key, value] of obsoleteRecords(records as never, () => state))
+    if (value === null) records.delete(key);
+    else records.set(key, { value });
+}
+
+test.for([
+  ['a disk of the host', DISK, A, B, NOTHING, false],
+  ['a volume that the restore may have created', DISK, lv('a'), lv('b'), ACTIVATED, true],
+  ['an image that the restore may have created', IMAGE, GFS2, { ...GFS2, ...B }, NOTHING, true],
+] as const)('whether %s may differ after a rollback', async ([, xml, first, second, provided, expected]) => {
+  const { records, starts } = await pair(xml, first, second, provided);
+  for (const state of ['held', 'held', 'managed'] as const) cleanUp(records, state);
+  expect([await starts('n1'), await starts('n2')]).toEqual([true, expected]);
+});
+
+test('a rollback keeps accepted disks, and leaves no record of its own', async () => {
+  const { records, accept, runOn, starts } = await pair(DISK, A, B);
+  await accept();
+  cleanUp(records, 'held');
+  expect(await starts('n2')).toBe(true);
+  await runOn('n2');
+  cleanUp(records, 'managed');
+  expect(records.has(guestKey('g', 'held'))).toBe(false);
+  for (const state of ['held', 'removed'] as const) cleanUp(records, state);
+  expect([...records.keys()]).toEqual([]);
 });
