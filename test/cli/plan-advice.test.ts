@@ -7,9 +7,11 @@ import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 test('a finding that does not stop the change is a warning', () => {
   const problem = { file: 'cluster.xml', line: 1, column: 2, severity: 'error', message: 'no copy' } as const;
-  expect(previewLines({ hosts: [{ node: 'n1', problems: [problem], reason: null }] })).toEqual([
-    'n1: cluster.xml:1:2: warning: no copy',
-  ]);
+  expect(
+    previewLines({
+      hosts: [{ node: 'n1', problems: [{ ...problem, path: '', hint: undefined }], reason: null }],
+    }),
+  ).toEqual(['n1: cluster.xml:1:2: warning: no copy']);
 });
 
 test('init suggests neither the stand-in nor a DRBD resource that a service uses', () => {

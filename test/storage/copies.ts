@@ -54,6 +54,8 @@ export interface Contents {
   readonly damaged?: string;
   /** The day of the backup in January. */
   readonly day?: number;
+  /** The beginning of its SOURCE. */
+  readonly place?: string;
   readonly isLatest?: boolean;
   readonly clusterId?: string;
   readonly skipped?: string;
@@ -62,7 +64,7 @@ export interface Contents {
 function backupOf(local: Node, contents: Contents): Backup {
   const { guest = 'web', targets = ['vda'], size = GIB, devices = '', edit = (text) => text } = contents;
   const disks = targets.map((target, index) => diskElement(target, `/dev/drbd${index + 1}`));
-  const { day = 31, isLatest = false } = contents;
+  const { day = 31, place = '/backup', isLatest = false } = contents;
   const stored = { size: 1, sha256: '' };
   const manifest: Manifest = {
     format: 1,
@@ -87,7 +89,7 @@ function backupOf(local: Node, contents: Contents): Backup {
     })),
   };
   return {
-    source: `/backup/2026-01-${day}T020000Z`,
+    source: `${place}/2026-01-${day}T020000Z`,
     latestOf: isLatest ? '' : undefined,
     skipped: contents.skipped,
     manifest,

@@ -217,6 +217,12 @@ describe('after a recovery', () => {
     expect(drbdOf(world)).toEqual(['web-r3']);
   });
 
+  test('a repetition through another path changes nothing', async () => {
+    const world = await recovered('drbd', { ...LATEST, day: 30 });
+    const repeated = await run(world, guestRestore({ yes: true }, { ...LATEST, place: '/mnt/nas' }));
+    expect(repeated).toMatchObject({ ok: false, changes: [] });
+  });
+
   test('from an exact backup, a rollback to a newer latest one works', async () => {
     const world = await recovered('drbd', { day: 30 });
     await succeed(world, guestRestore({ yes: true }, LATEST));
