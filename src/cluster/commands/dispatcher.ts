@@ -1,7 +1,7 @@
 /** Executes service commands on the coordinator, in order and subject to the active directives. */
 
 import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
-import type { DeviceObstacleDeps } from '#src/cluster/guests/device-obstacles.ts';
+import type { DeviceObstacleDeps } from '#src/cluster/services/device-obstacles.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { type CancelMigrationDeps, cancelMigration } from './cancel-migration.ts';
 import { withPreferred } from './directive-check.ts';

@@ -1,7 +1,7 @@
 /** Finds the nodes that would refuse a guest only after a move has stopped it. */
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/guests/device-obstacles.ts';
+import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { serviceId } from '#src/config/no-service.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -5,13 +5,13 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { combined } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CpuWatch, createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
-import { deviceObstacles } from '#src/cluster/guests/device-obstacles.ts';
 import {
   createMigrationWatch,
   type MigrationWatch,
   type MigrationWatchDeps,
 } from '#src/cluster/guests/migration-watch.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import {
   createUnencryptedMigrations,
