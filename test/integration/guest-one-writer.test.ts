@@ -34,6 +34,9 @@ async function misdefine({ name, xmlFile }: Guest, disk = ''): Promise<void> {
   await hosts.virsh('n2', 'define', `${xmlFile}.wrong`);
 }
 
+const backUp = (node: string): Promise<string> =>
+  picket(node, `guest backup db0 --to ${hosts.lab.shared}/backups --scratch ${hosts.lab.shared} --keep 1`);
+
 const check = (node: string) => expect.poll(() => picket(node, 'status --check'), { interval: 1_000 });
 
 async function expectOneWriter(): Promise<void> {
@@ -162,7 +165,7 @@ test('a guest does not move to a different disk of the same name until an operat
       echo E:ID_WWN=0x600${node[1]} >/run/udev/data/b$(lsblk -dnro MAJ:MIN /run/local)`,
     );
   }
-  await hosts.virsh('n1', 'attach-disk', 'db0', '/run/local', 'vdc', '--cache', 'none', '--config');
+  await hosts.virsh('n1', 'attach-disk', 'db0', '/run/local', 'vdc', '--cache', 'none', '--persistent');
   const differs = 'disk /run/local is not the one that the guest had on';
   const status = () => expect.poll(() => picket('n1', 'status'), { interval: 1_000 });
   await status().toContain(`${differs} n1`);
@@ -180,7 +183,10 @@ test('a guest does not move to a different disk of the same name until an operat
   );
   expect(await picket('n1', 'relocate vm:db0 n2')).toContain('exit 0');
   await status().toContain(`${differs} n2`);
+  expect(await picket('n1', 'guest accept-devices db0 n1 --dry-run')).toContain('lacks the writes');
   expect(await picket('n1', 'disable vm:db0')).toContain('exit 0');
+  await shell('n2', `mkdir ${hosts.lab.shared}/backups`);
+  expect(await backUp('n2')).toContain('exit 0');
 });
 
 test('a file system does not move while a container has it mounted', async () => {
@@ -203,8 +209,10 @@ test('without picketd, the hook refuses the copy, but not a guest with its own d
 
 test('a backup does not read the outdated disk of a guest that last ran on the absent node', async () => {
   await expect.poll(async () => (await hosts.status('n1')).view?.members).toEqual(['n1']);
-  await shell('n1', `mkdir ${hosts.lab.shared}/backups`);
-  expect(await picket('n1', `guest backup db0 --to ${hosts.lab.shared}/backups --keep 1`)).toMatch(
+  const list = () => shell('n1', `ls ${hosts.lab.shared}/backups/db0`);
+  const before = await list();
+  expect(await backUp('n1')).toMatch(
     /^exit 1.*on n1, disk \/run\/local is not the one that the guest had on n2/,
   );
+  expect(await list()).toBe(before);
 });
