@@ -193,7 +193,7 @@ describe('after a recovery', () => {
     ['drbd', LATEST, LATEST],
     ['clvm', {}, {}],
     ['gfs2', {}, LATEST],
-    ['drbd', { ...LATEST, day: 30 }, LATEST],
+    ['drbd', { ...LATEST, day: 24 }, LATEST],
   ] as const)('a repetition with --yes changes nothing (%s, %j, %j)', async (design, first, second) => {
     const world = await recovered(design, first);
     for (const request of [{ yes: true }, { yes: true, attributes: { priority: '1' } }])
@@ -225,6 +225,12 @@ describe('after a recovery', () => {
 
   test('from an exact backup, a rollback to a newer latest one works', async () => {
     const world = await recovered('drbd', { day: 30 });
+    await succeed(world, guestRestore({ yes: true }, LATEST));
+    expect(drbdOf(world)).toEqual(['web-r2']);
+  });
+
+  test('a rollback to the latest backup works once that is over a week newer', async () => {
+    const world = await recovered('drbd', { ...LATEST, day: 23 });
     await succeed(world, guestRestore({ yes: true }, LATEST));
     expect(drbdOf(world)).toEqual(['web-r2']);
   });

@@ -11,6 +11,9 @@ import { backupName } from '../directory/layout.ts';
 import { RESTIC_PREFIX } from '../restic/location.ts';
 import type { Backup } from '../store.ts';
 
+/** A scheduled backup may run before a recovery script is repeated. */
+const REPEAT_DAYS = 7;
+
 export function restoreCommand(args: readonly string[]): string {
   return commandLine(picket('guest', 'restore', ...args));
 }
@@ -55,17 +58,29 @@ export function requireSameBackup(
  * The disks of a recovery keep this tag of its selection, because its command line is also that of a rollback. The tag
  * omits the location, because the same backups can be reached through a link, another mount point or another host name.
  */
-export function recoveryTag({ manifest, latestOf }: Backup): string {
-  return `picket_recovered_${digestOf([manifest.uuid, latestOf ?? manifest.time])}`;
+export function recoveryTag(backup: Backup): string {
+  return `${tagPrefix(backup)}${dayOf(backup)}`;
+}
+
+function tagPrefix({ manifest, latestOf }: Backup): string {
+  return `picket_recovered_${digestOf([manifest.uuid, latestOf ?? manifest.time])}_`;
+}
+
+function dayOf({ manifest }: Backup): number {
+  return Math.floor(Date.parse(manifest.time) / 86_400_000);
 }
 
 /**
- * The same selection is a repetition even if it now finds a newer backup, and any other one is a deliberate choice. The
+ * The same selection is a repetition unless it now finds a much newer backup, and any other one is a deliberate choice. The
  * exception is one that selects an exactly named backup again, because that is how an interrupted recovery is continued.
  */
 export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {
-  const tags = [backup, { ...backup, latestOf: undefined }].map(recoveryTag);
-  return disk?.tags.flat().some((tag) => tags.includes(tag)) === true;
+  const prefixes = [backup, { ...backup, latestOf: undefined }].map(tagPrefix);
+  const isRepeated = (tag: string): boolean =>
+    prefixes.some(
+      (prefix) => tag.startsWith(prefix) && dayOf(backup) - Number(tag.slice(prefix.length)) <= REPEAT_DAYS,
+    );
+  return disk?.tags.flat().some(isRepeated) === true;
 }
 
 export function leftoverNotes({ interrupted, disks }: Layout): readonly string[] {
