@@ -59,6 +59,8 @@ export function restoreBmcPower(node: string): Advice {
   return advise`if ${node} has lost all power, restore it, because a BMC does not respond without power`;
 }
 
+export const REPAIR_WITNESS_DISK = advise`repair or replace the disk of the witness host, or free space on it`;
+
 export const START_WITNESS: Ending = {
   ...advise`start picket-witness on the witness host, and verify that the firewalls allow its UDP port`,
   manual: true,

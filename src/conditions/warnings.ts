@@ -16,6 +16,7 @@ import {
   correctPassword,
   type FenceDevices,
   freeSpaceAdvice,
+  REPAIR_WITNESS_DISK,
   restoreBmcPower,
   restoreStorage,
   START_WITNESS,
@@ -597,8 +598,17 @@ export const WARNINGS = {
     area: 'quorum',
     meaning: 'The witness does not respond.',
     render: ({ address, isSuspended }: Named<'address'> & { isSuspended?: boolean }) => ({
-      summary: `the witness (${address}) does not respond, so ${isSuspended ? 'the two-node rule applies, and no node can fence itself. Without a PDU, a pulled power cord now needs an operator' : 'it cannot vote if the nodes lose contact'}`,
+      summary: `the witness (${address}) does not respond, so ${withoutWitness(isSuspended)}`,
       remedies: [START_WITNESS],
+    }),
+  },
+  'witness.cannot-store': {
+    severity: 'warning',
+    area: 'quorum',
+    meaning: 'The disk of the witness refuses writes or is too slow.',
+    render: ({ address, cause, isSuspended }: Named<'address' | 'cause'> & { isSuspended: boolean }) => ({
+      summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(isSuspended)}`,
+      remedies: [REPAIR_WITNESS_DISK],
     }),
   },
   'ping.failed': {
@@ -1016,6 +1026,12 @@ export const WARNINGS = {
     render: causeOnly,
   },
 } as const satisfies Record<string, Definition>;
+
+function withoutWitness(isSuspended = false): string {
+  return isSuspended
+    ? 'the two-node rule applies, and no node can fence itself. Without a PDU, a pulled power cord now needs an operator'
+    : 'it cannot vote if the nodes lose contact';
+}
 
 function causeOnly({ cause }: Named<'cause'>): Wording {
   return { summary: cause };

@@ -47,6 +47,8 @@ export interface WitnessState {
   readonly holders: readonly NodeId[];
   /** The view of those nodes. */
   readonly holderEpoch: Epoch | undefined;
+  /** See WitnessAnswer. Undefined while the witness is unreachable. */
+  readonly diskFault: string | undefined;
   /** The reason for the last refusal, or empty. */
   readonly why: string;
 }
@@ -120,6 +122,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     | { readonly sequence: number; readonly at: Millis; readonly history: GrantHistory | undefined }
     | undefined;
   let refusal: { readonly epoch: Epoch; readonly why: string } | undefined;
+  let diskFault: string | undefined;
   let holders: readonly NodeId[] = [];
   let holderEpoch: Epoch | undefined;
   let expiry: Cancel = () => {};
@@ -202,8 +205,10 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     pending.delete(answer.sequence);
     lastAnswer = clock.now();
     lastKey = key;
-    if (answer.sequence > (report?.sequence ?? 0))
+    if (answer.sequence > (report?.sequence ?? 0)) {
       report = { sequence: answer.sequence, at: lastAnswer, history: answer.history };
+      diskFault = answer.diskFault;
+    }
     holders = answer.holder?.members ?? [];
     holderEpoch = answer.holder?.epoch;
     // If this node is the proposer, it may only have requested the vote for that epoch, which is then still unused.
@@ -307,6 +312,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
         grant: grant && { epoch: grant.epoch, since: grant.since },
         holders,
         holderEpoch,
+        diskFault: isReachable() ? diskFault : undefined,
         why: refusal?.why ?? '',
       };
     },

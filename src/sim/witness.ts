@@ -1,8 +1,17 @@
 /**
- * Runs the real witness server over simulated datagrams, with a disk that never fails. Cuts between nodes do not affect
- * it. `setUp` controls which nodes can reach it.
+ * Runs the real witness server over simulated datagrams. Cuts between nodes do not affect it. `setUp` controls which nodes
+ * can reach it.
  */
-import type { Address, Clock, Datagrams, Log, Random } from '#src/host/ports.ts';
+import {
+  type Address,
+  type Clock,
+  type Datagrams,
+  HostError,
+  type Log,
+  type Millis,
+  pause,
+  type Random,
+} from '#src/host/ports.ts';
 import { compareEpochs, sameEpoch } from '#src/membership/epoch.ts';
 import type { View } from '#src/membership/types.ts';
 import type { StoredVote } from '#src/membership/witness/rule.ts';
@@ -17,6 +26,8 @@ import { createReach, type Reach } from './reach.ts';
 export interface SimWitness {
   readonly setUp: Reach['setUp'];
   readonly isReachable: Reach['includes'];
+  /** Sets how long each later write takes, or makes it fail. */
+  setDisk(writes: Millis | 'read-only'): void;
   /** Restarts the witness. Its stored vote is kept, and the lease restarts. */
   restart(): void;
   /** Starts a new witness at the same address, without a stored vote. */
@@ -50,21 +61,31 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
   const reach = createReach();
   const held: { readonly vote: StoredVote; until: number }[] = [];
   let disk: StoredVote | undefined;
+  let writes: Millis | 'read-only' = 0;
   let server = start();
+
+  async function write(): Promise<void> {
+    if (writes === 'read-only') throw new HostError('EROFS', 'read-only file system');
+    if (writes > 0) await pause(clock, writes);
+  }
 
   function start(): WitnessServer {
     const store = async (vote: StoredVote): Promise<void> => {
+      if (writes !== 0) await write();
       disk = vote;
       const before = held.at(-1);
       if (before !== undefined) before.until = timeline.now + parts.deadtime;
       held.push({ vote, until: Infinity });
     };
-    return createWitnessServer({ keys: parts.keys, random, clock, log, initial: disk, store });
+    return createWitnessServer({ keys: parts.keys, random, clock, log, initial: disk, store, probe: write });
   }
 
   return {
     setUp: reach.setUp,
     isReachable: reach.includes,
+    setDisk(next) {
+      writes = next;
+    },
     restart() {
       server = start();
     },

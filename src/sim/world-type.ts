@@ -14,6 +14,7 @@ import type { Outsider } from './outsider.ts';
 import type { PowerWorld } from './power.ts';
 import type { Dice } from './random.ts';
 import type { ServiceWorld } from './services.ts';
+import type { SimWitness } from './witness.ts';
 
 /** A log line: a daemon's event, or a ground-truth event if `who` is `world`. */
 export interface WorldEvent {
@@ -42,7 +43,7 @@ export interface World {
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
   readonly hosts: readonly SimHost[];
   readonly pingTarget: Outsider;
-  readonly witness: Outsider & { replace(): void };
+  readonly witness: Outsider & Pick<SimWitness, 'replace' | 'setDisk'>;
   readonly log: WorldLog;
   /** All daemon events and ground-truth events, in order. */
   readonly events: readonly WorldEvent[];

@@ -540,7 +540,11 @@ export function createWorldFrom(
     services,
     hosts,
     pingTarget: outsider(config.heartbeat.ping.length > 0, pings.setUp),
-    witness: { ...outsider(config.quorum.witness !== undefined, witness.setUp), replace: witness.replace },
+    witness: {
+      ...outsider(config.quorum.witness !== undefined, witness.setUp),
+      replace: witness.replace,
+      setDisk: witness.setDisk,
+    },
     log,
     events,
     faults,

@@ -3009,6 +3009,9 @@ export namespace picket {
         /** WitnessAnswer grants. */
         grants: picket.LastGrant.$Properties[];
 
+        /** WitnessAnswer diskFault. */
+        diskFault: string;
+
         /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @param message WitnessAnswer message or plain object to encode
@@ -3065,6 +3068,9 @@ export namespace picket {
 
             /** WitnessAnswer grants */
             grants?: (picket.LastGrant.$Properties[]|null);
+
+            /** WitnessAnswer diskFault */
+            diskFault?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

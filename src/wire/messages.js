@@ -7705,6 +7705,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<picket.FormerHolder.$Properties>|null} [former] WitnessAnswer former
          * @property {number|null} [uptime] WitnessAnswer uptime
          * @property {Array.<picket.LastGrant.$Properties>|null} [grants] WitnessAnswer grants
+         * @property {string|null} [diskFault] WitnessAnswer diskFault
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7828,6 +7829,14 @@ export const picket = $root.picket = (() => {
         WitnessAnswer.prototype.grants = $util.emptyArray;
 
         /**
+         * WitnessAnswer diskFault.
+         * @member {string} diskFault
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.diskFault = "";
+
+        /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessAnswer
@@ -7867,6 +7876,8 @@ export const picket = $root.picket = (() => {
             if (message.grants != null && message.grants.length)
                 for (let i = 0; i < message.grants.length; ++i)
                     $root.picket.LastGrant.encode(message.grants[i], writer.uint32(/* id 15, wireType 2 =*/122).fork(), _depth + 1).ldelim();
+            if (message.diskFault != null && $Object.hasOwnProperty.call(message, "diskFault") && message.diskFault !== "")
+                writer.uint32(/* id 16, wireType 2 =*/130).string(message.diskFault);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8005,6 +8016,15 @@ export const picket = $root.picket = (() => {
                         if (!(message.grants && message.grants.length))
                             message.grants = [];
                         message.grants.push($root.picket.LastGrant.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 16: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.diskFault = value;
+                        else
+                            delete message.diskFault;
                         continue;
                     }
                 }

@@ -18,6 +18,7 @@ const NAME_BYTES = 16;
 /** More nodes than a cluster has. */
 const MAX_MEMBERS = 255;
 /** The largest uint32. An age that is reported too low only lengthens a wait. */
+const MAX_FAULT_LENGTH = 200;
 const MAX_AGE = 2 ** 32 - 1;
 
 export function encodeWitnessRequest({
@@ -80,6 +81,7 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     })),
     uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
     grants: (history?.grants ?? []).map((one) => ({ node: one.node, age: writeAge(one.age) })),
+    ...(answer.diskFault && { diskFault: answer.diskFault.slice(0, MAX_FAULT_LENGTH) }),
   }).finish();
 }
 
@@ -99,6 +101,7 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       holder: wire.holder ? { epoch: readEpoch(wire.holder), members: readIds(wire.holders) } : undefined,
       former: wire.former.flatMap(readFormerHolder),
       ...(wire.uptime > 0 && { history: { uptime: wire.uptime, grants } }),
+      ...(wire.diskFault && { diskFault: wire.diskFault }),
     };
   });
 }

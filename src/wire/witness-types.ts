@@ -37,6 +37,8 @@ export interface WitnessAnswer {
   readonly former: readonly FormerHolder[];
   /** Older witnesses do not report this. */
   readonly history?: GrantHistory;
+  /** Why the witness may be unable to store its next vote. Older witnesses do not report this. */
+  readonly diskFault?: string | undefined;
 }
 
 /** When the witness last granted each node a request. A node that is not listed has had no grant for `uptime`. */

@@ -17,8 +17,17 @@ export function witnessServer(
   clock: Clock,
   store: (vote: StoredVote) => Promise<void> = async () => {},
   initial?: StoredVote,
+  probe: () => Promise<void> = async () => {},
 ): WitnessServer {
-  return createWitnessServer({ keys: KEYS, random: createRandom(), clock, log: SILENT, initial, store });
+  return createWitnessServer({
+    keys: KEYS,
+    random: createRandom(),
+    clock,
+    log: SILENT,
+    initial,
+    store,
+    probe,
+  });
 }
 
 /** Encrypts the requests of a node and decodes the replies. */

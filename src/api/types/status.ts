@@ -304,6 +304,7 @@ export const WitnessStatus = object({
   ours: flag('This node may count the vote now'),
   since: nullable(time('Since when this node may count the vote')),
   why: text('Why the vote was requested but not granted'),
+  diskFault: optional(text('Why the witness may be unable to store its next vote')),
 });
 
 /** The state that the lock manager (DLM) keeps for a shared file system or volume group. */

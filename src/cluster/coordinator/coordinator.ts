@@ -213,7 +213,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   });
   const { leaving } = deps;
   /** Whether the witness would vote for the remaining nodes when others leave, or is not needed. */
-  const witnessed = (): boolean => deps.quorum.witness()?.reachable === true || deps.quorum.isIndependent();
+  const witnessed = (): boolean => !deps.quorum.lacksWitness() || deps.quorum.isIndependent();
   const rebooting = createRebootCoordinator({
     view,
     config,

@@ -48,7 +48,7 @@ export interface ViewFencesDeps
   readonly quorum: Pick<
     QuorumController,
     | 'verdict'
-    | 'witness'
+    | 'lacksWitness'
     | 'isIndependent'
     | 'isBoundByTerms'
     | 'permit'

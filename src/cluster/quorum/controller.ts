@@ -53,6 +53,7 @@ export interface QuorumController
       | 'witnessSilence'
       | 'useKeys'
       | 'witnessKey'
+      | 'lacksWitness'
       | 'waits'
       | 'warnings'
       | 'stop'
@@ -107,7 +108,7 @@ export function quorumDelegate(
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
     isIndependent: () => quorum().isIndependent(),
     mayFenceAtStartUp: () => quorum().mayFenceAtStartUp(),
-    lacksWitness: () => quorum().witness()?.reachable === false,
+    lacksWitness: () => quorum().lacksWitness(),
   };
 }
 
@@ -120,6 +121,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const watch = createQuorumWatch({
     ...deps,
     changed,
+    wasFormedQuorate: () => formed.quorate,
     yieldToPeer: (): Promise<void> =>
       yieldToPeer({ ...deps, self: deps.self.id, clock, lastGrantTo: watch.lastGrantTo, cutOff }),
     isTakingOver: () => watchdog?.isTakingOver() === true,
@@ -235,11 +237,17 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     return judgeQuorum(votesOf(config()), [deps.self.id, ...heard]).quorate;
   }
 
+  /** After a late vote, the next view waits until it has been promised the vote. Otherwise its vote could be late again. */
+  function hasQuorumChanged(): boolean {
+    if (formed.quorate) return !watch.now().quorate;
+    return judgeQuorum(watch.votes(), idsOf(membership().agreement.activeView?.members ?? [])).quorate;
+  }
+
   /** Makes the coordinator form a new view if the current one has gained or lost quorum since it was formed. */
   function changed(): void {
     isolation.witnessChanged();
     const { agreement } = membership();
-    if (agreement.isCoordinator && (watch.promised() || formed.quorate !== watch.now().quorate)) {
+    if (agreement.isCoordinator && (watch.promised() || hasQuorumChanged())) {
       log.info({ reason: watch.now().reason }, 'quorum has changed; forming a new view');
       agreement.abandonView();
     }
@@ -297,6 +305,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     },
     useKeys: watch.useKeys,
     witnessKey: watch.witnessKey,
+    lacksWitness: watch.lacksWitness,
     now: watch.now,
     mayFenceAtStartUp: watch.mayFenceAtStartUp,
     formerHolders: watch.formerHolders,

@@ -21,7 +21,7 @@ import type { QuorumWatch } from './watch.ts';
 
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
   readonly view: View;
-  readonly watch: Pick<QuorumWatch, 'status' | 'hasOwnVote' | 'formerHolders'>;
+  readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
 }
 
 export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
@@ -38,8 +38,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
     !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
 
   function witnessState({ heartbeat }: PeerView): TogetherFacts['witness'] {
-    const isUnreachable = watch.status()?.reachable === false || heartbeat?.lacksWitness === true;
-    if (isUnreachable) return 'unusable';
+    if (watch.lacksWitness() || heartbeat?.lacksWitness === true) return 'unusable';
     if (!watch.hasOwnVote())
       return clock.now() - votedAt > config().heartbeat.deadtime ? 'unusable' : 'unknown';
     votedAt = clock.now();
@@ -75,7 +74,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
     if ((await store(wanted)) && wanted.independent !== undefined)
       deps.emit({
         name: 'witness.suspended',
-        message: 'the nodes use the two-node rule until both can reach the witness again',
+        message: 'the nodes use the two-node rule until the witness is usable again',
       });
   }
 

@@ -23,6 +23,8 @@ export interface QuorumWatchDeps
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
+  /** Whether the view that this node has last formed had quorum at that time. */
+  readonly wasFormedQuorate: () => boolean;
   /** Resolves when a vote that decides about quorum may be requested. See precedence.ts. */
   readonly yieldToPeer: () => Promise<void>;
   /** Whether this daemon has no view yet, and must feed a watchdog that the previous daemon left running. */
@@ -56,6 +58,8 @@ export interface QuorumWatch {
   readonly formerHolders: WitnessClient['formerHolders'];
   useKeys(keys: ClusterKeys): void;
   readonly witnessKey: WitnessClient['key'];
+  /** Whether the witness is configured, but does not respond or cannot store a vote. */
+  lacksWitness(): boolean;
   /** The status of the witness. Undefined if cluster.xml has none. */
   status(): WitnessStatus | undefined;
   waits(): readonly Condition[];
@@ -150,7 +154,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       // The vote may have gone to a later epoch. In that case it is requested for the next view.
       const needsNewView =
         agreement.isCoordinator &&
-        (!judge(view.epoch, members).quorate || (witness?.optional === true && isOvertaken(view)));
+        (!deps.wasFormedQuorate() ||
+          !judge(view.epoch, members).quorate ||
+          (witness?.optional === true && isOvertaken(view)));
       return useful({ epoch: needsNewView ? next() : view.epoch, members, incarnations: view.members });
     }
     return startUpWish() ?? lastViewWish();
@@ -237,9 +243,11 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     formerHolders: (epoch) => client?.formerHolders(epoch) ?? [],
     witnessKey: () => client?.key(),
     useKeys: (keys) => client?.useKeys(keys),
+    lacksWitness: () =>
+      client !== undefined && (!client.state.reachable || client.state.diskFault !== undefined),
     status() {
       if (client === undefined || witness === undefined) return undefined;
-      const { reachable, silentFor, grant, holders, why } = client.state;
+      const { reachable, silentFor, grant, holders, why, diskFault } = client.state;
       return {
         address: witness.host,
         port: witness.port,
@@ -250,6 +258,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
         ours: grant !== undefined,
         since: grant?.since ?? null,
         why: reachable ? why : 'it does not respond',
+        ...(diskFault !== undefined && { diskFault }),
       };
     },
     waits() {
@@ -271,8 +280,14 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       ];
     },
     warnings() {
-      if (!silent || twoNode) return [];
-      return [condition('witness.unreachable', { address: place, isSuspended: votes().twoNode })];
+      const cause = client?.state.diskFault;
+      if (twoNode || (!silent && cause === undefined)) return [];
+      const facts = { address: place, isSuspended: votes().twoNode };
+      return [
+        cause === undefined
+          ? condition('witness.unreachable', facts)
+          : condition('witness.cannot-store', { ...facts, cause }),
+      ];
     },
     stop: () => client?.stop(),
   };

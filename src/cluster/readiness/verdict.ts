@@ -6,7 +6,7 @@ import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { type FencingInput, nodeFencing } from '#src/cluster/status/fencing.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { APPLY_CHANGE } from '#src/conditions/remedies.ts';
+import { APPLY_CHANGE, REPAIR_WITNESS_DISK } from '#src/conditions/remedies.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -17,8 +17,10 @@ import { isRunning, suspendedBy, takeover } from './takeover.ts';
 
 /** What this node knows in addition to the ledger. */
 export interface Observations extends Pick<SurveyInput, 'ownTrials'> {
-  /** The members that do not reach the witness. */
+  /** The members that cannot get the witness's vote. */
   readonly withoutWitness: readonly NodeId[];
+  /** See WitnessAnswer.diskFault. */
+  readonly witnessFault?: string | undefined;
   /** The members that cannot write their ledger. */
   readonly unstored: readonly NodeId[];
   /** The members whose state disk is full. */
@@ -94,6 +96,10 @@ function quorumCauses(input: VerdictInput, lost: NodeId, survivors: readonly Nod
     const isComplete = view.members.length === config.nodes.length;
     const fix = advise`${isComplete ? 'add a witness or a node, or change the votes in cluster.xml' : 'bring the offline nodes back'}`;
     return [{ kind: 'quorum', text: `the remaining nodes lose quorum (${reason})`, ...fixedBy(fix) }];
+  }
+  if (input.witnessFault !== undefined) {
+    const text = 'the remaining nodes need the witness for quorum, and it cannot store its vote';
+    return [{ kind: 'witness', text, ...fixedBy(REPAIR_WITNESS_DISK) }];
   }
   // Only the coordinator of the next view requests the vote, but any survivor may become that coordinator.
   return survivors

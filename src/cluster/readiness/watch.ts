@@ -22,6 +22,7 @@ export interface ReadinessWatchDeps
   readonly devices: OwnDevices;
   readonly trials: () => readonly GuestTrial[];
   readonly reachesWitness: () => boolean;
+  readonly witnessFault: () => string | undefined;
   /** The members that are leaving or waiting to leave. */
   readonly leaving: () => readonly NodeId[];
 }
@@ -79,6 +80,7 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
       withoutWitness: ids.filter((id) =>
         id === self ? !deps.reachesWitness() : membership().peer(id)?.heartbeat?.lacksWitness === true,
       ),
+      witnessFault: deps.witnessFault(),
       unstored: ids.filter((id) =>
         id === self ? membership().agreement.unstored() : membership().peer(id)?.heartbeat?.unstored,
       ),

@@ -146,7 +146,8 @@ export function createWatches(deps: WatchesDeps): Watches {
     agents: node.agents,
     events: node.events,
     devices: ownDevices,
-    reachesWitness: () => quorum.witness()?.reachable !== false,
+    reachesWitness: () => !quorum.lacksWitness(),
+    witnessFault: () => quorum.witness()?.diskFault,
     leaving: () => [...departure.leavers(), ...departure.wouldLeave()],
   });
 

@@ -30,7 +30,7 @@ export function addsDetail({ causes }: State): boolean {
 
 /** The warnings that state a cause in full, with its fix. */
 const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
-  witness: ['witness.unreachable'],
+  witness: ['witness.unreachable', 'witness.cannot-store'],
   data: ['drbd.copy-unusable', 'drbd.split-brain'],
   network: ['network.down', 'guest.cut-off'],
   storage: ['storage.unavailable', 'guest.stalled'],

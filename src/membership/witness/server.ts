@@ -5,7 +5,7 @@
  * a higher sequence number than any earlier request from that incarnation.
  */
 
-import { type Host, HostError, type Millis } from '#src/host/ports.ts';
+import type { Host, Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -14,9 +14,12 @@ import type { NodeId } from '#src/wire/types.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
+import { createDiskCheck, type DiskCheckDeps } from './disk-check.ts';
 import { type Holder, judgeVote, type StoredVote, sameVote, withBoot } from './rule.ts';
 
-export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
+export interface WitnessServerDeps
+  extends Pick<Host, 'random' | 'clock' | 'log'>,
+    Pick<DiskCheckDeps, 'probe'> {
   readonly keys: ClusterKeys;
   /** The vote stored before this start. Its lease restarts now. */
   readonly initial: StoredVote | undefined;
@@ -33,6 +36,9 @@ export interface WitnessServer {
 const NAME_BYTES = 16;
 /** Beyond this many incarnations, the witness picks a new name, which invalidates all earlier requests. */
 const MAX_INCARNATIONS = 1_000;
+/** Further requests are dropped, so that a disk that hangs does not exhaust the memory. */
+const MAX_WAITING = 10_000;
+const DEFAULT_LEASE: Millis = 20_000;
 
 export function createWitnessServer({ clock, random, log, ...deps }: WitnessServerDeps): WitnessServer {
   const requests = createSealer(witnessKeys(deps.keys, 'request'), random);
@@ -43,6 +49,10 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   const lastGrants = new Map<NodeId, Millis>();
   let name = newName();
   const enqueue = createQueue();
+  let waiting = 0;
+  // A node uses a vote for half a lease from its request, and a late vote costs a second write.
+  const limit = (): Millis => (holder?.lease ?? DEFAULT_LEASE) / 4;
+  const disk = createDiskCheck({ clock, log, probe: deps.probe, limit });
 
   function newName(): string {
     return Buffer.from(random.bytes(NAME_BYTES)).toString('hex');
@@ -77,14 +87,9 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     if (!granted || next === undefined) return { granted, why };
     const after = (vote.incarnations ?? [{ id: node, incarnation }]).reduce(withBoot, next);
     if (!sameVote(before, after)) {
-      try {
-        const { epoch, members, lease, former = [], boots = {} } = after;
-        await deps.store({ epoch, members, lease, former, boots });
-      } catch (error) {
-        if (!(error instanceof HostError)) throw error;
-        log.error({ error: error.message }, 'cannot store the vote; refusing the request');
+      const { epoch, members, lease, former = [], boots = {} } = after;
+      if (!(await disk.write(() => deps.store({ epoch, members, lease, former, boots }))))
         return { granted: false, why: 'the witness cannot store the vote' };
-      }
     }
     if (!sameEpoch(before?.epoch, after.epoch)) {
       const { number, proposer } = after.epoch;
@@ -105,11 +110,18 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     if (verdict.granted) lastGrants.set(node, clock.now());
     const former = (holder?.former ?? []).map((one) => ({ ...one, boots: holder?.boots?.[one.node] ?? [] }));
     const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder, former };
-    return answers.seal(encodeWitnessAnswer({ ...answer, history: history() }));
+    return answers.seal(encodeWitnessAnswer({ ...answer, history: history(), diskFault: disk.fault() }));
   }
 
   return {
-    answer: (packet) => enqueue(() => handle(packet)),
+    answer(packet) {
+      if (waiting >= MAX_WAITING) return Promise.resolve(undefined);
+      waiting++;
+      return enqueue(() => {
+        waiting--;
+        return handle(packet);
+      });
+    },
     get holder() {
       return holder && { epoch: holder.epoch, members: holder.members, lease: holder.lease };
     },

@@ -6,6 +6,8 @@ import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
 
 const BOOT_MS: Millis = 120_000;
 const SETTLE_MS: Millis = 40_000;
+/** Status must reflect a fault within this time. */
+const DETECTION_MS: Millis = 60_000;
 /** From the start of picketd until the guests run, including `initdead` and a fence by timeout. */
 const START_MS: Millis = 45_000;
 
@@ -14,6 +16,11 @@ const peerOf = (node: number): number => 3 - node;
 async function unplugWitness({ lan, run }: Pair): Promise<void> {
   lan.set('witness', 'down');
   await run(SETTLE_MS);
+}
+
+async function breakWitnessDisk({ world, run }: Pair): Promise<void> {
+  world.witness.setDisk('read-only');
+  await run(DETECTION_MS);
 }
 
 async function reboot(pair: Pair, node: number): Promise<void> {
@@ -25,6 +32,7 @@ async function reboot(pair: Pair, node: number): Promise<void> {
 
 function repair({ world, lan }: Pair, node: number): void {
   lan.set('witness', 'forwarding');
+  world.witness.setDisk(0);
   const host = world.host(node);
   world.apply(host.powered && !host.hasDaemon ? { kind: 'start-daemon', node } : { kind: 'power-on', node });
 }
@@ -94,5 +102,28 @@ export const WITNESS_FAULTS: readonly Trial[] = [
     undo: repair,
     own: { ...UNAFFECTED, moves: true },
     others: UNAFFECTED,
+  },
+  {
+    name: "Picket is stopped on a host while the witness's disk is read-only",
+    needs: SELF_FENCING,
+    async inject(pair, node) {
+      await breakWitnessDisk(pair);
+      await stopPicket(pair, node);
+    },
+    undo: repair,
+    own: { ...UNAFFECTED, moves: true },
+    others: UNAFFECTED,
+  },
+  {
+    name: 'a host is powered off just after the witness has begun to need 5 s per write',
+    needs: SELF_FENCING,
+    inject({ world }, node) {
+      world.witness.setDisk(5_000);
+      world.apply({ kind: 'power-off', node });
+    },
+    undo: repair,
+    own: { ...FAILS_OVER, gap: 15_000 },
+    others: { gap: 15_000 },
+    off: 'own',
   },
 ];

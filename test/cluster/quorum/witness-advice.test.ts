@@ -6,9 +6,11 @@ import type { Condition } from '#src/conditions/types.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { readLedger } from '#src/sim/ledger-file.ts';
-import { RECOMMENDED } from '#src/sim/pair/config.ts';
+import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords } from '#src/sim/pair/faults.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { readSimulationConfig } from '#src/sim/scenario/config.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { check } from '#src/views/status/check.ts';
@@ -119,4 +121,26 @@ test('no self-fencing is promised for a sole survivor or its absent peer', async
   );
   await pair.run(60_000);
   expect(powerLossTimes(pair, 1)).toEqual([undefined, undefined]);
+});
+
+test('a witness with a read-only disk is reported, and a failover then works without it', async () => {
+  const pair = await started();
+  const { world } = pair;
+  world.witness.setDisk('read-only');
+  await pair.run(60_000);
+  expect((await reported(pair, 'witness.cannot-store')).text).toContain(
+    '(read-only file system), so the two-node rule applies',
+  );
+  world.apply({ kind: 'power-off', node: 1 });
+  await pair.until('the failover', () => world.where('service:guest1').includes(2), 10_000);
+});
+
+test('failover is not ready while a required witness cannot store its vote', async () => {
+  const xml = pairXml(RECOMMENDED).replace(' optional="yes"', '');
+  const world = createWorldFrom(readSimulationConfig(xml, 'cluster.xml').config, 1);
+  world.witness.setDisk('read-only');
+  world.powerOnAll();
+  await world.run(120_000);
+  expect(statusOf(world, 2).readiness?.state).toBe('not-ready');
+  expect(JSON.stringify(statusOf(world, 2).readiness)).toContain('cannot store its vote');
 });

@@ -47,7 +47,7 @@ export function coordinatorOn(
     shutdownDeadline: { remaining: () => Infinity, isHalfOver: () => false },
     quorum: {
       verdict: () => ({ quorate: true, reason: 'two-node rule', isContested: true }),
-      witness: () => undefined,
+      lacksWitness: () => false,
       isIndependent: () => false,
       isBoundByTerms: () => true,
       bmcTimer: eitherTimer([]),

@@ -168,6 +168,7 @@ function reachesWitness(deps: ConfigApplyDeps, members: readonly MemberState<Con
   const { keepalive, warntime } = deps.config().heartbeat;
   return (
     (deps.witness()?.silentFor ?? Infinity) < warntime + keepalive &&
+    deps.witness()?.diskFault === undefined &&
     members.every(({ id }) => deps.membership().peer(id)?.heartbeat?.lacksWitness !== true)
   );
 }

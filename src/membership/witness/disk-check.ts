@@ -1,0 +1,67 @@
+/**
+ * Tracks whether the witness can store a vote. A renewal needs no write, so a failed disk would otherwise go unnoticed until
+ * a failover needs it.
+ */
+import { type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
+
+export interface DiskCheckDeps {
+  readonly clock: Pick<Clock, 'now'>;
+  readonly log: Log;
+  /** Writes a small file in the same way as the vote. Rejects with HostError. */
+  readonly probe: () => Promise<void>;
+  /** How long a write may take. */
+  readonly limit: () => Millis;
+}
+
+export interface DiskCheck {
+  /** Runs a write, and resolves with whether it succeeded. */
+  write(work: () => Promise<void>): Promise<boolean>;
+  /** Why the next vote may not be stored in time. Starts a test write if one is due, without waiting for it. */
+  fault(): string | undefined;
+}
+
+/** The nodes learn of a fault within a minute, and a flash card gets fewer than 2,000 small writes per day. */
+const INTERVAL_MS: Millis = 45_000;
+
+export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): DiskCheck {
+  let fault: string | undefined;
+  let writtenAt: Millis = -Infinity;
+  let probingSince: Millis | undefined;
+  const slow = (): string => `a write takes longer than ${limit() / 1_000} s`;
+
+  function record(next: string | undefined): void {
+    if (next !== undefined && next !== fault) log.error({ reason: next }, 'cannot store a vote');
+    if (next === undefined && fault !== undefined) log.info({}, 'can store a vote again');
+    fault = next;
+  }
+
+  async function write(work: () => Promise<void>): Promise<boolean> {
+    const began = clock.now();
+    try {
+      await work();
+      record(clock.now() - began > limit() ? slow() : undefined);
+      return true;
+    } catch (error) {
+      if (!(error instanceof HostError)) throw error;
+      record(error.message);
+      return false;
+    } finally {
+      writtenAt = clock.now();
+    }
+  }
+
+  return {
+    write,
+    fault() {
+      if (probingSince !== undefined) {
+        if (clock.now() - probingSince > limit()) record(slow());
+      } else if (clock.now() - writtenAt >= INTERVAL_MS) {
+        probingSince = clock.now();
+        void write(probe).then(() => {
+          probingSince = undefined;
+        });
+      }
+      return fault;
+    },
+  };
+}
