@@ -64,20 +64,16 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
   let writes: Millis | 'read-only' = 0;
   let server = start();
 
-  async function write(): Promise<void> {
-    if (writes === 'read-only') throw new HostError('EROFS', 'read-only file system');
-    if (writes > 0) await pause(clock, writes);
-  }
-
   function start(): WitnessServer {
     const store = async (vote: StoredVote): Promise<void> => {
-      if (writes !== 0) await write();
+      if (writes === 'read-only') throw new HostError('EROFS', 'read-only file system');
+      if (writes > 0) await pause(clock, writes);
       disk = vote;
       const before = held.at(-1);
       if (before !== undefined) before.until = timeline.now + parts.deadtime;
       held.push({ vote, until: Infinity });
     };
-    return createWitnessServer({ keys: parts.keys, random, clock, log, initial: disk, store, probe: write });
+    return createWitnessServer({ keys: parts.keys, random, clock, log, initial: disk, store });
   }
 
   return {

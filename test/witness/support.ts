@@ -17,17 +17,8 @@ export function witnessServer(
   clock: Clock,
   store: (vote: StoredVote) => Promise<void> = async () => {},
   initial?: StoredVote,
-  probe: () => Promise<void> = async () => {},
 ): WitnessServer {
-  return createWitnessServer({
-    keys: KEYS,
-    random: createRandom(),
-    clock,
-    log: SILENT,
-    initial,
-    store,
-    probe,
-  });
+  return createWitnessServer({ keys: KEYS, random: createRandom(), clock, log: SILENT, initial, store });
 }
 
 /** Encrypts the requests of a node and decodes the replies. */

@@ -85,7 +85,6 @@ async function run({ cluster, key, state, local }: Settings, host: Host): Promis
     log,
     initial: stored.vote,
     store: (vote) => writeVote(files, path, vote),
-    probe: () => files.writeDurably(`${state}/probe`, Buffer.from('A test of this disk.\n'), 0o600),
   });
   const answerTo = async (packet: Uint8Array, from: Address): Promise<void> => {
     const answer = await server.answer(packet);

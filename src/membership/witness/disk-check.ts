@@ -7,7 +7,7 @@ import { type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts
 export interface DiskCheckDeps {
   readonly clock: Pick<Clock, 'now'>;
   readonly log: Log;
-  /** Writes a small file in the same way as the vote. Rejects with HostError. */
+  /** Writes the current vote again. Rejects with HostError. */
   readonly probe: () => Promise<void>;
   /** How long a write may take. */
   readonly limit: () => Millis;

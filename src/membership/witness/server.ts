@@ -14,12 +14,10 @@ import type { NodeId } from '#src/wire/types.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
-import { createDiskCheck, type DiskCheckDeps } from './disk-check.ts';
+import { createDiskCheck } from './disk-check.ts';
 import { type Holder, judgeVote, type StoredVote, sameVote, withBoot } from './rule.ts';
 
-export interface WitnessServerDeps
-  extends Pick<Host, 'random' | 'clock' | 'log'>,
-    Pick<DiskCheckDeps, 'probe'> {
+export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
   readonly keys: ClusterKeys;
   /** The vote stored before this start. Its lease restarts now. */
   readonly initial: StoredVote | undefined;
@@ -52,7 +50,19 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   let waiting = 0;
   // A node uses a vote for half a lease from its request, and a late vote costs a second write.
   const limit = (): Millis => (holder?.lease ?? DEFAULT_LEASE) / 4;
-  const disk = createDiskCheck({ clock, log, probe: deps.probe, limit });
+  const disk = createDiskCheck({ clock, log, probe: () => store(), limit });
+  // A test write has its own queue, so that it delays no renewal.
+  const enqueueWrite = createQueue();
+  let stored = deps.initial;
+
+  /** Without an argument, writes the stored vote again. */
+  function store(next?: StoredVote): Promise<void> {
+    return enqueueWrite(async () => {
+      const vote = next ?? stored;
+      if (vote !== undefined) await deps.store(vote);
+      stored = vote;
+    });
+  }
 
   function newName(): string {
     return Buffer.from(random.bytes(NAME_BYTES)).toString('hex');
@@ -88,7 +98,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const after = (vote.incarnations ?? [{ id: node, incarnation }]).reduce(withBoot, next);
     if (!sameVote(before, after)) {
       const { epoch, members, lease, former = [], boots = {} } = after;
-      if (!(await disk.write(() => deps.store({ epoch, members, lease, former, boots }))))
+      if (!(await disk.write(() => store({ epoch, members, lease, former, boots }))))
         return { granted: false, why: 'the witness cannot store the vote' };
     }
     if (!sameEpoch(before?.epoch, after.epoch)) {
