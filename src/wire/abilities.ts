@@ -18,6 +18,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'live-only-migration',
   'contains-itself',
   'watchdog-drill',
+  'hands-over',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -34,6 +35,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'live-only-migration',
   'contains-itself',
   'watchdog-drill',
+  'hands-over',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

@@ -1133,7 +1133,10 @@ export namespace picket {
         CONTAINS_ITSELF = 13,
 
         /** WATCHDOG_DRILL value */
-        WATCHDOG_DRILL = 14
+        WATCHDOG_DRILL = 14,
+
+        /** HANDS_OVER value */
+        HANDS_OVER = 15
     }
 
     /**

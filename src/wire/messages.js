@@ -3000,6 +3000,7 @@ export const picket = $root.picket = (() => {
      * @property {number} LIVE_ONLY_MIGRATION=12 LIVE_ONLY_MIGRATION value
      * @property {number} CONTAINS_ITSELF=13 CONTAINS_ITSELF value
      * @property {number} WATCHDOG_DRILL=14 WATCHDOG_DRILL value
+     * @property {number} HANDS_OVER=15 HANDS_OVER value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -3017,6 +3018,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[12] = "LIVE_ONLY_MIGRATION"] = 12;
         values[valuesById[13] = "CONTAINS_ITSELF"] = 13;
         values[valuesById[14] = "WATCHDOG_DRILL"] = 14;
+        values[valuesById[15] = "HANDS_OVER"] = 15;
         return values;
     })();
 

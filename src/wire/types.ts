@@ -98,7 +98,8 @@ export type Ability =
   | 'extends-stop-timeout'
   | 'live-only-migration'
   | 'contains-itself'
-  | 'watchdog-drill';
+  | 'watchdog-drill'
+  | 'hands-over';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

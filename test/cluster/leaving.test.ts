@@ -54,7 +54,7 @@ test('no node can leave while a service is in the error state, and the message n
   } as unknown as Membership;
   const departure = createDeparture({
     nodeName: (id) => `node${id}`,
-    quorum: { watchdog: undefined, left: async () => {} },
+    quorum: { watchdog: undefined, left: async () => {}, handOver: () => true },
     isShuttingDown: () => false,
     self: 1,
     config: () => clusterConfig({ nodes: 2, services: [{ name: 'web' }] }),

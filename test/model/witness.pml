@@ -105,6 +105,11 @@ end:
      }
   :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral && vote[0] -> isNeutral = false; beginChange(epoch[0], 0) }
   :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral -> isNeutral = false; beginChange(0, 3) }
+  :: d_step { /* The handover before a departure, which may be withdrawn afterward. */
+       me == 0 && view[0] == TOGETHER && !unstored && isNeutral ->
+       isNeutral = false; beginChange(0, 1)
+     }
+  :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral -> isNeutral = false; beginChange(0, 2) }
   :: d_step { /* store */ view[me] == TOGETHER && (unstored >> me) & 1 -> copy(role[me], change); unstored = unstored & ~(1 << me) }
 
   :: d_step { /* recordAlone */

@@ -2,9 +2,10 @@
  * What each of two nodes with a witness may assume about its peer (`witness-role`). quorum/role-keeper.ts writes it.
  *
  * With `<witness optional="yes">`, a node can become independent. It then has quorum without the witness, as under the
- * two-node rule, and no longer fences itself. Its peer must therefore not rely on a timeout, and learns that in one of two ways:
+ * two-node rule, and no longer fences itself. Its peer must therefore not rely on a timeout, and learns that in one of these ways:
  *
  * - Both nodes become independent while the witness is unreachable. Both have removed `lastVote` before.
+ * - A node becomes independent just before its peer leaves. Both have removed `lastVote` before that too.
  * - A sole survivor becomes independent after a vote for a view without its peer. The witness then contradicts the peer's `lastVote`.
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
@@ -66,6 +67,12 @@ export function mayBeIndependent(ledger: Ledger): boolean {
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const { optional, lastVote } = witnessRole(ledger);
   return optional !== true || former.some((one) => one.node === node && sameEpoch(one.epoch, lastVote));
+}
+
+/** Whether the node left while it was using the witness, so that its peer can be independent only because of that. */
+export function hasHandedOver(ledger: Ledger, node: NodeId): boolean {
+  const { standing, incarnation } = nodeRecord(ledger, node);
+  return standing === 'left' && !isIndependent(ledger, incarnation?.boot);
 }
 
 /** Whether the node's last known boot is independent, and may still be running. */

@@ -31,7 +31,7 @@ export interface DepartureDeps
   /** The reason if this node's departure has been canceled. This has an effect only until the node has left. */
   readonly recalled?: () => string | undefined;
   readonly isShuttingDown: () => boolean;
-  readonly quorum: Pick<QuorumController, 'watchdog' | 'left'>;
+  readonly quorum: Pick<QuorumController, 'watchdog' | 'left' | 'handOver'>;
 }
 
 export interface Departure {
@@ -137,8 +137,9 @@ export function createDeparture(deps: DepartureDeps): Departure {
         const alone = deps.coordinator() !== undefined || isExcluded;
         if (alone || deps.clock.now() - left > deps.config().heartbeat.deadtime) return undefined;
       } else left = undefined;
-      const recalled = deps.recalled?.();
-      if (recalled !== undefined && !hasLeft()) return recalled;
+      // A peer's disk may fail during the drain.
+      const obstacle = deps.recalled?.() ?? whyNeeded();
+      if (obstacle !== undefined && !hasLeft()) return obstacle;
       if (deps.clock.now() - lastView > viewTimeout) {
         deps.log.warn({}, 'no view to leave; stopping local services. The other nodes will fence this node');
         return stopAll();
@@ -221,11 +222,13 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return;
     const { ledger } = deps.membership().agreement;
-    for (const node of leavers()) {
-      if (coordinator.services.mayRunOn(node) || deps.lockspaces().has(node)) continue;
-      if (nodeRecord(ledger, node).standing !== 'member') continue;
-      void coordinator.recordLeft(node).then(() => deps.membership().consider());
-    }
+    const all = [...leavers()];
+    const ready = all.filter((node) => {
+      if (coordinator.services.mayRunOn(node) || deps.lockspaces().has(node)) return false;
+      return nodeRecord(ledger, node).standing === 'member' && onlyOn(node).length === 0;
+    });
+    if (!deps.quorum.handOver(all.length === 1 && !deps.isShuttingDown() ? ready[0] : undefined)) return;
+    for (const node of ready) void coordinator.recordLeft(node).then(() => deps.membership().consider());
   }
 
   function abortMigrations(): void {
@@ -239,10 +242,15 @@ export function createDeparture(deps: DepartureDeps): Departure {
       if (targets.has(serviceEntry(ledger, id)?.migration?.to ?? 0)) deps.local.breakOff(id);
   }
 
-  /** Running services for which this node has the only current copy of the data. */
-  function onlyHere(): readonly Stuck[] {
+  /** Running services for which the node has the only current copy of the data. */
+  function onlyOn(node: NodeId): readonly Stuck[] {
     const { activeView, ledger } = deps.membership().agreement;
-    return (activeView?.members.length ?? 1) > 1 ? indispensable(deps.self, ledger, deps.config()) : [];
+    return (activeView?.members.length ?? 1) > 1 ? indispensable(node, ledger, deps.config()) : [];
+  }
+
+  function whyNeeded(): string | undefined {
+    const services = onlyOn(deps.self);
+    return services.length === 0 ? undefined : `these services need this node: ${textOf(services)}`;
   }
 
   /** Whether the peers still count this node as a member, and this daemon may be about to join them. */
@@ -261,8 +269,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
     // sends it even if a lockspace is still mounted. The peers would therefore fence a node that exits before it joins.
     const joinBy = deps.clock.now() + deps.config().heartbeat.deadtime;
     while (isRejoining() && deps.clock.now() < joinBy) await deps.nextChange();
-    const kept = onlyHere();
-    if (kept.length > 0) return `these services need this node: ${textOf(kept)}`;
+    const needed = whyNeeded();
+    if (needed !== undefined) return needed;
     leaving = true;
     deps.membership().announce('leaving');
     const stays = deps.membership().usableView === undefined ? await stopAll() : await leaveView();
@@ -351,7 +359,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
         kept = why;
         // If the ledger lists no blocking service, a stop has failed and may succeed later.
         if (stuck().length + foreign.length === 0) await pause(deps.clock, deps.config().heartbeat.deadtime);
-        while (stuck().length + onlyHere().length + stillForeign().length > 0) await deps.nextChange();
+        while (stuck().length + onlyOn(deps.self).length + stillForeign().length > 0) await deps.nextChange();
       }
     },
     waits() {

@@ -25,7 +25,7 @@ import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
-import { startRoleKeeper } from './role-keeper.ts';
+import { type RoleKeeper, startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
@@ -77,6 +77,7 @@ export interface QuorumController
   mayAct(): boolean;
   cutOff(): Promise<CutOff>;
   viewChanged(): void;
+  readonly handOver: RoleKeeper['handOver'];
   forbidsStart(): string | undefined;
   forbidsPrerequisites(): string | undefined;
   readonly watchdog: WatchdogController | undefined;
@@ -117,7 +118,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   const { clock, commands } = ports;
   let formed: QuorumVerdict = { quorate: false, reason: 'no view' };
   let recheck: Cancel = () => {};
-  let stopRoleKeeper: Cancel = () => {};
+  let roleKeeper: RoleKeeper | undefined;
   const watch = createQuorumWatch({
     ...deps,
     changed,
@@ -284,13 +285,15 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isolation.viewChanged();
       noQuorum.check();
       recheck();
-      stopRoleKeeper();
+      roleKeeper?.stop();
+      roleKeeper = undefined;
       const { activeView: view, isCoordinator } = membership().agreement;
       if (view === undefined || !isCoordinator) return;
       // The witness's vote may have been granted or withdrawn while the view was being formed.
       recheck = clock.after(1, changed);
-      stopRoleKeeper = startRoleKeeper({ ...deps, view, watch });
+      roleKeeper = startRoleKeeper({ ...deps, view, watch });
     },
+    handOver: (leaver) => roleKeeper?.handOver(leaver) ?? true,
     forbidsStart,
     forbidsPrerequisites() {
       if (!guardsDisks()) return undefined;
@@ -322,7 +325,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     ],
     stop() {
       recheck();
-      stopRoleKeeper();
+      roleKeeper?.stop();
       watch.stop();
       ping.stop();
       isolation.stop();

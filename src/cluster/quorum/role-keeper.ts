@@ -11,11 +11,11 @@ import {
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import { hasAbility, type PeerView } from '#src/membership/peer-view.ts';
-import type { View } from '#src/membership/types.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
 import { neutralRole, roleAlone, roleTogether, type TogetherFacts } from './role-rules.ts';
 import type { QuorumWatch } from './watch.ts';
 
@@ -24,7 +24,16 @@ export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | '
   readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
 }
 
-export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
+export interface RoleKeeper {
+  /**
+   * Sets the member that is about to leave, if any. Its peer is made independent, so that it keeps its quorum even if the
+   * witness has just failed. Returns whether the departure may be recorded.
+   */
+  handOver(leaver: NodeId | undefined): boolean;
+  stop(): void;
+}
+
+export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   const { view, config, clock, watch } = deps;
   const { agreement } = deps.membership();
   const peer = config().nodes.find(({ id }) => id !== view.epoch.proposer);
@@ -33,6 +42,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
   /** Since when both nodes have stored the neutral record, in monotonic ms. */
   let neutralSince: Millis | undefined;
   let votedAt = clock.now();
+  let remaining: string | undefined;
 
   const store = async (role: WitnessRole | null): Promise<boolean> =>
     !loop.stopped.aborted && agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]));
@@ -53,6 +63,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
     const lastContact = Math.max(seen?.silentFor ?? Infinity, seen?.unheardFor ?? Infinity);
     // If the peer fails together with the witness, the record must stay as it is until the witness returns.
     if (seen === undefined || lastContact > (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive) return;
+    if (view.members.some((member) => nodeRecord(agreement.ledger, member.id).standing === 'left')) return;
     const current = witnessRole(agreement.ledger);
     const isAccepted = isOptional && hasAbility(seen, 'optional-witness');
     const wanted = roleTogether({
@@ -60,6 +71,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
       boots,
       isOptional: isAccepted,
       witness: witnessState(seen),
+      remaining,
     });
     if (sameJson(wanted, current)) return;
     if (wanted.optional || current.optional) {
@@ -71,7 +83,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
       if (wanted.independent === undefined && lastContact >= clock.now() - neutralSince) return;
     }
     neutralSince = undefined;
-    if ((await store(wanted)) && wanted.independent !== undefined)
+    if ((await store(wanted)) && wanted.independent?.length === boots.length)
       deps.emit({
         name: 'witness.suspended',
         message: 'the nodes use the two-node rule until the witness is usable again',
@@ -105,5 +117,20 @@ export function startRoleKeeper(deps: RoleKeeperDeps): Cancel {
   });
   if (isWitnessedPair(config())) loop.start();
   else void remove();
-  return loop.stop;
+  return {
+    handOver(leaver) {
+      const isPossible =
+        isOptional &&
+        isWitnessedPair(config()) &&
+        peer !== undefined &&
+        view.members.length > 1 &&
+        hasAbility(deps.membership().peer(peer.id), 'hands-over');
+      const other = view.members.find(({ id }) => id !== leaver);
+      remaining = isPossible && leaver !== undefined ? other?.incarnation.boot : undefined;
+      // The latest record differs from the committed one while the independence is being withdrawn.
+      const ledgers = [agreement.ledger, committedLedger(agreement)];
+      return remaining === undefined || ledgers.every((ledger) => isIndependent(ledger, remaining));
+    },
+    stop: loop.stop,
+  };
 }

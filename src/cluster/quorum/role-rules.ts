@@ -10,6 +10,8 @@ export interface TogetherFacts {
   readonly isOptional: boolean;
   /** `voted`: the view has the vote, and both nodes use the witness. `unusable`: one of them cannot get its vote. */
   readonly witness: 'voted' | 'unusable' | 'unknown';
+  /** The boot of the node that remains, if its peer is about to leave. */
+  readonly remaining?: string | undefined;
 }
 
 export interface AloneFacts {
@@ -34,10 +36,11 @@ export function neutralRole({ agreed }: WitnessRole, isOptional: boolean): Witne
 }
 
 /** For a view with both nodes. */
-export function roleTogether({ epoch, boots, isOptional, witness }: TogetherFacts): WitnessRole {
+export function roleTogether({ epoch, boots, isOptional, witness, remaining }: TogetherFacts): WitnessRole {
   const role: WitnessRole = isOptional ? { optional: true, agreed: true } : {};
-  if (witness === 'voted') return { ...role, lastVote: epoch, confirmedIn: boots };
-  return witness === 'unusable' && isOptional ? { ...role, independent: boots } : role;
+  if (isOptional && witness === 'unusable') return { ...role, independent: boots };
+  if (isOptional && remaining !== undefined) return { ...role, independent: [remaining] };
+  return witness === 'voted' ? { ...role, lastVote: epoch, confirmedIn: boots } : role;
 }
 
 /** For a view of one node that has the witness's vote. */

@@ -5,7 +5,7 @@
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { mayRunIndependently, votesIn } from '#src/cluster/ledger/witness-role.ts';
+import { hasHandedOver, mayRunIndependently, votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
@@ -141,9 +141,9 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   function mayFenceAtStartUp(): boolean {
     const { nodes, quorum } = deps.config();
     const { ledger } = deps.membership().agreement;
-    return (
-      quorum.startupFencing && !nodes.some(({ id }) => id !== self.id && mayRunIndependently(ledger, id))
-    );
+    const isPeerIndependent = nodes.some(({ id }) => id !== self.id && mayRunIndependently(ledger, id));
+    // After a handover, the peer keeps the vote for as long as it runs, so the witness decides.
+    return quorum.startupFencing && (!isPeerIndependent || hasHandedOver(ledger, self.id));
   }
 
   function wanted(): Wish | undefined {

@@ -104,6 +104,17 @@ export const WITNESS_FAULTS: readonly Trial[] = [
     others: UNAFFECTED,
   },
   {
+    name: 'Picket is stopped on a host just after the witness has failed',
+    needs: SELF_FENCING,
+    async inject(pair, node) {
+      pair.lan.set('witness', 'down');
+      await stopPicket(pair, node);
+    },
+    undo: repair,
+    own: { ...UNAFFECTED, moves: true },
+    others: UNAFFECTED,
+  },
+  {
     name: "Picket is stopped on a host while the witness's disk is read-only",
     needs: SELF_FENCING,
     async inject(pair, node) {
