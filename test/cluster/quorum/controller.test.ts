@@ -85,7 +85,11 @@ test('a vote that arrives after the view was formed grants no rights, so a new v
     quorate: false,
     reason: expect.stringContaining('1 of 3 votes'),
   });
-  expect(at.given()).toBeGreaterThan(0);
+  // The next view waits for its own vote, which a slow witness would otherwise deliver late again.
+  expect(at.given()).toBe(0);
+  at.clock.advance(WITNESSED.heartbeat.keepalive);
+  await settle();
+  expect([at.controller.votePromised(), at.given()]).toEqual([true, 1]);
 });
 
 test('the first view after a start is not formed without quorum while a node is unaccounted for', () => {
