@@ -269,6 +269,7 @@ export class Node implements ClusterControl {
     if (membership.agreement.isCoordinator) this.#coordinate(view);
     else this.#ledgerBeforeDoubt = undefined;
     quorum.viewChanged();
+    this.#parts.departure.recordLeavers();
   }
 
   #coordinate(view: View): void {
@@ -282,7 +283,6 @@ export class Node implements ClusterControl {
     this.#ledgerBeforeDoubt = undefined;
     this.#parts.lockspaces.lead(coordinator);
     this.#parts.reboots.follow();
-    this.#parts.departure.recordLeavers();
   }
 
   #viewEnded(): void {

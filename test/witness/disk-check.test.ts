@@ -1,6 +1,6 @@
 /** The witness reports a disk that could not store the next vote, and rarely writes to find that out. */
 import { expect, test, vi } from 'vitest';
-import { HostError } from '#src/host/ports.ts';
+import { HostError, pause } from '#src/host/ports.ts';
 import { createDiskCheck } from '#src/membership/witness/disk-check.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
@@ -19,7 +19,7 @@ function fixture() {
     }
     return disk.fault();
   }
-  return { probe, disk, faultAfter };
+  return { clock, probe, disk, faultAfter };
 }
 
 test('a healthy disk gets 80 writes per hour', async () => {
@@ -28,13 +28,21 @@ test('a healthy disk gets 80 writes per hour', async () => {
   expect(probe).toHaveBeenCalledTimes(80);
 });
 
-test('a read-only disk and its repair are each reported within a minute', async () => {
+test('a read-only disk is reported within a minute, and its repair sooner', async () => {
   const { probe, faultAfter } = fixture();
   await faultAfter(1);
   probe.mockRejectedValue(new HostError('EROFS', 'read-only file system'));
   expect(await faultAfter(50)).toBe('read-only file system');
   probe.mockResolvedValue();
-  expect(await faultAfter(50)).toBeUndefined();
+  expect(await faultAfter(12)).toBeUndefined();
+});
+
+test('one slow write is not reported, but a disk that stays slow is', async () => {
+  const { clock, probe, faultAfter } = fixture();
+  probe.mockImplementationOnce(() => pause(clock, 7_000));
+  for (let second = 0; second < 60; second++) expect(await faultAfter(1)).toBeUndefined();
+  probe.mockImplementation(() => pause(clock, 7_000));
+  expect(await faultAfter(60)).toBe('a write takes longer than 5 s');
 });
 
 test('a write that hangs is reported, and is not repeated', async () => {

@@ -293,7 +293,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       recheck = clock.after(1, changed);
       roleKeeper = startRoleKeeper({ ...deps, view, watch });
     },
-    handOver: (leaver) => roleKeeper?.handOver(leaver) ?? true,
+    handOver: (leaver) => roleKeeper?.handOver(leaver) === true,
     forbidsStart,
     forbidsPrerequisites() {
       if (!guardsDisks()) return undefined;

@@ -142,7 +142,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     const { nodes, quorum } = deps.config();
     const { ledger } = deps.membership().agreement;
     const isPeerIndependent = nodes.some(({ id }) => id !== self.id && mayRunIndependently(ledger, id));
-    // After a handover, the peer keeps the vote for as long as it runs, so the witness decides.
+    // A handover does not show that the peer lacks the witness, so the vote decides, as after any other departure.
     return quorum.startupFencing && (!isPeerIndependent || hasHandedOver(ledger, self.id));
   }
 

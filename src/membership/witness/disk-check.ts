@@ -22,10 +22,13 @@ export interface DiskCheck {
 
 /** The nodes learn of a fault within a minute, and a flash card gets fewer than 2,000 small writes per day. */
 const INTERVAL_MS: Millis = 45_000;
+/** A fault suspends self-fencing, so its end must be detected soon. */
+const RETRY_MS: Millis = 10_000;
 
 export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): DiskCheck {
   let fault: string | undefined;
-  let writtenAt: Millis = -Infinity;
+  let probeAt: Millis = -Infinity;
+  let wasSlow = false;
   let probingSince: Millis | undefined;
   const slow = (): string => `a write takes longer than ${limit() / 1_000} s`;
 
@@ -39,23 +42,26 @@ export function createDiskCheck({ clock, log, probe, limit }: DiskCheckDeps): Di
     const began = clock.now();
     try {
       await work();
-      record(clock.now() - began > limit() ? slow() : undefined);
-      return true;
     } catch (error) {
       if (!(error instanceof HostError)) throw error;
       record(error.message);
+      probeAt = clock.now() + RETRY_MS;
       return false;
-    } finally {
-      writtenAt = clock.now();
     }
+    const isSlow = clock.now() - began > limit();
+    // A healthy flash card stalls now and then, so only an immediate second write proves that the disk is slow.
+    if (wasSlow || !isSlow) record(isSlow ? slow() : undefined);
+    probeAt = clock.now() + (isSlow ? (wasSlow ? RETRY_MS : 0) : INTERVAL_MS);
+    wasSlow = isSlow;
+    return true;
   }
 
   return {
     write,
     fault() {
       if (probingSince !== undefined) {
-        if (clock.now() - probingSince > limit()) record(slow());
-      } else if (clock.now() - writtenAt >= INTERVAL_MS) {
+        if (clock.now() - probingSince > 2 * limit()) record(slow());
+      } else if (clock.now() >= probeAt) {
         probingSince = clock.now();
         void write(probe).then(() => {
           probingSince = undefined;

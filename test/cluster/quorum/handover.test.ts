@@ -34,3 +34,17 @@ test.each([1, 2])('node %i has left, and fences its peer if that has died by its
   await pair.run(90_000);
   expect(statusOf(world, node).nodes[2 - node]?.standing).toBe('fenced');
 });
+
+test.each([1, 2])('node %i also hands over in a view that forms while it leaves', async (node) => {
+  const pair = createPair(RECOMMENDED, node);
+  await pair.start();
+  const { world } = pair;
+  world.apply({ kind: 'standby', node, on: true, target: node });
+  await pair.run(40_000);
+  world.witness.setDisk('read-only');
+  world.apply({ kind: 'restart-daemon', node: 3 - node });
+  await world.run(100);
+  await stopPicket(pair, node);
+  await pair.run(30_000);
+  expect(world.config.services.map(({ id }) => world.where(id))).toEqual([[3 - node], [3 - node]]);
+});
