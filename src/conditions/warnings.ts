@@ -597,8 +597,8 @@ export const WARNINGS = {
   'witness.unreachable': {
     area: 'quorum',
     meaning: 'The witness does not respond.',
-    render: ({ address, isSuspended }: Named<'address'> & { isSuspended?: boolean }) => ({
-      summary: `the witness (${address}) does not respond, so ${withoutWitness(isSuspended)}`,
+    render: ({ address, ...use }: Named<'address'> & WitnessUse) => ({
+      summary: `the witness (${address}) does not respond, so ${withoutWitness(use)}`,
       remedies: [START_WITNESS],
     }),
   },
@@ -606,8 +606,8 @@ export const WARNINGS = {
     severity: 'warning',
     area: 'quorum',
     meaning: 'The disk of the witness refuses writes or is too slow.',
-    render: ({ address, cause, isSuspended }: Named<'address' | 'cause'> & { isSuspended: boolean }) => ({
-      summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(isSuspended)}`,
+    render: ({ address, cause, ...use }: Named<'address' | 'cause'> & WitnessUse) => ({
+      summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(use)}`,
       remedies: [REPAIR_WITNESS_DISK],
     }),
   },
@@ -1027,7 +1027,10 @@ export const WARNINGS = {
   },
 } as const satisfies Record<string, Definition>;
 
-function withoutWitness(isSuspended = false): string {
+type WitnessUse = { isSuspended?: boolean; isSpare?: boolean };
+
+function withoutWitness({ isSuspended, isSpare }: WitnessUse): string {
+  if (isSpare) return 'it could not vote after a node is added or removed. The current nodes do not need it';
   return isSuspended
     ? 'the two-node rule applies, and no node can fence itself. Without a PDU, a pulled power cord now needs an operator'
     : 'it cannot vote if the nodes lose contact';

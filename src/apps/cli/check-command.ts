@@ -2,6 +2,7 @@
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import { type KeyProblem, loadKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
@@ -13,6 +14,7 @@ import { exposure, secretAttributes, secretParts } from '#src/config/secrets/sec
 import { createLocator } from '#src/config/xml/positions.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files } from '#src/host/ports.ts';
+import { hasSpareWitness } from '#src/membership/quorum.ts';
 import { type HostFindings, problemsHere } from './check-host.ts';
 import { findConfig } from './given-file.ts';
 import { CliError } from './run.ts';
@@ -145,10 +147,14 @@ async function keyProblem(files: Files, path: string): Promise<KeyProblem | unde
 }
 
 /** Summarizes the quorum settings. Empty for one or two nodes without a witness or ping targets. */
-function quorumText({ quorum, nodes, heartbeat }: ClusterConfig): readonly string[] {
+function quorumText(config: ClusterConfig): readonly string[] {
+  const { quorum, nodes, heartbeat } = config;
   const { witness, expectedVotes, noQuorumGrace, noQuorumPolicy, twoNode } = quorum;
   const lines: string[] = [];
-  if (witness !== undefined) {
+  if (hasSpareWitness(votesOf(config))) {
+    const votes = `${expectedVotes / 2} of ${expectedVotes - 1} votes are required`;
+    lines.push(`quorum: ${votes}; the witness is not counted, because the nodes cannot tie`);
+  } else if (witness !== undefined) {
     const needed = Math.floor(expectedVotes / 2) + 1;
     const votes = `${needed} of ${expectedVotes} votes are required; the witness at ${witness.host} port ${witness.port} provides ${witness.votes}`;
     const alone = nodes.length === 2 ? ", so a single node keeps quorum if it has the witness's vote" : '';

@@ -67,6 +67,8 @@ export const ConfigState = object({
   busy: v.undefinedable(text()),
   /** Absent if the node runs a release that refuses to restart with another node list. */
   canChangeNodes: optional(flag()),
+  /** Absent in versions up to 0.2.0. See hasSpareWitness. */
+  ignoresSpareWitness: optional(flag()),
   /** The host's DRBD resources, if the text removes a node. Absent in versions up to 0.2.0. */
   copyHolders: optional(list(object({ name: text(), nodes: list(text()) }))),
 });

@@ -8,7 +8,7 @@ import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
-import type { Member } from '#src/membership/types.ts';
+import type { Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 import { createExchange, type ExchangeDeps, refuse } from './exchange.ts';
 import { handleReport, type ReportDeps } from './reports.ts';
@@ -18,6 +18,8 @@ export interface ClusterRpcDeps
     ReportDeps,
     Pick<NodeContext, 'nodeName'> {
   readonly orderExecutor: () => OrderExecutor;
+  /** See Votes.unsettled. */
+  readonly unsettledVoters: () => readonly NodeId[];
   /** Fences a lost node on behalf of a coordinator that cannot do so; see FenceHelper. */
   readonly fence: (from: Member, order: FenceOrder) => Promise<Reply>;
 }
@@ -120,6 +122,9 @@ export function createClusterRpc(deps: ClusterRpcDeps): ClusterRpc {
     async handle(from, request) {
       switch (request.type) {
         case 'silence':
+          // A node that is being added or removed cannot detect that the lost node may have a majority without it.
+          if (deps.unsettledVoters().includes(from.id))
+            return { type: 'refused', reason: 'a change of the votes is unfinished', promised: 0 };
           return reportEchoAge(deps.membership(), from, request);
         case 'perform':
           return deps.orderExecutor().perform(from, request);

@@ -14,13 +14,15 @@ import {
 } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
+import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
-import type { Ledger } from '#src/membership/types.ts';
+import { hasSpareWitness } from '#src/membership/quorum.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
-import { atStart, restartObjections, withRunning } from './restart-parts.ts';
+import { atStart, restartObjections, unsettledVoters, withRunning } from './restart-parts.ts';
 
 export interface LocalConfigDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly source: ConfigurationSource;
@@ -48,6 +50,8 @@ export interface LocalConfig {
   follow(): void;
   /** Why starts are blocked here because this node is not using the active version; undefined if it is. */
   behind(): string | undefined;
+  /** See Votes.unsettled. A rolling change stores its file on every node before the first restart. */
+  unsettledVoters(): readonly NodeId[];
   query(): ConfigVersions;
   /** Checks a version and stores it; resolves with its problems, one line each. Never rejects. */
   prepare(text: string, digest: string): Promise<readonly string[]>;
@@ -186,6 +190,12 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     },
     follow,
     behind,
+    unsettledVoters() {
+      if (!hasSpareWitness(votesOf(running))) return [];
+      const next = file.configuration?.config;
+      const pending = next !== undefined && next.version > current.config.version ? [next] : [];
+      return unsettledVoters(running, [current.config, ...pending]);
+    },
     query: () => ({
       inUse: nameFor(current),
       file: file.configuration === undefined ? null : nameFor(file.configuration),

@@ -6,6 +6,7 @@
 import { upgradeFirst } from '#src/conditions/remedies.ts';
 import type { ClusterConfig, FenceMethod } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
+import type { NodeId } from '#src/membership/types.ts';
 
 /**
  * Returns the reasons why the version cannot be applied to running daemons, one per line, each with its remedy.
@@ -46,6 +47,17 @@ export function nodeChanges(
     removed: before.nodes.filter(({ id }) => !has(after, id)),
     kept: before.nodes.filter(({ id }) => has(after, id)),
   };
+}
+
+/** The nodes that one of the other versions lacks, or all nodes if it weights the votes differently. See Votes.unsettled. */
+export function unsettledVoters(running: ClusterConfig, others: readonly ClusterConfig[]): readonly NodeId[] {
+  const affected = others.flatMap((other) => {
+    const isReweighted =
+      (other.quorum.witness?.votes ?? 0) > 1 ||
+      other.nodes.some((node) => running.nodes.some((own) => own.id === node.id && own.votes !== node.votes));
+    return isReweighted ? running.nodes : nodeChanges(running, other).removed;
+  });
+  return affected.filter((node) => node.votes > 0).map(({ id }) => id);
 }
 
 /** Returns `next` with its startup-only settings replaced by those of `running`, which the daemon started with. */

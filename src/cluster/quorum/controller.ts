@@ -36,6 +36,8 @@ import { createWatchdogTest } from './watchdog-test.ts';
 export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
+  /** See Votes.unsettled. */
+  readonly unsettledVoters: () => readonly NodeId[];
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;

@@ -11,7 +11,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
+import { hasSpareWitness, judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -20,6 +20,8 @@ export interface QuorumWatchDeps
   extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
+  /** See Votes.unsettled. */
+  readonly unsettledVoters: () => readonly NodeId[];
   readonly ports: { readonly clock: Clock; readonly datagrams: Datagrams; readonly random: Random };
   /** Called when the verdict on the active view may have changed. */
   readonly changed: () => void;
@@ -90,7 +92,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   const place = witness === undefined ? '' : `${witness.host} port ${witness.port}`;
 
   function votes(): Votes {
-    return votesIn(deps.config(), deps.membership().agreement.ledger, self.incarnation.boot);
+    const counted = votesIn(deps.config(), deps.membership().agreement.ledger, self.incarnation.boot);
+    return { ...counted, unsettled: deps.unsettledVoters() };
   }
 
   /** Verdict on a view of these members, with or without the witness's vote. */
@@ -196,7 +199,10 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       client !== undefined && !client.state.reachable && ports.clock.now() - startedAt >= deadtime;
     if (isSilent !== silent) {
       silent = isSilent;
-      const { text, summary = text } = condition('witness.unreachable', { address: place });
+      const { text, summary = text } = condition('witness.unreachable', {
+        address: place,
+        isSpare: hasSpareWitness(votes()),
+      });
       const message = silent ? summary : `the witness (${place}) is responding again`;
       deps.emit({ name: silent ? 'witness.silent' : 'witness.back', message });
     }
@@ -282,7 +288,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     warnings() {
       const cause = client?.state.diskFault;
       if (twoNode || (!silent && cause === undefined)) return [];
-      const facts = { address: place, isSuspended: votes().twoNode };
+      const facts = { address: place, isSuspended: votes().twoNode, isSpare: hasSpareWitness(votes()) };
       return [
         cause === undefined
           ? condition('witness.unreachable', facts)

@@ -118,6 +118,7 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
       config.nodes.some((member) => isInView(node, member.id) && contact.lastSilent(member.id, id) >= since);
     const present = sum(config.nodes.filter(({ id }) => !isApart(id) && !hasLeft(id) && !isExcluded(id)));
     const expected = Math.max(config.quorum.expectedVotes, sum(config.nodes) + witness);
+    if (witness === 1 && config.nodes.length > 2 && 2 * present > expected - witness) return false;
     return 2 * (present + (last(`no witness ${node}`) >= since ? 0 : witness)) <= expected;
   }
 

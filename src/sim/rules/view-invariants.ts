@@ -111,8 +111,10 @@ export function createViewInvariants({
     const sum = (all: typeof nodes): number => all.reduce((total, { votes }) => total + votes, 0);
     const witness = quorum.witness?.votes ?? 0;
     const expected = Math.max(quorum.expectedVotes, sum(nodes) + witness);
-    const present = sum(nodes.filter(({ id }) => ids.has(id))) + (withWitness && granted(view) ? witness : 0);
-    return present * 2 > expected;
+    const own = sum(nodes.filter(({ id }) => ids.has(id)));
+    // With one vote, the witness cannot give quorum to the nodes that a majority of the nodes leaves over.
+    if (witness === 1 && nodes.length > 2 && own * 2 > expected - witness) return true;
+    return (own + (withWitness && granted(view) ? witness : 0)) * 2 > expected;
   }
 
   function stored(node: number): DurableState | 'damaged' | undefined {

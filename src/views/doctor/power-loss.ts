@@ -14,14 +14,14 @@ export function powerLossNotes(status: StatusDocument): readonly Note[] {
       const hasFault = status.nodes.some(({ name, fencing }) => nodes.includes(name) && fencing?.why !== '');
       // Self-fencing is suspended while the witness is down, which is reported as a fault of that method.
       const remedies =
-        hasFault && status.witness?.reachable === false
+        hasFault && status.nodes.length === 2 && status.witness?.reachable === false
           ? [
               `start picket-witness on ${status.witness.address}, because no node can fence itself without the witness`,
               pdu,
             ]
           : [
               ...(hasFault ? ['repair the fence method that is not working'] : []),
-              ...(status.nodes.length === 2
+              ...(status.nodes.length === 2 || status.witness !== undefined
                 ? [witness.replace('HOST', status.witness?.address ?? 'HOST'), pdu]
                 : [pdu, watchdog]),
             ];

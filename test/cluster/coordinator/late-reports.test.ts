@@ -27,6 +27,7 @@ function coordinatorOf(number: number) {
     self: member(1),
     membership: never,
     nodeName: never,
+    unsettledVoters: never,
     orderExecutor: never,
     coordinator: () => coordinator,
     handlers: never,

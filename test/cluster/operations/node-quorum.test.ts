@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ConfigApplyCommand, ConfigApplyResult } from '#src/api/types/rolling.ts';
 import type { Node } from '#src/cluster/node.ts';
+import { nodeChangeObjection } from '#src/cluster/operations/rolling/mixed-settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
@@ -28,24 +29,25 @@ function ask(world: World, request: ReturnType<typeof change>): Promise<ConfigAp
   return asked(world, daemon && request(daemon));
 }
 
-function withHeavyNode3(config: ClusterConfig): ClusterConfig {
-  const nodes = config.nodes.map((node) => (node.id === 3 ? { ...node, votes: 3 } : node));
+function withHeavyNode3(config: ClusterConfig, votes = 3): ClusterConfig {
+  const nodes = config.nodes.map((node) => (node.id === 3 ? { ...node, votes } : node));
   return { ...config, nodes, quorum: { ...config.quorum, expectedVotes: 5 } };
 }
 
-const GROWN = clusterConfig(witnessed(3));
+/** With two votes, the new node makes the pair depend on the witness until it runs. */
+const GROWN = withHeavyNode3(clusterConfig(witnessed(3)), 2);
 
 test.each([
   ['has just stopped', {}, 3_000],
   ['is unreachable from the peer', { node: 2 }, 8_000],
-])('no node is added to a pair whose witness %s', async (_, where, wait) => {
+])('no node with two votes is added to a pair whose witness %s', async (_, where, wait) => {
   const world = await runningCluster(witnessed(2));
   world.apply({ kind: 'witness', up: false, ...where });
   await world.run(wait);
   for (const dryRun of [true, false])
     expect(await ask(world, change(GROWN, { dryRun }))).toMatchObject({
       state: 'refused',
-      problems: [expect.stringMatching(/2 of 4 votes.*start picket-witness/)],
+      problems: [expect.stringMatching(/2 of 5 votes.*start picket-witness/)],
     });
 });
 
@@ -80,10 +82,18 @@ test('if the witness fails after the first restart, the client is asked to start
   expect([statusOf(world, 2).nodes.length, world.where('service:a').length]).toEqual([3, 1]);
 });
 
-test('a third node is removed while the witness is down', async () => {
-  const world = await runningCluster(witnessed(3));
-  world.apply({ kind: 'witness', up: false });
-  await world.run(8_000);
-  const request = change(clusterConfig(witnessed(2)), { dryRun: true });
-  expect(await ask(world, request)).toMatchObject({ state: 'planned' });
+test.each([
+  [2, 3],
+  [3, 2],
+])('a change from %i to %i nodes needs the witness only if a member runs 0.2.0', (from, to) => {
+  const objection = (outdated: readonly number[]) =>
+    nodeChangeObjection(
+      clusterConfig(witnessed(from)),
+      clusterConfig(witnessed(to)),
+      [1, 2, 3],
+      false,
+      outdated,
+    );
+  expect(objection([])).toBeUndefined();
+  expect(objection([2])).toMatch(/2 of 4 votes.*start picket-witness/);
 });

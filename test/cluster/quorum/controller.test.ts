@@ -40,6 +40,7 @@ function fixture(config = WITNESSED) {
     consider() {},
   };
   const controller = createQuorumController({
+    unsettledVoters: () => [],
     self: member(1),
     config: () => config,
     keys: KEYS,

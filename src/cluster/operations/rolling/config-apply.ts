@@ -80,6 +80,7 @@ export async function applyStep(
       next.config,
       present,
       reachesWitness(deps, members),
+      members.flatMap(({ id, ignoresSpareWitness }) => (ignoresSpareWitness === true ? [] : id)),
     );
     if (objection !== undefined)
       return step('refused', 'the cluster would lose quorum during this change', [objection]);

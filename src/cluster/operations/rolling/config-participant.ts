@@ -60,6 +60,7 @@ export function createConfigParticipant(
       pending,
       busy: busy(next?.config ?? config),
       canChangeNodes: true,
+      ignoresSpareWitness: true,
     };
   }
 

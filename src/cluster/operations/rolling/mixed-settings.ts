@@ -7,7 +7,7 @@ import { formatDuration } from '#src/config/duration.ts';
 import type { ClusterConfig, HeartbeatConfig } from '#src/config/model.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { judgeQuorum } from '#src/membership/quorum.ts';
+import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 const WHILE_STOPPED = 'stop Picket on all nodes, copy the file to each, and start Picket again';
@@ -94,29 +94,39 @@ function quorumObjection({ nodes, quorum }: ClusterConfig): string | undefined {
   );
 }
 
-/** Checks the votes while an added node is not running yet, or while a removed member has left but is still counted. */
+/**
+ * Checks the votes while an added node is not running yet, or while a removed member has left but is still counted.
+ * The `outdated` members count a spare witness.
+ */
 export function nodeChangeObjection(
   active: ClusterConfig,
   next: ClusterConfig,
   members: readonly NodeId[],
   reachesWitness: boolean,
+  outdated: readonly NodeId[],
 ): string | undefined {
   const { added, removed, kept } = nodeChanges(active, next);
   const names = listed(kept.map(({ name }) => name));
   const ids = kept.map(({ id }) => id);
-  // A removal does not wait for the witness, because the restarts restore quorum within seconds.
-  const drained = judgeQuorum(votesOf(active), ids, true);
+  const judge = (config: ClusterConfig, voters: readonly NodeId[], witnessed: boolean): QuorumVerdict =>
+    judgeQuorum({ ...votesOf(config), unsettled: outdated }, voters, witnessed);
+  const restoreWitness = `The witness (${active.quorum.witness?.host}) does not respond to every node. First ${START_WITNESS.text}. If it is permanently lost, run: picket witness remove`;
+  const drained = judge(active, ids, reachesWitness);
   const leaving = removed.find(({ id }) => members.includes(id));
-  if (leaving !== undefined && !drained.quorate)
-    return `${names} would have only ${drained.reason}, once ${leaving.name} has left. First change the votes or two_node with picket config edit`;
+  if (leaving !== undefined && !drained.quorate) {
+    const remedy = judge(active, ids, true).quorate
+      ? restoreWitness
+      : 'First change the votes or two_node with picket config edit';
+    return `${names} would have only ${drained.reason}, once ${leaving.name} has left. ${remedy}`;
+  }
   // The peer of a single node is started together with the restart.
   const voters = [...ids, ...added.slice(0, kept.length === 1 ? 1 : 0).map(({ id }) => id)];
   const isSameWitness = sameJson(active.quorum.witness, next.quorum.witness);
-  const { quorate, reason } = judgeQuorum(votesOf(next), voters, reachesWitness && isSameWitness);
+  const { quorate, reason } = judge(next, voters, reachesWitness && isSameWitness);
   if (quorate) return undefined;
   const remedy =
-    isSameWitness && judgeQuorum(votesOf(next), voters, true).quorate
-      ? `The witness (${next.quorum.witness?.host}) does not respond to every node. First ${START_WITNESS.text}. If it is permanently lost, run: picket witness remove`
+    isSameWitness && judge(next, voters, true).quorate
+      ? restoreWitness
       : 'Change the votes or the witness separately, with picket config edit';
   return `after their restarts, ${names} would have only ${reason}. ${remedy}`;
 }
