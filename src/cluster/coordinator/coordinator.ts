@@ -189,7 +189,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     // For an absent node, the absence is the only relevant reason.
     behind: (node) =>
       (members.has(node) ? deps.configuration.notReady(node) : undefined) ?? health.unfencing(node),
-    almostReady: (node) => health.unfencesNow(node) || prerequisites.isAwaited(node) || shutdown.isResuming(),
+    almostReady: (node, service) =>
+      health.unfencesNow(node) || prerequisites.isAwaited(node, service) || shutdown.isResuming(),
     unready: prerequisites.unready,
     needsPrerequisites: prerequisites.isNeeded,
     heldBack: deps.configuration.heldBack,

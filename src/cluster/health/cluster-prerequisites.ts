@@ -9,12 +9,12 @@ import {
 } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterHealthDeps } from './cluster-health.ts';
 
 export interface ClusterPrerequisitesDeps
-  extends Pick<ClusterHealthDeps, 'view' | 'ledger' | 'clock' | 'submit'> {
+  extends Pick<ClusterHealthDeps, 'view' | 'ledger' | 'clock' | 'submit' | 'config'> {
   readonly agents: AgentRegistry;
   /** Called when the set of services that a node can run may have changed. */
   readonly changed: () => void;
@@ -26,13 +26,18 @@ export interface ClusterPrerequisites {
   /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
-  /** Whether the node has not reported since it booted, and the time limit for that first report has not passed. */
-  isAwaited(node: NodeId): boolean;
+  /**
+   * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
+   * since it booted, or if the service could start nowhere until just now.
+   */
+  isAwaited(node: NodeId, service: string): boolean;
   stop(): void;
 }
 
 /** A member reports within a heartbeat or two, once DRBD's tools have responded. */
 const FIRST_REPORT_MS: Millis = 10_000;
+/** In a cold start, the second copy becomes usable after DRBD has connected, and possibly after a short resync. */
+const SECOND_COPY_MS: Millis = 10_000;
 
 const withPrerequisites = new WeakMap<ServiceConfig, boolean>();
 
@@ -53,17 +58,44 @@ export function createClusterPrerequisites(deps: ClusterPrerequisitesDeps): Clus
     view.members.find((member) => member.id === node)?.incarnation.boot;
   const recordOf = (node: NodeId): PrerequisiteRecord | undefined =>
     records.get(node) ?? prerequisiteRecordOf(ledger, node);
+  const canStart = (node: NodeId, service: string): boolean =>
+    unreadyBy(recordOf(node), bootOf(node), service).start === undefined;
+  /** The services that have just gained their first usable node, with the timers that end the wait for the other nodes. */
+  const settling = new Map<string, Cancel>();
+
+  function awaitOtherNodes(service: string): void {
+    settling.get(service)?.();
+    const cancel = deps.clock.after(SECOND_COPY_MS, () => {
+      settling.delete(service);
+      if (view.members.some(({ id }) => !canStart(id, service))) deps.changed();
+    });
+    settling.set(service, cancel);
+  }
+
   return {
     onReport(node, { boot, services }) {
       const record = prerequisiteRecord(boot, Object.entries(services));
+      const blocked = deps
+        .config()
+        .services.filter(
+          (service) =>
+            hasPrerequisites(service, deps.agents) &&
+            !view.members.some(({ id }) => canStart(id, service.id)),
+        );
       records.set(node, record);
+      for (const { id } of blocked) if (canStart(node, id)) awaitOtherNodes(id);
       void deps.submit(new Map([[prerequisitesKey(node), record]])).then((isCommitted) => {
         if (isCommitted) deps.changed();
       });
     },
     isNeeded: (service) => hasPrerequisites(service, deps.agents),
     unready: (node, { id }) => unreadyBy(recordOf(node), bootOf(node), id),
-    isAwaited: (node) => recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS,
-    stop: overdue,
+    isAwaited: (node, service) =>
+      (recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS) ||
+      (settling.has(service) && !canStart(node, service)),
+    stop() {
+      overdue();
+      for (const cancel of settling.values()) cancel();
+    },
   };
 }

@@ -36,7 +36,6 @@ import {
 import type { ServiceEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
-import type { Evacuation } from '#src/resources/service-entry.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 import { createYieldClaims, type YieldAttempt } from './yield-claims.ts';
 
@@ -56,8 +55,8 @@ export interface NodeFacts {
   readonly behind: (node: NodeId) => string | undefined;
   /** Whether the service still runs with an older configuration, which prevents a migration. */
   readonly isChanging: (service: string) => boolean;
-  /** Whether the reason in `behind` is about to clear, so that the node is worth waiting for. */
-  readonly almostReady: (node: NodeId) => boolean;
+  /** Whether the reason in `behind` or `unready` is about to clear, so that the node is worth waiting for. */
+  readonly almostReady: (node: NodeId, service: string) => boolean;
   /** The service's unmet prerequisites on the node. Called only for services that have prerequisites. */
   readonly unready: (node: NodeId, service: ServiceConfig) => Unready;
   /** Whether the service has prerequisites that must be ready before it can start. */
@@ -133,14 +132,15 @@ export function createPlacement(deps: PlacingDeps): Placement {
     waits: string | undefined,
     leaving: ReadonlyMap<NodeId, string>,
     unready: string | undefined,
-    evacuation: Evacuation | undefined,
+    service: string,
   ): PlacementNode {
+    const evacuation = index().entry(service)?.evacuation;
     const { services, weight } = index().load(id);
     const takesBack = evacuation?.from === id && evacuation.failed !== undefined;
     const stays = leaving.get(id) ?? (takesBack ? undefined : deps.standby(id));
     const behind = stays ?? deps.behind(id) ?? unready;
     const passing =
-      stays === undefined && (deps.almostReady(id) || (waits !== undefined && behind === undefined));
+      stays === undefined && (deps.almostReady(id, service) || (waits !== undefined && behind === undefined));
     return {
       id,
       name,
@@ -308,10 +308,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     if (service === undefined) return [];
     const waits = options.live === true ? whyNotLive(id) : undefined;
     const unready = whyUnready(service);
-    const evacuation = index().entry(id)?.evacuation;
-    const nodes = deps
-      .nodes()
-      .map((node) => placementNode(node, waits, leaving, unready(node.id), evacuation));
+    const nodes = deps.nodes().map((node) => placementNode(node, waits, leaving, unready(node.id), id));
     if (!hasSurroundings(service)) {
       return rankOn(service, nodes, () => ALONE, options);
     }
