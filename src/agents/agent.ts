@@ -171,8 +171,9 @@ export interface Migration {
 /**
  * `resume` and `keep-paused` accept a guest that has arrived by migration. `pause` halts a duplicate of a guest.
  * `check-cancel` changes nothing, and fails if the guest's migration from this host cannot be canceled.
+ * `check-discard` changes nothing either, and fails unless this host has at most an incoming copy that has never run.
  */
-export type GuestAction = 'resume' | 'keep-paused' | 'pause' | 'check-cancel';
+export type GuestAction = 'resume' | 'keep-paused' | 'pause' | 'check-cancel' | 'check-discard';
 
 /** The state that a guest had before its migration, and must have on the target. */
 export type Handover = 'running' | 'paused';

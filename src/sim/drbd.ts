@@ -62,6 +62,7 @@ export interface DrbdWorld {
   setDiskMissing(resource: string, node: number, isMissing: boolean): boolean;
   /** Whether all disks of the service can be written on the node. */
   isWritable(service: string, node: number): boolean;
+  isSuspended(service: string, node: number): boolean;
   /** Demotes the service's disks on that node, as an operator would manually. */
   demote(service: string, node: number): void;
   /** Whether a disk of the service is Primary on the node, which means that its start has begun. */
@@ -236,7 +237,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   }
 
   function connect(device: Device): void {
-    if (device.sides.some(({ missing }) => missing)) connectDiskless(device);
+    const [one, other] = device.sides;
+    // DRBD 8.4 drops a connection whose options differ (receive_protocol).
+    if (one.twoPrimaries !== other.twoPrimaries) for (const each of device.sides) each.standAlone = true;
+    else if (one.missing || other.missing) connectDiskless(device);
     else handshake(device);
   }
 
@@ -419,6 +423,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     isWritable: (service, node) =>
       disksOf(service, node).every((device) => device.sides[node - 1]?.role === 'Primary'),
+    isSuspended: (service, node) => disksOf(service, node).some(({ sides }) => sides[node - 1]?.frozen),
     demote(service, node) {
       for (const device of disksOf(service, node)) side(device, node).role = 'Secondary';
       changed();

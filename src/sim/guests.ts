@@ -32,6 +32,8 @@ export interface GuestParts {
   readonly die: (guest: Guest) => void;
   /** Whether the disks of a guest can be written on that node. */
   readonly hasDisks: (service: string, node: number) => boolean;
+  /** Whether the I/O of one of these disks is suspended. */
+  readonly isSuspended: (service: string, node: number) => boolean;
   readonly witness: GuestWitness;
 }
 
@@ -191,11 +193,13 @@ export function createGuests(parts: GuestParts): Guests {
     if (job.over) return;
     const { service, resource, node: from } = job.guest;
     const ends = [host(from), host(job.to)];
-    if (ends.some((one) => one?.paused === true)) {
+    const together = parts.reaches(from, job.to) && parts.reaches(job.to, from);
+    // QEMU flushes the guest's disks before the switchover.
+    const isFlushing = together && !job.split && parts.isSuspended(service, from);
+    if (isFlushing || ends.some((one) => one?.paused === true)) {
       timeline.after(STALL_POLL_MS, () => finish(job));
       return;
     }
-    const together = parts.reaches(from, job.to) && parts.reaches(job.to, from);
     if (!together) witness.torn(service);
     if (job.split) {
       endSplit(job, together);

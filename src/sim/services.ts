@@ -95,6 +95,7 @@ export type Change =
   | 'pause'
   | 'resume'
   | 'check-cancel'
+  | 'check-discard'
   | 'abort';
 /** Exit code of a monitor that found nothing (OCF's number). */
 const NOT_RUNNING = 7;
@@ -398,6 +399,7 @@ export function createServiceWorld(
       else if (op === 'resume') resume(run, service, node, resource);
       else if (op === 'pause') pause(run, service, node, resource);
       else if (op === 'check-cancel') checkCancel(run, service, node);
+      else if (op === 'check-discard') run.exit(invariants.isActive(service, node, resource) ? 1 : 0);
       else if (op === 'abort') guests.abort(run, guest);
       else {
         if (guests.isBusy(service, node)) witness.stopWaits(service, node);

@@ -219,6 +219,7 @@ export function createWorldFrom(
         dice: createDice(seed ^ GUESTS_SALT),
         hosts: () => hosts,
         hasDisks,
+        isSuspended: (service, node) => drbd.isSuspended(service, node),
         reaches: (from, to) => config.heartbeat.links.some((_, link) => network.passes(from, to, link)),
         witness: {
           switched(service, from, to) {

@@ -7,7 +7,7 @@ import { createEventListener, type EventListener, type Listener } from '#src/lib
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { createBandwidthShares } from './bandwidth.ts';
-import { checkCancel } from './check-cancel.ts';
+import { checkCancel, checkDiscard } from './check-cancel.ts';
 import { kindOf } from './domain-state.ts';
 import { createFullDisks, hasIoError } from './full-disk.ts';
 import { connectionOf, type Observation, openGuest } from './guest.ts';
@@ -78,6 +78,7 @@ export function createVmAgent(): Agent {
       },
       async control(operation, action) {
         if (action === 'check-cancel') return catchHostError(() => checkCancel(operation));
+        if (action === 'check-discard') return catchHostError(() => checkDiscard(operation));
         await (action === 'pause' ? fullDisks.hold(operation) : fullDisks.release(operation));
         return catchHostError(() => controlGuest(operation, action));
       },

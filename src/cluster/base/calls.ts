@@ -224,6 +224,12 @@ export const CALLS = {
   ),
   /** Returns why the member cannot abort its migration of the service, if it cannot. libvirt may take 15 s. */
   'check-cancel': member(object({ service: text() }), object({ objection: v.optional(text()) }), 20_000),
+  /** Stops the member's incoming copy of the guest. `since` is that of the service's entry, and identifies the migration. */
+  'discard-incoming': member(
+    object({ service: text(), since: number() }),
+    object({ objection: v.optional(text()) }),
+    20_000,
+  ),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
 
   'drbd-claim': command(schemas.DrbdClaim),

@@ -31,6 +31,7 @@ import { drbdProof, lastFence, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdStatusCache } from './kernel-status.ts';
 import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
+import { createMigrationAborter, type MigrationAborterDeps } from './migration-abort.ts';
 import { createMissedCalls } from './missed-calls.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
@@ -47,6 +48,7 @@ export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'copies' | 'operators'>,
     Pick<UseAllDataDeps, 'power'>,
     OffNowDeps,
+    Pick<MigrationAborterDeps, 'local'>,
     Pick<OpenCallsDeps, 'suspect'>,
     Pick<CallRunnerDeps, 'readsOn' | 'nextChange'>,
     Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
@@ -77,6 +79,7 @@ export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
   claimed(claim: DrbdClaim): CommandResult;
   /** Outdates local copies at the request of their Primary. */
   readonly outdate: CallHandlers['drbd-outdate'];
+  readonly discardIncoming: CallHandlers['discard-incoming'];
   readonly cutOff: LivePeerDeps['cutOff'];
   /** Fences a member that yields. */
   readonly yielded: CallHandlers['drbd-yield'];
@@ -129,11 +132,13 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     isConfigured: (resource: string) => known().some(({ name }) => name === resource),
     connectedSince,
   };
+  const migrations = createMigrationAborter({ ...deps, self: deps.self.id, known, cancel: ending.signal });
   const livePeer = createLivePeer({
     ...factsDeps,
     self: deps.self.id,
     copies,
     mayYield: claiming.mayYield,
+    abortMigrations: migrations.abort,
     cancel: ending.signal,
   });
   const runner = createCallRunner({
@@ -292,6 +297,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     decided: (command) => choice.decide([command.resource], command),
     claimed: (claim) => claiming.heard(claim),
     outdate,
+    discardIncoming: migrations.discard,
     cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
     waits: () => drbdWaits(calls.all(), deps.self.name, calls.nameOf),

@@ -25,6 +25,8 @@ export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'me
   readonly isConfigured: (resource: string) => boolean;
   /** See DrbdClaiming.mayYield. */
   readonly mayYield: () => boolean;
+  /** See MigrationAborter.abort. */
+  readonly abortMigrations: (resource: string, peer: Member) => void;
   readonly cancel: AbortSignal;
 }
 
@@ -108,6 +110,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       const before = call.reply?.state === reply.state ? call.reply : undefined;
       call.reply = { ...reply, since: before?.since ?? clock.now() };
       isNewlyRefused ||= reply.state === 'refused' && before === undefined;
+      if (reply.state === 'refused') deps.abortMigrations(call.note.resource, peer);
       if (reply.state === 'outdated') deps.copies.announceAlone(call.note.resource);
     }
     if (isNewlyRefused) deps.checkDevices();

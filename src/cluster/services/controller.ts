@@ -196,6 +196,10 @@ export function createServiceController(
       return { ids, stuck: stuckYielder(index(), service, node) };
     },
     isLeaving: (node) => deps.leaving().has(node) || deps.toLeave().has(node),
+    whyUnready(node, id) {
+      const service = index().find(id);
+      return service && deps.needsPrerequisites(service) ? deps.unready(node, service).move : undefined;
+    },
     apply,
     evaluate: () => evaluate(true),
     settled: deps.changed,

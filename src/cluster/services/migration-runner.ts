@@ -43,6 +43,8 @@ export interface MigrationRunnerDeps extends Pick<NodeContext, 'clock' | 'log' |
   readonly members: ReadonlySet<NodeId>;
   /** Whether the node has announced that it is leaving. The source then aborts a migration to it. */
   readonly isLeaving?: (node: NodeId) => boolean;
+  /** Why the service's prerequisites do not allow a move to the node, as after the loss of the replication link. */
+  readonly whyUnready?: (node: NodeId, service: string) => string | undefined;
   /** See mustLend. */
   readonly mustLend: (service: string) => boolean;
   /** Records for status why a migration has not finished. */
@@ -125,6 +127,10 @@ export function createMigrationRunner(deps: MigrationRunnerDeps): MigrationRunne
     const times = await resumeEarly(service, to, sent, current);
     if (deps.isLeaving?.(to) === true)
       return { reason: `${nodeName(to)} is leaving the cluster`, begun, blameless: true, ...times };
+    // A relocation would fail too, so `migrate="fallback"` must not stop the guest.
+    const unready = isDone(sent) ? undefined : deps.whyUnready?.(to, service);
+    if (unready !== undefined)
+      return { reason: `${nodeName(to)} can no longer take it: ${unready}`, begun, blameless: true };
     return { reason: isDone(sent) ? '' : sent.reason, begun, blameless: sent.kind === 'unknown', ...times };
   }
 

@@ -25,6 +25,7 @@ export interface OrderRunnerDeps extends Pick<NodeContext, 'clock' | 'log' | 'no
   readonly members: ReadonlySet<NodeId>;
   /** See MigrationRunnerDeps. */
   readonly isLeaving?: (node: NodeId) => boolean;
+  readonly whyUnready?: (node: NodeId, service: string) => string | undefined;
   /** Whether the service is in cluster.xml. */
   readonly known: (service: string) => boolean;
   readonly entry: (service: string) => ServiceEntry | undefined;

@@ -46,6 +46,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };
     },
+    'discard-incoming': drbd.discardIncoming,
     'disk-users': ({ maxAge }) => parts.disks.answer(maxAge),
     'drbd-claim': drbd.claimed,
     'drbd-use-data': drbd.decided,

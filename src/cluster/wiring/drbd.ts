@@ -23,7 +23,7 @@ const POWER_READ_TIMEOUT_MS: Millis = 5_000;
 
 export interface DrbdWiring
   extends NodeContext,
-    Pick<DrbdControllerDeps, 'operators' | 'forward' | 'fenceTimes'> {
+    Pick<DrbdControllerDeps, 'operators' | 'forward' | 'fenceTimes' | 'local'> {
   readonly node: NodeDeps;
   readonly prerequisites: Pick<ServicePrerequisites, 'known' | 'unready'>;
   readonly quorum: () => QuorumController;

@@ -260,6 +260,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   });
   const drbd = wireDrbd({
     ...shared,
+    local,
     prerequisites: local.prerequisites,
     forward,
     fenceTimes,

@@ -190,6 +190,7 @@ const DURATIONS: Readonly<Record<Change, Duration | undefined>> = {
   pause: undefined,
   resume: undefined,
   'check-cancel': undefined,
+  'check-discard': undefined,
   abort: undefined,
 };
 
