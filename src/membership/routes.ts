@@ -53,7 +53,8 @@ export function isStranded(
   isUnplugged: (link: number) => boolean = () => false,
 ): boolean {
   const current = linkTo(peer, remote, links);
-  const silentFor = seen[current]?.silentFor;
+  // The heartbeats on a one-way link do not count, and the peer's attempt to close the session may never arrive.
+  const silentFor = seen[current]?.half === true ? steadyFor : seen[current]?.silentFor;
   if (silentFor === undefined) return false;
   if (silentFor < timing.warntime && (silentFor <= 2 * timing.keepalive || !isUnplugged(current)))
     return false;

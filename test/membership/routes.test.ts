@@ -12,6 +12,7 @@ const LINKS = [0, 1].map((link) => ({
 const TIMING = { keepalive: 1_000, warntime: 3_000 };
 const fine: LinkView = { up: true, silentFor: 500, reason: '' };
 const silent: LinkView = { up: true, silentFor: 3_000, reason: '' };
+const oneWay: LinkView = { up: false, silentFor: 500, reason: 'one-way link', half: true };
 const never: LinkView = { up: false, silentFor: undefined, reason: 'no heartbeat yet' };
 
 const widths = (...bytes: number[]) => ({ width: (_: number, link: number) => bytes[link] ?? Infinity });
@@ -51,10 +52,16 @@ test('the link with the latest heartbeat comes first, and a link without any is 
 test.each([
   ['its link is fine', [fine, fine], false],
   ['its link is silent, the other fine', [silent, fine], true],
+  ['its link works in only one direction, the other is fine', [oneWay, fine], true],
+  ['both links work in only one direction', [oneWay, oneWay], false],
   ['both links are silent, so the peer may be dead', [silent, silent], false],
   ['its link is silent, and the other never carried a heartbeat', [silent, never], false],
 ])('a session is stranded or not: %s', (_, seen, stranded) => {
   expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, seen, TIMING, 60_000)).toBe(stranded);
+});
+
+test('a link has warntime after the first contact to work in both directions', () => {
+  expect(isStranded(2, { host: '10.0.0.2', port: 694 }, LINKS, [oneWay, fine], TIMING, 2_999)).toBe(false);
 });
 
 test('a late link is no alternative to itself if warntime is less than two keepalives', () => {
