@@ -128,6 +128,9 @@ thoroughTest(
     const checkCancel = async () =>
       fixture.agent('n1').migration.control(await operation('n1'), 'check-cancel');
     expect(await checkCancel()).toMatchObject({ ok: false, reason: expect.stringContaining('post-copy') });
+    expect(await fixture.agent('n2').migration.control(await operation('n2'), 'check-discard')).toMatchObject(
+      { ok: false },
+    );
     expect(await fixture.agent('n1').start(await operation('n1'))).toMatchObject({ ok: false });
     expect(await fixture.agent('n1').stop(await operation('n1'))).toEqual({ ok: true });
     expect(await end).toEqual({ ok: true });

@@ -27,7 +27,7 @@ async function onItsWay({ guest, control, libvirt }: GuestHosts): Promise<void> 
   );
 }
 
-test('the replication link is cut: both suspend I/O, the target is fenced, and the guest keeps running', async () => {
+test('the replication link is cut: the migration is aborted without a fence, and the guest keeps running', async () => {
   const { hosts } = fixture;
   await onItsWay(hosts);
   hosts.drbd.cut();
@@ -42,7 +42,16 @@ test('the replication link is cut: both suspend I/O, the target is fenced, and t
   await hosts.guest('g1').ticks();
   expect(hosts.watch.places('g1')).toEqual(['n1']);
   expect(await hosts.boots('g1')).toBe(1);
-  expect(await hosts.lab.orders('n1')).toEqual([]);
+  expect(hosts.drbd.side('n2', 'g1')).toMatchObject({ role: 'Secondary', disk: 'Outdated' });
+  hosts.drbd.heal();
+  await hosts.drbd.when(
+    'n2',
+    'g1',
+    'the resync',
+    ({ disk, suspended }) => disk === 'UpToDate' && suspended.size === 0,
+    60_000,
+  );
+  for (const node of ['n1', 'n2']) expect(await hosts.lab.orders(node)).toEqual([]);
   await hosts.neverTwice();
 });
 

@@ -56,6 +56,31 @@ test('a daemon is killed during a migration: one copy runs, and no node is fence
   expect(await ordersOf(lab)).toEqual(before);
 });
 
+test('the replication link fails during a migration: the guest stays, and no node is fenced', async () => {
+  const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
+  const peer = peerOf(host);
+  // The limit keeps the migration from completing before the cut. libvirt replaces one that is set too early.
+  const throttle = `virsh domjobinfo web0 | grep -q 'Memory processed' && virsh migrate-setspeed web0 1`;
+  const isThrottled = async () => (await lab.exec(host, ['sh', '-c', throttle])).code === 0;
+  const { ended } = await guest.beginMigration(peer, host, isThrottled);
+  await lab.cut(peer, 'lan1');
+  await guest.drbd.when(host, 'continuing alone', /ro:Primary\/Unknown ds:UpToDate\/Outdated C r/);
+  expect(await guest.drbd.state(peer)).toContain('ro:Secondary/Unknown ds:Outdated/');
+  await ended;
+  await guest.runsOn(host);
+  await guest.ticks();
+  await lab.heal(peer, 'lan1');
+  await guest.settled(host);
+  expect(await shell(peer, 'dmesg')).not.toContain('Split-Brain');
+  // The reconnection must have ended the target's suspension.
+  await shell(host, 'virsh migrate-setspeed web0 1000');
+  await guest.migrate(peer);
+  await guest.settled(peer);
+  await guest.ticks();
+  expect(await guest.starts()).toBe(starts);
+  expect(await ordersOf(lab)).toEqual(before);
+});
+
 test('its host is reset: it starts again from its disk', async () => {
   const [host, reached, starts] = [await guest.place(), await guest.ticks(), await guest.starts()];
   await lab.reset(host);
