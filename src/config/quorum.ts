@@ -57,7 +57,11 @@ export function readQuorum(
   }
   const grace = surroundings.deadtime;
   const noQuorumGrace = attributes.duration('no_quorum_grace', grace);
-  const noQuorumPolicy = readPolicy(attributes, nodes);
+  const noQuorumPolicy = attributes.choice(
+    'no_quorum_policy',
+    NO_QUORUM_POLICIES,
+    defaultPolicy(nodes.length),
+  );
   attributes.finish();
   readChildren(element ?? bare, CMAN, problems);
   return {
@@ -72,9 +76,8 @@ export function readQuorum(
 }
 
 /** With two nodes the default is freeze, because the node that lost quorum may be the only one left. */
-function readPolicy(attributes: Attributes, nodes: readonly NodeConfig[]): QuorumConfig['noQuorumPolicy'] {
-  const fallback = nodes.length > 2 ? 'stop' : 'freeze';
-  return attributes.choice('no_quorum_policy', NO_QUORUM_POLICIES, fallback);
+export function defaultPolicy(nodes: number): QuorumConfig['noQuorumPolicy'] {
+  return nodes > 2 ? 'stop' : 'freeze';
 }
 
 /** two_node requires exactly two nodes with one vote each, so that neither can outvote its peer. */

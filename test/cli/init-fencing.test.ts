@@ -361,15 +361,35 @@ describe('a power loss', () => {
     const { text, config: existing } = await init(PDU, fakeDevices({}));
     const add = (options: InitOptions) =>
       gatherFencing({ ...OPTIONS, ...options }, [host(3)], { existing }, fakeDevices(BOTH), []);
-    const edited = addNode(
-      text,
-      { name: 'n3', ips: ['10.0.0.3'], ...(await add({ pdu: ['10.9.1.1:3'] })).of('n3') },
-      3,
-      ['eth0'],
-    );
+    const edited = addNode(text, existing, {
+      name: 'n3',
+      ips: ['10.0.0.3'],
+      ...(await add({ pdu: ['10.9.1.1:3'] })).of('n3'),
+    });
     const config = good(isProblem(edited) ? '' : edited.text);
     expect(methods({ config }, 2)).toEqual([`bmc:${IPMI}`, `redfish:${REDFISH}`, 'pdu:fence_apc_snmp']);
     await expect(add({ pdu: ['10.9.1.1:2'] })).rejects.toThrow('already powers n2');
     await expect(add({ watchdogFallback: true })).rejects.toThrow('cluster.xml has no <watchdog>');
   });
 });
+
+test.each([
+  { identity: 'iTCO_wdt', options: {}, self: true },
+  { identity: 'iTCO_wdt', options: { watchdogFallback: false }, self: false },
+  { identity: 'Software Watchdog', options: {}, self: false },
+])(
+  'a new node with $identity and $options inherits self-fencing: $self',
+  async ({ identity, options, self }) => {
+    const { config: existing } = await init({ witness: 'w', watchdogFallback: true }, fakeDevices(BOTH));
+    const stdout = `exists=/dev/watchdog\nidentity=${identity}\n`;
+    const fresh = host(3, { close() {}, run: async () => ({ code: 0, stdout }) });
+    const fencing = await gatherFencing(
+      { ...OPTIONS, ...options },
+      [fresh],
+      { existing },
+      fakeDevices(BOTH),
+      [],
+    );
+    expect(fencing.of('n3').self).toBe(self);
+  },
+);

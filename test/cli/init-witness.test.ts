@@ -5,7 +5,7 @@ import { good } from '#src/apps/cli/setup/change.ts';
 import { obstacleOf } from '#src/apps/cli/setup/gather-witness.ts';
 import { initCommand } from '#src/apps/cli/setup/init-command.ts';
 import type { InitOptions } from '#src/apps/cli/setup/options.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
+import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
 import { keysIn } from '#src/apps/setup/witness-host.ts';
 import { generateKey } from '#src/config/key-file.ts';
 import { HostError, type Shell } from '#src/host/ports.ts';

@@ -1,4 +1,4 @@
-/** `picket node add` on a self-fencing pair whose witness fails before or during the change. */
+/** `picket node add` and `picket node remove` on a self-fencing pair whose witness fails before or during the change. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { PASSWORD } from '#test/lab/picket.ts';
@@ -47,6 +47,12 @@ async function expectAdded(): Promise<void> {
   for (const node of [...PAIR, 'n3']) expect(await hosts.lab.orders(node)).toEqual([]);
 }
 
+async function expectUndisturbed(): Promise<void> {
+  expect(await work()).toEqual(service);
+  for (const node of PAIR)
+    expect(await run(node, 'journalctl -u picket -o cat')).not.toMatch(/\[(watchdog.starving|quorum.lost)\]/);
+}
+
 beforeAll(async () => {
   if (missing !== undefined) return;
   hosts = await createSystemdHosts(undefined, [...PAIR, 'n3', 'w']);
@@ -66,7 +72,7 @@ beforeAll(async () => {
   const bmcs = PAIR.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
   await run('n1', `picket init --node n2 --witness w --watchdog-fallback --bmc ${bmcs} ${LOGIN} --start`);
   await run('n1', 'picket service add web work --unit work --yes');
-  add = `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} ${LOGIN}`;
+  add = `picket node add ${lab.address('n3', 'lan0')} --bmc ${lab.bmcAddress('n3')} --watchdog-fallback ${LOGIN}`;
   service = await work();
 }, 300_000);
 afterEach(async ({ task }) => {
@@ -74,24 +80,22 @@ afterEach(async ({ task }) => {
 });
 afterAll(async () => hosts?.lab.destroy());
 
-test.skipIf(missing)('nothing is changed while the witness is down', async () => {
+test.skipIf(missing)('the plan needs no witness, and checks the watchdog of the new node', async () => {
   await witnessIs(false);
-  for (const option of ['--dry-run', ''])
-    expect(await run('n1', `! ${add} ${option}`)).toMatch(/2 of 4 votes.*start picket-witness/);
+  expect(await run('n1', add.replace('--watchdog-fallback', '--dry-run'))).toMatch(
+    /Self-fencing is not set up:\s+n3: /,
+  );
   await run('n1', '! grep n3 /etc/picket/cluster.xml');
   await run('n3', 'test ! -e /etc/picket/cluster.xml');
-  expect(await work()).toEqual(service);
 });
 
-test.skipIf(missing)('the new node replaces the vote of a witness that fails during the change', async () => {
+test.skipIf(missing)('the node is added although the witness fails during the change', async () => {
   await witnessIs(true);
   const output = await addWith('n1', 'ssh w systemctl stop picket-witness');
   expect(output).toContain('n3 joined the cluster');
   expect(output).not.toContain('exit');
   await expectAdded();
-  expect(await work()).toEqual(service);
-  for (const node of PAIR)
-    expect(await run(node, 'journalctl -u picket -o cat')).not.toContain('[watchdog.starving]');
+  await expectUndisturbed();
 });
 
 test.skipIf(missing)('a repeated command enables a node that was only started', async () => {
@@ -103,7 +107,11 @@ test.skipIf(missing)('a repeated command enables a node that was only started', 
 
 test.skipIf(missing)('the third node is removed while the witness is down', async () => {
   await run('n1', 'picket node remove n3 --yes');
-  expect(await work()).toEqual(service);
+  await expectUndisturbed();
+  await witnessIs(true);
+  await hosts.statusWhen('n1', 'self-fencing', ({ nodes }) =>
+    nodes.every(({ fencing }) => fencing?.powerLoss?.survives === 'yes'),
+  );
 });
 
 test.skipIf(missing)('a repeated command starts the node that the pair is waiting for', async () => {
@@ -117,5 +125,16 @@ test.skipIf(missing)('a repeated command starts the node that the pair is waitin
   }
   expect(await run('n1', add)).toContain('n3 joined the cluster');
   await expectAdded();
+  await work();
+});
+
+test.skipIf(missing)('the pair keeps its quorum without the witness and the third node', async () => {
+  await hosts.lab.setBootDelay('n3', 'never');
+  await hosts.lab.powerOff('n3');
+  await hosts.statusWhen(
+    'n1',
+    'the fence',
+    ({ view, nodes }) => view?.quorate === true && nodes[2]?.standing === 'fenced',
+  );
   await work();
 });

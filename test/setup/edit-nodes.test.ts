@@ -1,8 +1,9 @@
-/** Adding and removing nodes changes nothing else in cluster.xml. */
+/** Adding and removing nodes adapts the quorum settings, and changes nothing else in cluster.xml. */
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { good } from '#src/apps/cli/setup/change.ts';
 import type { Problem } from '#src/apps/setup/answers.ts';
-import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+import { clusterText, type NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
@@ -41,6 +42,11 @@ function text(edited: EditedText | Problem): string {
   return edited.text;
 }
 
+const ROUTER = '10.0.0.254';
+const added = (file: string, node = C): string => text(addNode(file, good(file), node));
+const removed = (file: string, name: string, router?: string): string =>
+  text(removeNode(file, good(file), name, router));
+
 function nodesOf(
   cluster: string,
 ): readonly (readonly [name: string, id: number, devices: readonly string[]])[] | undefined {
@@ -53,27 +59,66 @@ function nodesOf(
   ]);
 }
 
-test('adding and then removing a node changes only the version', () => {
-  const more = text(addNode(FILE, C, 3, ['lan']));
+test("adding and then removing a node keeps the pair's policy", () => {
+  const more = added(FILE);
+  expect(good(more).quorum.noQuorumPolicy).toBe('freeze');
   expect(more).not.toContain('s3cret');
   expect(nodesOf(more)).toEqual([
     ['a', 1, ['pdu']],
     ['b', 2, ['pdu']],
     ['c', 3, ['bmc-c', 'redfish-c']],
   ]);
-  expect(text(removeNode(more, 'C'))).toBe(FILE.replace('"7"', '"9"'));
+  expect(removed(more, 'C').replace('  <cman no_quorum_policy="freeze"/>\n', '')).toBe(
+    FILE.replace('"7"', '"9"'),
+  );
 });
 
 test('a removed node leaves its failover domains, and a shared device remains', () => {
-  const less = text(removeNode(text(addNode(FILE, C, 3, ['lan'])), 'b'));
+  const less = removed(added(FILE), 'b');
   expect(nodesOf(less)?.map(([name]) => name)).toEqual(['a', 'c']);
   expect(less).toContain('<fencedevice name="pdu"');
   expect(less).not.toContain('name="b"');
   expect(less).toContain('<!-- the old ones -->');
 });
 
+function initialized(count: number, witness: string | undefined, self: boolean): string {
+  const nodes = ['a', 'b', 'c'].slice(0, count).map((name, index) => ({
+    ...C,
+    name,
+    self,
+    ips: [`10.0.0.${index + 1}`],
+    bmc: C.bmc && { ...C.bmc, ip: `10.0.9.${index + 1}` },
+  }));
+  const ping = count === 2 && witness === undefined ? ROUTER : undefined;
+  return clusterText({ name: 'c', links: ['lan'], nodes, ping, witness, watchdog: self });
+}
+
+test.each([
+  { witness: '10.0.0.9', self: true },
+  { witness: '10.0.0.9', self: false },
+  { witness: undefined, self: false },
+])(
+  'three nodes become the pair that init creates (witness $witness, self-fencing $self)',
+  ({ witness, self }) => {
+    const pair = initialized(2, witness, self);
+    for (const three of [initialized(3, witness, self), added(pair, { ...C, self })])
+      expect({ ...good(removed(three, 'c', ROUTER)), version: 1 }).toEqual(good(pair));
+  },
+);
+
+test('self-fencing nodes do not become a pair without a witness', () => {
+  expect(() => removed(initialized(3, undefined, true), 'c')).toThrow('picket witness add');
+});
+
+test('written votes follow the nodes, and a written policy stays', () => {
+  const cman = '<cman two_node="1" expected_votes="1" no_quorum_policy="stop"/>';
+  const more = added(FILE.replace('<clusternodes>', `${cman}$&`));
+  expect(good(more).quorum).toMatchObject({ twoNode: false, expectedVotes: 3 });
+  expect(good(removed(more, 'c')).quorum).toMatchObject({ twoNode: true, noQuorumPolicy: 'stop' });
+});
+
 test('removing an unknown node fails', () => {
-  expect(removeNode(FILE, 'x')).toEqual({ problem: 'cluster.xml has no node x' });
+  expect(removeNode(FILE, good(FILE), 'x')).toEqual({ problem: 'cluster.xml has no node x' });
 });
 
 test.each([
@@ -83,7 +128,7 @@ test.each([
 ])('removing %s also removes it from addresses=%j', (name, before, after) => {
   const bare = FILE.replaceAll(/<address [^>]*>/g, '');
   for (const start of [`><link name="lan" addresses="${before}"/>`, ` addresses = '${before}'>`]) {
-    const less = text(removeNode(bare.replace('><link name="lan"/>', start), name));
+    const less = removed(bare.replace('><link name="lan"/>', start), name);
     expect(less).toContain(start.replace(before, after));
     expect(nodesOf(less)).toHaveLength(1);
   }

@@ -23,8 +23,10 @@ function initial(witness: string | undefined, self: boolean): string {
 
 const PAIR = initial(undefined, false);
 const added = (text: string, self = true): string => valid(addWitness(text, good(text), WITNESS, self)).text;
-const removed = (text: string): string =>
-  valid(removeWitness(valid(removeSelfFencing(text, good(text))).text, ROUTER)).text;
+const removed = (text: string): string => {
+  const first = valid(removeSelfFencing(text, good(text))).text;
+  return valid(removeWitness(first, good(first), ROUTER)).text;
+};
 const unnumbered = (text: string): string => text.replace(/config_version="\d+"/, '');
 
 test('the result is the file that picket init writes, also when the setup is completed later', () => {

@@ -3,6 +3,7 @@
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
 import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
+import { deriveQuorum } from './quorum-settings.ts';
 
 export interface ClusterAnswers {
   readonly name: string;
@@ -58,15 +59,17 @@ export function clusterText(answers: ClusterAnswers): string {
     // With the default interval, a changed BMC password would go unnoticed for five minutes.
     ...(devices.length > 0 && { fence_check_interval: '45s' }),
   };
+  const quorum = deriveQuorum({
+    nodes: nodes.length,
+    hasWitness: witness !== undefined,
+    hasSelfFencing: watchdog,
+  });
   const children: readonly XmlText[] = [
     heartbeat,
-    ...(witness === undefined
-      ? []
-      : [one('witness', { address: witness, ...(nodes.length === 2 && RECOMMENDED_ATTRIBUTES.witness) })]),
+    ...(witness === undefined ? [] : [one('witness', { address: witness, ...quorum.witness })]),
     ...(bmcWatchdog ? [one('bmc_timer', {})] : []),
     ...(watchdog ? [one('watchdog', RECOMMENDED_ATTRIBUTES.watchdog)] : []),
-    // In a two-node cluster, services keep running without quorum by default. Watchdog fencing requires that they stop.
-    ...(watchdog && nodes.length === 2 ? [one('cman', { no_quorum_policy: 'stop' })] : []),
+    ...(quorum.policy === undefined ? [] : [one('cman', { no_quorum_policy: quorum.policy })]),
     {
       name: 'clusternodes',
       children: nodes.map((node, index) => clusterNode(node, index + 1, links)),

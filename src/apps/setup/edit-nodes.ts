@@ -1,23 +1,27 @@
 /** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
 
 import { elementLines } from '#src/config/import/xml-text.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameNode } from '#src/config/node-names.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, type NodeAnswers } from './cluster-text.ts';
+import { hasSelfMethod, quorumEdits, shapeOf } from './edit-quorum.ts';
 import { fenceDeviceElements } from './node-fencing.ts';
+import { deriveQuorum } from './quorum-settings.ts';
 
-/** `links` lists the cluster's link names in the order of the node's addresses. */
-export function addNode(
-  text: string,
-  node: NodeAnswers,
-  id: number,
-  links: readonly string[],
-): EditedText | Problem {
+/** `config` is the parsed text. */
+export function addNode(text: string, config: ClusterConfig, node: NodeAnswers): EditedText | Problem {
+  // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
+  const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
+  const change = { nodes: config.nodes.length + 1, ...(node.self && { hasSelfFencing: true }) };
   return editCluster(text, (body, places) => {
-    const element = elementLines(clusterNode(node, id, links));
-    const edits = [insertion(body, places, 'clusternodes', ['clusternode'], element)];
+    const element = elementLines(clusterNode(node, id, config.heartbeat.links));
+    const edits = [
+      insertion(body, places, 'clusternodes', ['clusternode'], element),
+      ...quorumEdits(body, places, config, change),
+    ];
     const devices = fenceDeviceElements([node]).flatMap(elementLines);
     if (devices.length > 0) edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], devices));
     const found = edits.filter((edit) => edit !== undefined);
@@ -25,7 +29,23 @@ export function addNode(
   });
 }
 
-export function removeNode(text: string, name: string): EditedText | Problem {
+/** `router` becomes the ping target of a remaining pair that needs one. */
+export function removeNode(
+  text: string,
+  config: ClusterConfig,
+  name: string,
+  router?: string,
+): EditedText | Problem {
+  const nodes = config.nodes.filter((node) => node.name.toLowerCase() !== name.toLowerCase());
+  const shape = shapeOf({ ...config, nodes });
+  if (nodes.some(hasSelfMethod) && !deriveQuorum(shape).canSelfFence)
+    return {
+      problem: [
+        `${name} cannot be removed, because self-fencing with two nodes requires a witness`,
+        'To keep self-fencing, first run while all nodes are online: picket witness add HOST',
+        'Otherwise, first delete each <method name="self"/> with: picket config edit',
+      ].join('\n  '),
+    };
   return editCluster(text, (body, places) => {
     const named = (place: ElementPlace, wanted: string): boolean =>
       nameOf(body, place)?.toLowerCase() === wanted.toLowerCase();
@@ -46,6 +66,7 @@ export function removeNode(text: string, name: string): EditedText | Problem {
     return [
       ...[node, ...others].map((place) => removal(body, place)),
       ...lists.flatMap((place) => addressRemoval(body, place, name) ?? []),
+      ...quorumEdits(body, places, config, shape, router),
     ];
   });
 }

@@ -26,8 +26,11 @@ function configOf(ids: readonly number[]): ClusterConfig {
   return { ...config, nodes, watchdog: { device: '/dev/watchdog', timeout: 5_000, lease: 8_000 } };
 }
 
-async function threeNodes(): Promise<World> {
-  const world = createWorldFrom(configOf(ALL), 1);
+/** These checkers count the votes of three nodes, even after a removal. S1 and S2 still apply. */
+const VOTE_RULES = ['S3', 'L2', 'L3'];
+
+async function threeNodes(ignored: readonly string[] = []): Promise<World> {
+  const world = createWorldFrom(configOf(ALL), 1, undefined, { ignored });
   world.powerOnAll();
   await world.until('everything runs', () => isWhole(world));
   await world.run(5_000);
@@ -108,16 +111,8 @@ test('without the witness, the node is removed and added again, with a pause aft
   expect(isWhole(world)).toBe(true);
 });
 
-/** The rule checkers count the votes of the world's first configuration, so the following tests check S1 directly. */
-async function unjudged(): Promise<World> {
-  const world = createWorldFrom(configOf(ALL), 1, undefined, { ignored: ['S3', 'L2', 'L3'] });
-  world.powerOnAll();
-  await world.until('everything runs', () => isWhole(world));
-  return world;
-}
-
 test.each(PAIR)('after the removal, the pair survives the pulled cords of node %i', async (node) => {
-  const world = await unjudged();
+  const world = await threeNodes(VOTE_RULES);
   await leave(world, 3);
   await changeTo(world, PAIR);
   await world.run(20_000);
@@ -132,7 +127,7 @@ test.each([
   { change: 'removal', node: 1, alone: 2 },
 ])('nothing runs twice if node $node is started during its $change, and the pair splits', async (row) => {
   const { change, node, alone } = row;
-  const world = await unjudged();
+  const world = await threeNodes(VOTE_RULES);
   const without = (one: number) => ALL.filter((id) => id !== one);
   await leave(world, node);
   if (change === 'addition') await changeTo(world, without(node));
@@ -145,4 +140,17 @@ test.each([
   world.apply({ kind: 'split', groups: [[alone], without(alone)] });
   await world.run(150_000);
   for (const { id } of world.config.services) expect(world.where(id)).toEqual([alone]);
+});
+
+test('a node that returns during its removal and becomes the coordinator relies on no timeout', async () => {
+  const world = await threeNodes(VOTE_RULES);
+  await leave(world, 1);
+  await changeTo(world, [2, 3], 1);
+  world.apply({ kind: 'start-daemon', node: 1 });
+  await world.until('node1 has rejoined', () => isWhole(world));
+  for (const node of ALL) world.apply({ kind: 'device', node, mode: 'fails' });
+  world.apply({ kind: 'split', groups: [[2], [1, 3]] });
+  await world.run(60_000);
+  const { view, nodes } = statusOf(world, 1);
+  expect([view?.coordinator, nodes[1]?.standing]).toEqual(['node1', 'lost']);
 });

@@ -14,7 +14,7 @@ const WIRING = { ...AS_IN_THE_GUIDE, witness: true, watchdog: 'fallback' } as co
 const parsed = (text: string): ClusterConfig => readSimulationConfig(text, 'cluster.xml').config;
 const START = pairXml(WIRING);
 const WITHOUT_SELF = valid(removeSelfFencing(START, parsed(START))).text;
-const TWO_NODE = valid(removeWitness(WITHOUT_SELF, '10.20.0.254')).text;
+const TWO_NODE = valid(removeWitness(WITHOUT_SELF, parsed(WITHOUT_SELF), '10.20.0.254')).text;
 /** A pair that has never had a witness has no watchdog either. */
 const PLAIN = TWO_NODE.replace(/<watchdog [^>]*>/, '');
 const witnessed = (text: string): string =>

@@ -173,7 +173,11 @@ export function declareNode(program: Command, end: End): void {
       'file with the PDU password or SNMP community, or - for standard input',
     )
     .option('--pdu-option <name=value...>', 'set an attribute of the PDUs, such as snmp_version=2c')
-    .option('--watchdog-fallback', "use watchdog self-fencing as the node's last method")
+    .option(
+      '--watchdog-fallback',
+      "use watchdog self-fencing as the node's last method (default if another node uses it and the watchdog is suitable)",
+    )
+    .option('--no-watchdog-fallback', 'do not set up self-fencing on the node')
     .option('--no-bmc-watchdog', "do not load the drivers for the timer of the host's BMC")
     .option('--no-fencing', 'allow a node without a fence device')
     .option('--dry-run', 'show the change without applying it')

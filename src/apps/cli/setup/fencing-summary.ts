@@ -10,7 +10,7 @@ export function powerLossLines(config: ClusterConfig, nodes: readonly string[]):
   const { witness } = config.quorum;
   const command = `picket witness add ${witness?.host ?? 'HOST'}`;
   const remedy =
-    config.nodes.length === 2
+    config.nodes.length === 2 || witness !== undefined
       ? `For an automatic failover, set up ${witness === undefined ? 'a witness' : 'self-fencing'} (${command}) or a switched PDU (--pdu).`
       : 'For an automatic failover, use a switched PDU (--pdu) or a watchdog (--watchdog-fallback). To add one later, see docs/power-loss.md.';
   return [

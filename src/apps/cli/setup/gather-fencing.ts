@@ -2,7 +2,9 @@
 
 import type { Problem } from '#src/apps/setup/answers.ts';
 import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
+import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
 import type { NodeFencing } from '#src/apps/setup/node-fencing.ts';
+import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
 import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -44,10 +46,13 @@ export async function gatherFencing(
   const { asker } = deps;
   const names = hosts.map(({ name }) => name);
   const context = { ...deps, options, existing };
-  const needsWitness = hosts.length === 2 && witness === undefined;
+  const hasWitness = (witness ?? existing?.quorum.witness) !== undefined;
+  const needsWitness = !deriveQuorum({ nodes: hosts.length + (existing?.nodes.length ?? 0), hasWitness })
+    .canSelfFence;
+  const device = existing?.watchdog?.device ?? DEFAULT_DEVICE;
   const obstacle = watchdogObstacle(hosts, existing);
   const unsuitable = (some: readonly SetupHost[]): Promise<string | undefined> =>
-    unsuitableWatchdog(some, existing?.watchdog?.device ?? DEFAULT_DEVICE, deps.report);
+    unsuitableWatchdog(some, device, deps.report);
   let isFallback = options.watchdogFallback === true;
   if (isFallback || options.watchdog === true) {
     const flag = isFallback ? '--watchdog-fallback' : '--watchdog';
@@ -76,11 +81,13 @@ export async function gatherFencing(
   if (before === undefined && missing.length === 0) outlets = await gatherPdus(wiring, context);
   // Without a running witness, self-fencing would stop the services of the last node.
   const isRecommended = witness !== undefined && 'shell' in witness && options.watchdog !== true;
-  if (isRecommended && options.watchdogFallback === undefined && missing.length === 0) {
+  const isInherited = existing?.nodes.some(hasSelfMethod) === true && !needsWitness;
+  if ((isRecommended || isInherited) && options.watchdogFallback === undefined && missing.length === 0) {
     const isFenced = (node: string): boolean => bmcs.has(node) || outlets.has(node);
     isFallback = await chooseSelfFencing(
       hosts,
-      { device: DEFAULT_DEVICE, isRequested: false, isFenced, links },
+      // An existing cluster with self-fencing has already accepted the risk of a single link, so `links` is 0.
+      { device, isRequested: false, isFenced, links, hasWitness },
       deps.report,
     );
   }

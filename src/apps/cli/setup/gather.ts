@@ -14,6 +14,7 @@ import {
   replicationNetwork,
   type SharedNetwork,
 } from '#src/apps/setup/networks.ts';
+import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { CliError } from '../run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
@@ -142,8 +143,8 @@ export async function gatherAnswers(
     return { name, ips, ...fencing.of(name) };
   });
   const replicationLink = chooseReplicationLink(options, hosts, links, nodes, deps);
-  const ping =
-    witness === undefined && hosts.length === 2 ? await gatherPing(options, hosts, nodes, asker) : undefined;
+  const { needsPingTarget } = deriveQuorum({ nodes: hosts.length, hasWitness: witness !== undefined });
+  const ping = needsPingTarget ? await gatherPing(options, hosts, nodes, asker) : undefined;
   const name =
     options.name !== undefined || asker === undefined
       ? must(readName(options.name ?? DEFAULT_NAME), '--name')

@@ -12,12 +12,12 @@ import { refusalText, reportResult, runSteps } from '#src/apps/cli/rolling/steps
 import { CliError } from '#src/apps/cli/run.ts';
 import { print, printError } from '#src/apps/cli/terminal.ts';
 import { user } from '#src/apps/cli/user.ts';
-import { readHost } from '#src/apps/setup/answers.ts';
+import { isProblem, readHost } from '#src/apps/setup/answers.ts';
 import type { TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
-import { heartbeatNetworks } from '#src/apps/setup/networks.ts';
+import { commonRouter, heartbeatNetworks } from '#src/apps/setup/networks.ts';
 import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
@@ -102,9 +102,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       if (missing.length > 0)
         throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
       const node = { name, ips: addressesOf(config, fresh), ...fencing.of(name) };
-      // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
-      const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
-      edited = valid(addNode(text, node, id, config.heartbeat.links));
+      edited = valid(addNode(text, config, node));
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);
@@ -173,8 +171,19 @@ export function nodeRemoveCommand(
       throw new CliError(
         `${node.name} cannot be removed, because the witness requires two nodes\n  ${REPLACE_HOST}\n  Otherwise, while ${node.name} is online, first run picket node add or picket witness remove`,
       );
-    const edited = valid(removeNode(text, node.name));
-    const hosts = await hostsOf(good(edited.text).nodes, ports);
+    const hosts = await hostsOf(
+      config.nodes.filter((one) => one !== node),
+      ports,
+    );
+    const remaining = await Promise.all(
+      hosts.map(async ({ shell }) => ({ ips: [], inventory: await readInventory(shell) })),
+    );
+    const router = commonRouter(
+      remaining,
+      config.nodes.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
+    );
+    const edited = removeNode(text, config, node.name, router);
+    if (isProblem(edited)) throw new CliError(edited.problem);
     const leaving = await reachHost(ports.open, routeTo(node));
     if ('why' in leaving && ['member', 'held', 'lost'].includes((await standingOf(client, node.name)) ?? ''))
       throw new CliError(

@@ -1,6 +1,6 @@
-/** Decides whether a cluster with a witness also gets `<method name="self">`, and verifies the result. */
+/** Decides whether nodes get `<method name="self">`, and verifies the result. */
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { hasSelfMethod } from '#src/apps/setup/edit-witness.ts';
+import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
 import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -23,12 +23,14 @@ export async function chooseSelfFencing(
     isRequested,
     isFenced,
     links,
+    hasWitness = true,
   }: {
     readonly device: string;
     readonly isRequested: boolean;
     readonly isFenced: (node: string) => boolean;
     /** The number of heartbeat links. */
     readonly links: number;
+    readonly hasWitness?: boolean;
   },
   report: (text: string) => void,
 ): Promise<boolean> {
@@ -55,10 +57,13 @@ export async function chooseSelfFencing(
   const override = unsuitable.every(({ mayOverride }) => mayOverride)
     ? ' To accept the risk instead, add --watchdog-fallback.'
     : '';
+  const remedy = hasWitness
+    ? 'run picket witness add HOST'
+    : 'add <method name="self"/> with picket config edit';
   for (const line of [
     'Self-fencing is not set up:',
     ...causes,
-    `  After a fix, run picket witness add HOST to complete the setup.${override}`,
+    `  After a fix, ${remedy} to complete the setup.${override}`,
   ])
     report(line);
   return false;

@@ -14,9 +14,11 @@ import { CliError } from '#src/apps/cli/run.ts';
 import { print } from '#src/apps/cli/terminal.ts';
 import { readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
-import { addWitness, hasSelfMethod, removeSelfFencing, removeWitness } from '#src/apps/setup/edit-witness.ts';
+import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
+import { addWitness, removeSelfFencing, removeWitness } from '#src/apps/setup/edit-witness.ts';
 import { commonRouter } from '#src/apps/setup/networks.ts';
 import { fetchFiles } from '#src/apps/setup/place-files.ts';
+import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
 import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
 import { FORGET_CLUSTER, keysIn, uninstallWitness } from '#src/apps/setup/witness-host.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -117,16 +119,19 @@ export function witnessRemoveCommand(client: ControlClient, options: WitnessOpti
   return inSession(client, options, async (session) => {
     const { active, config, cluster, ports, show } = session;
     const address = config.quorum.witness?.host;
-    const isPair = config.nodes.length === 2 && address !== undefined;
+    const { canSelfFence } = deriveQuorum({ nodes: config.nodes.length, hasWitness: false });
+    const endsSelfFencing = !canSelfFence && address !== undefined;
     const bare = config.nodes.find((node) => hasSelfMethod(node) && node.fence.length === 1);
-    if (isPair && bare !== undefined)
+    if (endsSelfFencing && bare !== undefined)
       throw new CliError(
         `${bare.name} is fenced only by its watchdog, which requires the witness. To replace the witness, give the new host the same address and run: picket witness add ${address}`,
       );
-    const router = isPair ? commonRouter(cluster.nodes, [address]) : undefined;
+    const router = commonRouter(cluster.nodes, [address]);
     // No node may rely on a timeout once a daemon uses the two-node rule, so the method goes in a change of its own.
-    const first = isPair ? valid(removeSelfFencing(active.text, config)) : { text: active.text, diff: [] };
-    const second = valid(removeWitness(first.text, router));
+    const first = endsSelfFencing
+      ? valid(removeSelfFencing(active.text, config))
+      : { text: active.text, diff: [] };
+    const second = valid(removeWitness(first.text, good(first.text), router));
     const next = good(second.text);
     const plan = (edited: EditedText, base: ConfigDocument): Promise<Change> =>
       planned(client, edited, base, { ...options, message: 'the witness was removed' }, 'witness remove');
@@ -151,7 +156,7 @@ export function witnessRemoveCommand(client: ControlClient, options: WitnessOpti
     if (first.diff.length > 0) {
       accepted(await change.apply());
       const base = await client.config.show();
-      change = await plan(valid(removeWitness(base.text, router)), base);
+      change = await plan(valid(removeWitness(base.text, good(base.text), router)), base);
     }
     const result = await change.apply();
     if (result.state === 'done' && address !== undefined) await stopWitness(session, address);
@@ -189,7 +194,9 @@ function refuseSecond({ nodes, quorum: { witness } }: ClusterConfig, address: st
       `the cluster already has the witness ${witness.host}. To replace it, first run: picket witness remove`,
     );
   const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
-  if (witness === undefined && votes % 2 === 1)
+  // Three nodes with self-fencing need a witness before they can become a pair.
+  const preparesPair = nodes.length === 3 && nodes.some(hasSelfMethod);
+  if (witness === undefined && votes % 2 === 1 && !preparesPair)
     throw new CliError(
       `a witness would not help, because the nodes have an odd number of votes (${votes}) and cannot tie`,
     );

@@ -1,0 +1,37 @@
+/** Derives the quorum settings that `picket init`, `picket node` and `picket witness` write to cluster.xml. */
+import type { QuorumConfig } from '#src/config/model.ts';
+import { defaultPolicy } from '#src/config/quorum.ts';
+import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
+
+type Policy = QuorumConfig['noQuorumPolicy'];
+
+/** The cluster after the command. */
+export interface ClusterShape {
+  readonly nodes: number;
+  readonly hasWitness: boolean;
+  readonly hasSelfFencing?: boolean;
+  /** The policy to keep, unless self-fencing conflicts with it. */
+  readonly policy?: Policy | undefined;
+}
+
+export interface QuorumSettings {
+  /** Self-fencing requires a majority without the lost node. */
+  readonly canSelfFence: boolean;
+  readonly needsPingTarget: boolean;
+  /** The attributes of `<witness>`, apart from its address. */
+  readonly witness: Readonly<Record<string, string>>;
+  /** The value of `no_quorum_policy`. Undefined if it is the default. */
+  readonly policy: Policy | undefined;
+}
+
+export function deriveQuorum(shape: ClusterShape): QuorumSettings {
+  const { nodes, hasWitness, hasSelfFencing = false, policy = defaultPolicy(nodes) } = shape;
+  const usesTwoNodeRule = nodes === 2 && !hasWitness;
+  const wanted = hasSelfFencing && policy === 'freeze' ? 'stop' : policy;
+  return {
+    canSelfFence: !usesTwoNodeRule,
+    needsPingTarget: usesTwoNodeRule,
+    witness: nodes === 2 ? RECOMMENDED_ATTRIBUTES.witness : {},
+    policy: wanted === defaultPolicy(nodes) ? undefined : wanted,
+  };
+}
