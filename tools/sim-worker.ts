@@ -1,11 +1,19 @@
 /** A worker process for `npm run sim`. It receives a seed, runs that random scenario, and returns the outcome. */
 import { runCalmScenario } from '#src/sim/pair/calm.ts';
+import { randomSequence } from '#src/sim/pair/sequences/random.ts';
+import { runSequence } from '#src/sim/pair/sequences/run.ts';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
-import { runSimulation } from '#src/sim/scenario/run.ts';
+import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
+import { initXml } from './sim/init-config.ts';
 import type { Asked, SeedResult } from './sim/seeds.ts';
 
+function run(seed: number, kind: Asked['kind']): Promise<Outcome> {
+  if (kind === 'sequences') return runSequence(randomSequence(seed), initXml);
+  return kind === 'calm' ? runCalmScenario(seed) : runSimulation(randomSimulation(seed, kind));
+}
+
 process.on('message', ({ seed, kind, trace }: Asked) => {
-  void (kind === 'calm' ? runCalmScenario(seed) : runSimulation(randomSimulation(seed, kind))).then((outcome) => {
+  void run(seed, kind).then((outcome) => {
     const { log, ...rest } = outcome;
     const result: SeedResult = { seed, ...rest, log: trace || outcome.violation !== undefined ? log : [] };
     process.send?.(result);

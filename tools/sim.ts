@@ -1,23 +1,30 @@
 /**
  * `npm run sim` runs random scenarios or scenario files in the simulator.
  *
- *   npm run sim -- --seeds 1000 --from 1 [--nodes 3] [--fast-failover] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
+ *   npm run sim -- --seeds 1000 --from 1 [--clusters] [--nodes 3] [--fast-failover] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- [--update] test/scenarios/*.scenario
+ *   npm run sim -- --sequences --seeds 500 --from 1 [--minutes 10] [--jobs 2] [--trace]
+ *   npm run sim -- --replay 'recommended 7 cable/60 +15 cords:1'
  *   npm run sim -- --calm --seeds 500 --from 1 [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- --readiness --seeds 500 --from 1 [--trace]
  *   npm run sim -- --sabotage NAME|all [--jobs J]
  *
+ * Odd seeds are sequences on the reference pair, unless --clusters or an option that describes the clusters is given.
  * `--with '<drbd'` selects seeds whose cluster.xml contains that text. If repeated, all texts must match. The last line
  * of output is a JSON object. The exit code is 0 on success, 1 for a violated rule or a failed scenario file, and 2 for
  * invalid arguments.
  */
 import { parseArgs } from 'node:util';
+import { SequenceError } from '#src/sim/pair/sequences/sequence.ts';
 import { runFiles } from './sim/files.ts';
 import { runReadiness } from './sim/readiness.ts';
 import { runSeeds, WrongArguments } from './sim/seeds.ts';
+import { replay } from './sim/sequences.ts';
 
-const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--nodes N] [--fast-failover] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
+const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--clusters] [--nodes N] [--fast-failover] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- [--update] [FILE.scenario ..]
+npm run sim -- --sequences [--seeds N] [--from SEED] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
+npm run sim -- --replay SEQUENCE
 npm run sim -- --calm [--seeds N] [--from SEED] [--minutes M] [--jobs J] [--trace]
 npm run sim -- --readiness [--seeds N] [--from SEED] [--trace]
 npm run sim -- --sabotage NAME|all [--jobs J]`;
@@ -26,6 +33,8 @@ npm run sim -- --sabotage NAME|all [--jobs J]`;
 const MODES: Readonly<Record<string, readonly string[]>> = {
   readiness: ['seeds', 'from', 'trace'],
   calm: ['seeds', 'from', 'trace', 'minutes', 'jobs'],
+  sequences: ['seeds', 'from', 'trace', 'minutes', 'jobs', 'shrink'],
+  replay: [],
 };
 
 function read(): Promise<number> {
@@ -41,6 +50,9 @@ function read(): Promise<number> {
       shrink: { type: 'string' },
       trace: { type: 'boolean' },
       update: { type: 'boolean' },
+      clusters: { type: 'boolean' },
+      sequences: { type: 'boolean' },
+      replay: { type: 'string' },
       calm: { type: 'boolean' },
       readiness: { type: 'boolean' },
       sabotage: { type: 'string' },
@@ -62,12 +74,15 @@ function read(): Promise<number> {
     const other = Object.keys(values).find((name) => name !== mode && !allowed.includes(name));
     if (mode in values && other !== undefined) throw new WrongArguments(`--${other} cannot be combined with --${mode}`);
   }
+  if (values.replay !== undefined) return replay(values.replay);
+  const profile = (['calm', 'sequences'] as const).find((name) => name in values);
+  const hasOnlyClusters = ['clusters', 'nodes', 'fast-failover', 'with'].some((name) => name in values);
   const kind = { nodes: whole('nodes', values.nodes, [2, 16]), fastFailover: values['fast-failover'] === true };
   return (values.readiness === true ? runReadiness : runSeeds)({
     // With a time limit, the number of seeds is unlimited by default.
     seeds: whole('seeds', values.seeds, [1, 2 ** 31]) ?? (minutes === undefined ? 100 : 2 ** 31),
     from: whole('from', values.from, [0, 2 ** 31]) ?? 1,
-    kind: values.calm === true ? 'calm' : kind,
+    kind: profile ?? (hasOnlyClusters ? kind : 'mixed'),
     only: values.with ?? [],
     minutes,
     jobs,
@@ -112,7 +127,9 @@ function whole(
 /** parseArgs reports invalid arguments as a TypeError with a code. */
 function isUsageError(error: unknown): error is Error {
   return (
-    error instanceof WrongArguments || (error instanceof TypeError && 'code' in error && isArgsCode(error.code))
+    error instanceof WrongArguments ||
+    error instanceof SequenceError ||
+    (error instanceof TypeError && 'code' in error && isArgsCode(error.code))
   );
 }
 

@@ -43,6 +43,7 @@ export interface DrbdWorld {
   ping(device: Device): Promise<boolean>;
   /** From now on, DRBD needs this long to detect a lost peer, unless a promotion pings it. */
   setLossTime(ms: Millis): void;
+  setResyncTime(ms: Millis): void;
   /** Makes `drbdadm outdate` fail on the node, or work again. Returns false if nothing has changed. */
   setOutdateFails(node: number, fails: boolean): boolean;
   outdateFails(node: number): boolean;
@@ -82,8 +83,7 @@ const QUIET_LOSS: readonly [Millis, Millis] = [7_000, 20_000];
 const CONNECT: readonly [Millis, Millis] = [300, 3_000];
 /** A promotion sleeps for `ping-timeout` plus 100 ms if the peer appears to be Primary (drbd_set_role). */
 const PING_WAIT_MS: Millis = 600;
-/** Percent of a resync in one tick. */
-const RESYNC_STEP = 2;
+const RESYNC_MS: Millis = 5_000;
 const HANDLER_MS: Millis = 60_000;
 const ASK_AGAIN_MS: Millis = 250;
 
@@ -93,6 +93,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
   const all = [...devices].map(([name, use]) => newDevice(name, use));
   const cannotOutdate = new Set<number>();
+  let resyncTime = RESYNC_MS;
   let lossTime: Millis | undefined;
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
@@ -294,7 +295,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   function sync(device: Device): void {
     if (device.resync === undefined) return;
-    device.resync += RESYNC_STEP;
+    device.resync += (100 * TICK_MS) / resyncTime;
     if (device.resync < 100) return;
     device.resync = undefined;
     for (const each of device.sides) {
@@ -368,6 +369,9 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     setLossTime(ms) {
       lossTime = ms;
+    },
+    setResyncTime(ms) {
+      resyncTime = ms;
     },
     setOutdateFails(node, fails) {
       if (all.length === 0 || cannotOutdate.has(node) === fails) return false;

@@ -20,6 +20,8 @@ export interface Requests {
   isTurnedOff(service: string, since: Millis): boolean;
   /** Like `lastStop`, for a standby, reboot or shutdown of the node. */
   lastEvacuation(node: number): Millis;
+  /** Whether a standby of the node has succeeded, and no command has tried to lift it since. */
+  isInStandby(node: number): boolean;
   /** Records that a fence device is cutting the node's power. */
   fenced(node: number): void;
   /** Whether a fence of the node was requested, and was neither executed, refused nor dropped. */
@@ -63,6 +65,8 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
   const open = new Set<Request>();
   /** The subjects of nodes that may be in standby. */
   const standby = new Set<string>();
+  /** The latest standby command for each node. */
+  const standbyCommands = new Map<number, { hasSucceeded: boolean }>();
   const last = new Map<string, Millis>();
   /** When a fence device last cut each node's power. */
   const fences = new Map<number, Millis>();
@@ -174,8 +178,19 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       restrict(command) {
         const result = restrict(command);
         const target = named(command.node);
-        if (command.verb === 'online') return lift(`node ${target.id}`, result);
-        if (command.verb === 'standby') return evacuate(target, result, () => false);
+        if (command.verb === 'online') {
+          standbyCommands.delete(target.id);
+          return lift(`node ${target.id}`, result);
+        }
+        if (command.verb === 'standby') {
+          const state = { hasSucceeded: false };
+          standbyCommands.set(target.id, state);
+          void result.then(
+            ({ code }) => (state.hasSucceeded = code === 'SUCCESS'),
+            () => {},
+          );
+          return evacuate(target, result, () => false);
+        }
         const isReboot = command.verb === 'reboot' && target.powered;
         return isReboot ? evacuate(target, result, powerCycle(target)) : result;
       },
@@ -236,6 +251,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       return Math.max(...names.map(lastOf));
     },
     lastEvacuation: (node) => lastOf(`node ${node}`),
+    isInStandby: (node) => standbyCommands.get(node)?.hasSucceeded === true,
     fenced: (node) => void fences.set(node, now()),
     isFenceRequested: (node) => isOpen(`fence ${node}`),
   };

@@ -28,6 +28,8 @@ export interface SimWitness {
   readonly isReachable: Reach['includes'];
   /** Sets how long each later write takes, or makes it fail. */
   setDisk(writes: Millis | 'read-only'): void;
+  /** Whether the witness exists, and its disk stores a vote in time. */
+  canStore(): boolean;
   /** Restarts the witness. Its stored vote is kept, and the lease restarts. */
   restart(): void;
   /** Starts a new witness at the same address, without a stored vote. */
@@ -82,6 +84,7 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
     setDisk(next) {
       writes = next;
     },
+    canStore: () => address !== undefined && writes !== 'read-only' && writes <= parts.deadtime / 2,
     restart() {
       server = start();
     },

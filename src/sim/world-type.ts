@@ -13,6 +13,7 @@ import type { Network } from './network.ts';
 import type { Outsider } from './outsider.ts';
 import type { PowerWorld } from './power.ts';
 import type { Dice } from './random.ts';
+import type { PairHistory } from './rules/pair-history.ts';
 import type { ServiceWorld } from './services.ts';
 import type { SimWitness } from './witness.ts';
 
@@ -51,6 +52,10 @@ export interface World {
   readonly faults: ReadonlyMap<Fault, number>;
   readonly counts: Counts;
   readonly exempt: Exempt;
+  /** Only a world that `judgesTakeover` records this. */
+  readonly history: PairHistory;
+  /** Whether an operator's standby, reboot or stop of the node may still apply. */
+  isEvacuated(node: number): boolean;
   /** The host with that id; throws when there is none. */
   host(id: number): SimHost;
   powerOnAll(): void;

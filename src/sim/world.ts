@@ -47,10 +47,12 @@ import { answersPing, createFalseReadings } from './rules/false-readings.ts';
 import { createFencingInvariants } from './rules/fencing-invariants.ts';
 import { createFrameInvariants } from './rules/frame-invariants.ts';
 import { createInvariants, Violation } from './rules/invariants.ts';
+import { createPairHistory } from './rules/pair-history.ts';
 import { createPeerInvariants } from './rules/peer-invariants.ts';
 import { createRelationInvariants } from './rules/relation-invariants.ts';
 import { createStatusInvariants, STATUS_EVERY_MS } from './rules/status-invariants.ts';
 import { createStopInvariants } from './rules/stop-invariants.ts';
+import { createTakeover } from './rules/takeover.ts';
 import { createViewInvariants } from './rules/view-invariants.ts';
 import { createSharedSealers } from './sealers.ts';
 import { createServiceWorld, SERVICE_PROGRAM } from './services.ts';
@@ -97,6 +99,8 @@ export interface WorldOptions {
   readonly heard?: (node: number, event: ClusterEvent, scope: EventScope) => void;
   /** Set to false to skip the safety checks, which assume the short timeouts of the simulator's own agents. */
   readonly judged?: boolean;
+  /** Adds rules/takeover.ts to L2 and L3. It requires two nodes whose services are guests on DRBD. */
+  readonly judgesTakeover?: boolean;
   /** Rules whose violation does not end the run. */
   readonly ignored?: readonly string[];
 }
@@ -127,6 +131,7 @@ export function createWorldFrom(
     activeChanged,
     heard,
     judged = true,
+    judgesTakeover = false,
     ignored,
   }: WorldOptions = {},
 ): World {
@@ -422,11 +427,20 @@ export function createWorldFrom(
   const requests = createRequests({
     hosts: () => hosts,
     now,
-    left: (node) => fencing.left(node),
+    left(node) {
+      fencing.left(node);
+      if (judgesTakeover) history.left(node);
+    },
   });
   const storageFaults = new Map<number, Millis>();
   const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
+  const hasWitness = (node: number): boolean => reachesWitness(node) && witness.canStore();
   const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
+  const isEvacuated = (node: number): boolean => requests.lastEvacuation(node) >= now();
+  const history = createPairHistory({ config, hosts, network, now, hasWitness, reachesWitness, isEvacuated });
+  const takeover = judgesTakeover
+    ? createTakeover({ config, host, drbd, history, now, isInStandby: requests.isInStandby })
+    : undefined;
   const failedStops = createFailedStops({
     config,
     now,
@@ -446,6 +460,7 @@ export function createWorldFrom(
   });
   const fencing = createFencingInvariants({
     exempt,
+    takeover,
     isMisreported: exemptions.isMisreported,
     failedStops,
     config,
@@ -471,7 +486,8 @@ export function createWorldFrom(
     exempt,
     needsReset: services.needsReset,
     lastFailedStop: failedStops.lastReason,
-    reachesWitness,
+    takeover,
+    reachesWitness: hasWitness,
     reachesPingTarget: pings.isReachable,
   });
   const directives = createDirectiveInvariants({ hosts, now, report });
@@ -524,6 +540,7 @@ export function createWorldFrom(
       if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
     }
     for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();
+    if (takeover !== undefined) for (const part of [history, takeover]) part.sample();
     timeline.after(SAMPLE_EVERY_MS, sample);
   }
   if (judged) sample();
@@ -551,6 +568,8 @@ export function createWorldFrom(
     faults,
     counts: counter.counts,
     exempt,
+    history,
+    isEvacuated,
     host,
     powerOnAll() {
       for (const one of hosts) one.powerOn();

@@ -48,7 +48,7 @@ describe('random scenarios', () => {
   test('violate no rule under all kinds of faults, and cause real failovers', {
     timeout: DEADLINE_MS,
   }, async () => {
-    const ended = await sim('--seeds', SEEDS, '--from', FIRST, '--jobs', '2');
+    const ended = await sim('--clusters', '--seeds', SEEDS, '--from', FIRST, '--jobs', '2');
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     const summary = summaryOf(ended);
     expect(summary).toMatchObject({ seeds: Number(SEEDS), violations: 0 });

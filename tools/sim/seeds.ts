@@ -3,20 +3,23 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { EXEMPTIONS, type Exemption } from '#src/sim/counts.ts';
 import { calmScenario } from '#src/sim/pair/calm.ts';
+import { randomSequence } from '#src/sim/pair/sequences/random.ts';
 import { randomSimulation, type SeedKind } from '#src/sim/scenario/random.ts';
 import { type Outcome, runSimulation } from '#src/sim/scenario/run.ts';
 import { shrink } from '#src/sim/scenario/shrink.ts';
 import { printSimulation } from '#src/sim/scenario/text.ts';
+import { replayCommand, showShrunk } from './sequences.ts';
 
 export class WrongArguments extends Error {}
 
-/** `calm` selects one fault or one operation on the reference pair. */
-type Profile = SeedKind | 'calm';
+/** `calm` selects one fault or one operation on the reference pair, and `sequences` several. */
+type Profile = SeedKind | 'calm' | 'sequences';
 
 export interface SeedOptions {
   readonly seeds: number;
   readonly from: number;
-  readonly kind: Profile;
+  /** With `mixed`, odd seeds are sequences, and even seeds are random clusters. */
+  readonly kind: Profile | 'mixed';
   /** Selects scenarios whose cluster.xml contains all these texts. */
   readonly only: readonly string[];
   /** The wall-clock time limit. */
@@ -93,7 +96,7 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   const end = options.minutes === undefined ? Infinity : began + options.minutes * 60_000;
   const { only, kind } = options;
   const isWanted = (seed: number): boolean =>
-    kind === 'calm' || only.every((text) => randomSimulation(seed, kind).xml.includes(text));
+    typeof kind === 'string' || only.every((text) => randomSimulation(seed, kind).xml.includes(text));
   let next = options.from;
   let taken = 0;
   const take = (): number | undefined => {
@@ -116,9 +119,14 @@ export async function runSeeds(options: SeedOptions): Promise<number> {
   console.log(exemptionTable(totals));
   const percent = Math.round(100 * judgedShare(totals));
   console.log(`L2 judged ${totals.fencesJudged} of ${totals.fences} fences (${percent}%).`);
-  if (kind !== 'calm' && kind.fastFailover === true) console.log(`${totals.earlyFences} fences began before the deadtime.`);
+  if (typeof kind !== 'string' && kind.fastFailover === true) console.log(`${totals.earlyFences} fences began before the deadtime.`);
   console.log(summary(totals, wallSeconds));
   return totals.broken.length === 0 ? 0 : 1;
+}
+
+function profileOf(seed: number, { kind }: SeedOptions): Profile {
+  if (kind !== 'mixed') return kind;
+  return seed % 2 === 1 ? 'sequences' : {};
 }
 
 /** Runs seeds in a worker until none are left. A hung worker is killed and replaced. */
@@ -131,16 +139,18 @@ async function work(options: SeedOptions, take: () => number | undefined, totals
       worker = undefined;
     }
     worker ??= fork(new URL('../sim-worker.ts', import.meta.url), { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
-    const result = await ask(worker, { seed, kind: options.kind, trace: options.trace });
+    const kind = profileOf(seed, options);
+    const result = await ask(worker, { seed, kind, trace: options.trace });
     if (result.violation?.rule === 'hang') {
       worker.kill('SIGKILL');
       worker = undefined;
     }
     count(totals, result);
-    if (options.trace) console.log(simulation(result, options.kind));
+    if (options.trace) console.log(simulation(result, kind));
     if (result.violation === undefined) continue;
     const { rule, at, detail: what } = result.violation;
     console.log(`seed ${seed}: ${rule} broken at ${(at / 1000).toFixed(1)}s: ${what}`);
+    if (kind === 'sequences') console.log(`  ${replayCommand(randomSequence(seed))}`);
   }
   worker?.disconnect();
 }
@@ -245,22 +255,25 @@ function summary(totals: Totals, wallSeconds: number): string {
 }
 
 function simulation({ seed, log }: SeedResult, kind: Profile): string {
-  const plan = kind === 'calm' ? calmTitle(seed) : printSimulation(randomSimulation(seed, kind), `Seed ${seed}.`);
-  return `${plan}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
+  return `${planOf(seed, kind)}log\n${log.map((line) => `  ${line}`).join('\n')}\n`;
 }
 
-function calmTitle(seed: number): string {
+function planOf(seed: number, kind: Profile): string {
+  if (kind === 'sequences') return `# ${replayCommand(randomSequence(seed))}\n`;
+  if (kind !== 'calm') return printSimulation(randomSimulation(seed, kind), `Seed ${seed}.`);
   const { trial, node, wiring } = calmScenario(seed);
   return `# Seed ${seed}: ${trial.name} (node${node}), ${JSON.stringify(wiring)}\n`;
 }
 
 /** Prints the smallest scenario found that violates the same rule, and the end of its log. */
-async function show(result: SeedResult, { kind, shrinkSeconds }: SeedOptions): Promise<void> {
+async function show(result: SeedResult, options: SeedOptions): Promise<void> {
   const { seed, violation } = result;
+  const kind = profileOf(seed, options);
   if (violation === undefined || violation.rule === 'hang') return;
   // A calm scenario has only one fault, so there is nothing to shrink.
   if (kind === 'calm') return console.log(`\n${simulation(result, kind)}`);
-  const end = performance.now() + 1_000 * shrinkSeconds;
+  const end = performance.now() + 1_000 * options.shrinkSeconds;
+  if (kind === 'sequences') return showShrunk(randomSequence(seed), violation.rule, () => performance.now() < end);
   const small = await shrink(randomSimulation(seed, kind), {
     brokeAt: violation.at,
     mayGoOn: () => performance.now() < end,

@@ -43,6 +43,12 @@ export function pairXml(wiring: Wiring): string {
   return wiring.withoutLease ? xml.replace('timeout="5s" lease="8s"', 'timeout="10s"') : xml;
 }
 
+export function guestsXml(guests: number): string {
+  const guest = (name: string): string =>
+    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}" bridge="br${LAN}"/></service>`;
+  return Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ');
+}
+
 function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
   const node = (id: number): string => `<clusternode name="node${id}" nodeid="${id}">
       <address link="lan" ip="10.20.0.${id}"/>${cable ? `<address link="cable" ip="10.30.0.${id}"/>` : ''}
@@ -52,8 +58,6 @@ function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
     </clusternode>`;
   const device = (id: number): string =>
     `<fencedevice name="bmc${id}" agent="fence_sim" passwd="secret${id}"/>`;
-  const guest = (name: string): string =>
-    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}" bridge="br${LAN}"/></service>`;
   return `<cluster name="pair" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/key">
     <link name="lan"/>${cable ? '<link name="cable" role="replication"/>' : ''}${witness ? '' : '<ping address="10.20.0.254"/>'}
@@ -65,7 +69,7 @@ function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
   <fencedevices>${NODES.map(device).join('')}${pdu ? PDU_DEVICE : ''}</fencedevices>
   <fence_daemon fence_check_interval="45s"/>
   <rm overcommit="1.0" on_network_loss="migrate" trial_interval="6h">
-    ${Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ')}
+    ${guestsXml(guests)}
   </rm>
 </cluster>
 `;

@@ -48,7 +48,7 @@ export const pullCords = applies(
 );
 const powerOn = applies((node) => ({ kind: 'power-on', node }));
 
-function setCable({ world }: Pair, mode: 'up' | 'no-carrier'): void {
+export function setCable({ world }: Pair, mode: 'up' | 'no-carrier'): void {
   for (const node of NODES) world.apply({ kind: 'interface', node, link: CABLE, mode });
 }
 
@@ -252,7 +252,7 @@ export const FAULTS: readonly Trial[] = [
   { name: 'the router fails', ...unplugs(() => 'router'), ...HARMLESS },
 ];
 
-function setDataDisk({ world }: Pair, node: number, dead: boolean): void {
+export function setDataDisk({ world }: Pair, node: number, dead: boolean): void {
   for (const { name: resource } of world.drbd.devices)
     world.apply({ kind: 'drbd-disk', resource, node, dead });
 }

@@ -38,16 +38,25 @@ export interface Additions {
   /** Further children of `<cluster>`. */
   readonly xml?: string;
   readonly programs?: MorePrograms;
+  /** Replaces the generator of cluster.xml. */
+  readonly generate?: (wiring: Wiring) => string;
+  /** See WorldOptions. */
+  readonly judgesTakeover?: boolean;
 }
 
-export function createPair(wiring: Wiring, seed: number, { xml = '', programs }: Additions = {}): Pair {
+export function createPair(
+  wiring: Wiring,
+  seed: number,
+  { xml = '', programs, generate = pairXml, judgesTakeover = false }: Additions = {},
+): Pair {
   const { config } = readSimulationConfig(
-    pairXml(wiring).replace('</cluster>', `${xml}</cluster>`),
+    generate(wiring).replace('</cluster>', `${xml}</cluster>`),
     'cluster.xml',
   );
   let client: Client | undefined;
   const bootTimes = new Map<number, Millis | undefined>();
   const world: World = createWorldFrom(config, seed, programs, {
+    judgesTakeover,
     bootTime: (node) =>
       client === undefined
         ? FIRST_BOOT_MS

@@ -19,6 +19,7 @@ import { readLedger } from '../ledger-file.ts';
 import type { ContactHistory } from './contact.ts';
 import type { FailedStops } from './failed-stops.ts';
 import type { ReportViolation } from './invariants.ts';
+import type { Takeover } from './takeover.ts';
 
 export interface FencingInvariants {
   /** Records that the node has completed its departure. */
@@ -51,6 +52,7 @@ export interface FencingInvariantsDeps {
   readonly now: () => Millis;
   readonly report: ReportViolation;
   readonly exempt: Exempt;
+  readonly takeover?: Pick<Takeover, 'ofFence'> | undefined;
   /** See ViewInvariants. */
   readonly weakness: (node: number, target: number) => string | undefined;
 }
@@ -196,6 +198,14 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
     return true;
   }
 
+  function judgeBenefit(by: number, target: number): void {
+    const justification = deps.takeover?.ofFence(target) ?? 'justified';
+    if (justification === 'justified') return;
+    if (justification !== 'needless') deps.exempt(justification);
+    else if (deps.isMisreported(target)) deps.exempt('misreported-node');
+    else report('L2', `node ${by} is fencing node ${target} although it cannot take over its working guests`);
+  }
+
   return {
     left(node) {
       // The record of a daemon that never joined is from an earlier departure.
@@ -247,6 +257,7 @@ export function createFencingInvariants(deps: FencingInvariantsDeps): FencingInv
       if (isRequested) deps.exempt('requested-fence');
       const isJudged = !isRequested && (!host(target).powered || judgeNeed(by, target));
       return () => {
+        if (!isRequested) judgeBenefit(by, target);
         const isSlow = now() - firedAt > allowedTime();
         const hit = lastHit.get(by);
         lastHit.set(target, { by, losses: host(target).losses + 1, firedAt, isRequested, isSlow });

@@ -10,11 +10,12 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
-import type { Exempt } from '../counts.ts';
+import type { Exempt, Exemption } from '../counts.ts';
 import type { SimHost } from '../host.ts';
 import type { Requests } from '../requests.ts';
 import type { ContactHistory } from './contact.ts';
 import type { Invariants } from './invariants.ts';
+import type { Takeover } from './takeover.ts';
 
 export interface StopInvariants {
   /** A start begins a new run of the service on that node. */
@@ -61,6 +62,7 @@ export interface StopInvariantsDeps {
   readonly lastFailedStop: (node: number) => Millis;
   readonly reachesWitness: (node: number) => boolean;
   readonly reachesPingTarget: (node: number) => boolean;
+  readonly takeover: Pick<Takeover, 'ofSelfFence'> | undefined;
 }
 
 /** A start that was already decided may begin this long after the reason to stop it arose. */
@@ -128,6 +130,14 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     // A daemon may consider its quorum lost a keepalive before the world does.
     if (noQuorumPolicy === 'freeze' || now() - lostAt < noQuorumGrace - keepalive) return false;
     return wasCutOff(node, lostAt - DEADTIMES_TO_RECOVER * deadtime);
+  }
+
+  /** Counts the exemption that lets the node end its services. `cause` applies if takeovers are not judged. */
+  function maySelfFence(node: number, cause: Exemption): boolean {
+    const justification = deps.takeover?.ofSelfFence(node) ?? cause;
+    if (justification === 'needless') return false;
+    if (justification !== 'justified') deps.exempt(justification);
+    return true;
   }
 
   function isReconfigured(id: string): boolean {
@@ -214,8 +224,9 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
     const since = after - IN_FLIGHT_MS;
     if (Math.max(requests.lastStop(id), requests.lastEvacuation(node)) >= since) return true;
     if (deps.lastFailedStop(node) >= now() - STOP_MS) return true;
-    if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS)) return true;
     if (Math.max(last(`failed ${id} ${node}`), last(`duplicate ${id}`)) >= after) return true;
+    if (last(`no quorum ${node}`) >= Math.max(after, now() - STOP_MS) && maySelfFence(node, 'isolated-host'))
+      return true;
     // The service was started in the absence of a node that had disabled it, and that node has now joined.
     if ([...(disabledOn.get(id) ?? [])].some((other) => isInView(node, other))) return true;
     if ((mayFailBack && failsBack(service, node, since)) || isUnhealthy(service, node, since)) return true;
@@ -319,11 +330,12 @@ export function createStopInvariants(deps: StopInvariantsDeps): StopInvariants {
           last(`quorum ${node}`),
         ) -
         DEADTIMES_TO_RECOVER * deadtime;
-      if (host.daemon === undefined || host.lastStill >= since || wasCutOff(node, since)) return;
-      report(
-        'L3',
-        `the watchdog resets node ${node} with ${running.id} although the node is healthy and in contact`,
-      );
+      const reset = `the watchdog resets node ${node} with ${running.id}`;
+      const isUnfed = host.daemon === undefined || host.lastStill >= since;
+      if (!isUnfed && !wasCutOff(node, since))
+        report('L3', `${reset} although the node is healthy and in contact`);
+      else if (!maySelfFence(node, isUnfed ? 'unfed-watchdog' : 'isolated-host'))
+        report('L3', `${reset} although no peer can be taking over`);
     },
   };
 }

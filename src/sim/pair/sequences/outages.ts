@@ -1,0 +1,54 @@
+/** Determines from the simulated world whether a guest may stay down without an operator (L1). */
+import type { Exemption } from '#src/sim/counts.ts';
+import type { Device } from '#src/sim/drbd-device.ts';
+import { canStore, isManaged } from '#src/sim/rules/pair-history.ts';
+import { isServing } from '#src/sim/rules/serving.ts';
+import { NODES } from '../config.ts';
+import type { Site } from './events.ts';
+
+export interface Outage {
+  /** Undefined if the guest must run again automatically. */
+  readonly exemption: Exemption | undefined;
+  /** The node whose status must offer a command that starts the guest. */
+  readonly remedyOn?: number;
+}
+
+export function judgeOutage(site: Site, device: Device): Outage {
+  const { world, lan } = site;
+  const copy = (node: number) => world.drbd.side(device, node);
+  const usable = NODES.filter((id) => {
+    const host = world.host(id);
+    return isManaged(host) && canStore(host) && lan.forwards(`host${id}`) && copy(id).disk !== 'Inconsistent';
+  }).toSorted((a, b) => copy(b).data - copy(a).data);
+  const [best] = usable;
+  if (best === undefined) return { exemption: 'no-usable-host' };
+  const obstacles = usable.map((node) => obstacleOn(site, device, node));
+  if (obstacles.includes(undefined)) return { exemption: undefined };
+  const isRunning = device.services.some(
+    (id) => isServing(world, id) && world.where(id).some((node) => world.host(node).answers),
+  );
+  if (isRunning && obstacles[0] !== 'standby') return { exemption: 'unreachable-guest' };
+  return { exemption: obstacles[0], remedyOn: best };
+}
+
+function obstacleOn(site: Site, device: Device, node: number): Exemption | undefined {
+  const { drbd, history, host, config, isEvacuated } = site.world;
+  const peer = host(3 - node);
+  const { data, disk } = drbd.side(device, node);
+  if (data < device.written || disk === 'Outdated') return 'stale-copy';
+  const isWitnessProof = history.hasWitness(node) && !history.mayBeIndependent(peer.id);
+  if (!history.areLinked() || !isManaged(peer) || !canStore(peer)) {
+    const hasVote = config.quorum.witness === undefined || history.hasWitness(node);
+    if (!hasVote && !history.mustBeIndependent(node)) return 'no-quorum';
+    const fencesItself = config.watchdog !== undefined && isWitnessProof;
+    if (!fencesItself && !hasFenceDevice(site, peer.id)) return 'unproven-fence';
+  }
+  if (disk === 'Consistent' && !isWitnessProof) return 'unproven-copy';
+  return isEvacuated(node) ? 'standby' : undefined;
+}
+
+function hasFenceDevice({ world, lan, active }: Site, target: number): boolean {
+  const devices = world.config.nodes.flatMap(({ fence }) => fence.flatMap((method) => method.devices));
+  const hasBmc = lan.forwards(`bmc${target}`) && !active.has(`cords:${target}`);
+  return hasBmc || devices.some(({ attributes }) => 'outlet' in attributes);
+}
