@@ -263,6 +263,12 @@ export const CHECKS: readonly Check[] = [
   selfFence('NO_LOCK', 'violation'),
   selfFence('SOFTWARE=2', 'safe'),
   selfFence('SOFTWARE=4', 'violation'),
+  selfFence('KEEPER', 'safe'),
+  selfFence('KEEPER RELEASED_WITNESS', 'safe'),
+  selfFence('KEEPER SOFTWARE=2', 'safe'),
+  selfFence('KEEPER UNCOUNTED_GRANT', 'violation'),
+  selfFence('KEEPER LATE_SETTINGS', 'violation'),
+  selfFence('KEEPER LATE_CLOCK', 'violation'),
   ...['', 'NO_NEUTRAL', 'NO_WITNESS_CHECK', 'NO_VOTE_FIRST', 'KEEP_AFTER_BOOT', 'TRUST_DEPARTURE'].map(
     optionalWitness,
   ),

@@ -11,13 +11,20 @@
  * | learn               | cluster/quorum/watchdog-policy.ts supportOf |
  * | renew, start, stop  | watchdog-policy.ts leaseEnd; watchdog-controller.ts forbidsStart |
  * | check, write, close | host/watchdog-feeder.ts; the kernel's watchdog_dev.c |
+ * | keeper's steps      | cluster/quorum/lease-keeper.ts; cluster/quorum/lease-grants.ts |
+ * | depend, rely        | cluster/quorum/role-keeper.ts; cluster/quorum/keeper-settings.ts |
  * | take over, fence    | membership/witness/rule.ts; cluster/fencing/self-fence-timeout.ts |
  *
  * Without a lease, the daemon is its own feeder, which is one of these behaviors. Each -D switch disables one rule.
  * README.md lists the switches.
  */
+#ifdef KEEPER   /* The keeper multiplies the number of states. */
+#define LEASE   4
+#define TIMEOUT 2
+#else
 #define LEASE   5
 #define TIMEOUT 4
+#endif
 
 #ifdef NO_LEASE
 #define WAITED_LEASE 0
@@ -48,6 +55,16 @@ bool isTakenOver = false;
 bool isSecondOpening = false;
 bool owns = true;
 bool isReset = false;
+#ifdef KEEPER
+/* The target begins independent of the witness, so it needs no acknowledgment, and the survivor trusts no timeout. */
+bool isIndependent = true;
+bool isKeeperIndependent = true;
+bool isEchoedSince = false;
+bool isReliedOn = false;
+byte kept = 0;        /* the time until the deadline that the keeper is about to write */
+#else
+#define isReliedOn true
+#endif
 #ifdef SOFTWARE
 byte untilReset = LEASE + SOFTWARE * TIMEOUT;   /* the device never fires; see cluster/quorum/software-reset.ts */
 #endif
@@ -82,6 +99,9 @@ end:
        !isReset && MAY_TICK;
        OLDER(echoed, NEEDED); OLDER(granted, NEEDED); OLDER(known, LEASE);
        left = (left > 0 -> left - 1 : 0);
+#if defined(KEEPER) && !defined(LATE_CLOCK)
+       kept = (kept > 0 -> kept - 1 : 0);
+#endif
        if :: isTakenOver -> OLDER(held, NEEDED) :: else fi;
 #ifdef SOFTWARE
        untilReset--;
@@ -119,9 +139,35 @@ end:
   :: d_step { !isReset && isSecondOpening && feeder == GONE -> isSecondOpening = false; feeder = HOLDS; unfed = 0 }
 #endif
 
+#ifdef KEEPER
+  :: d_step { !isReset && isIndependent -> known = 0 }
+  :: d_step { /* depend */
+       isIndependent -> isIndependent = false;
+#ifndef LATE_SETTINGS
+       isKeeperIndependent = false
+#endif
+     }
+  :: d_step { !isIndependent -> isKeeperIndependent = false }
+  :: d_step { !isReset && !isIndependent -> echoed = 0; isEchoedSince = true }
+  :: d_step { isEchoedSince -> isReliedOn = true }   /* rely */
+
+  :: d_step { !isReset && isKeeperIndependent -> kept = LEASE }
+  :: d_step { !isReset && !isTakenOver -> granted = 0; kept = LEASE }   /* The witness grants the keeper's request. */
+  :: d_step { /* The survivor grants it. */
+       !isReset -> kept = LEASE;
+#ifndef UNCOUNTED_GRANT
+       echoed = 0
+#endif
+     }
+  :: d_step { !isReset && kept > 0 -> left = kept }
+#ifdef SOFTWARE
+  :: d_step { !isReset && kept > 0 -> untilReset = kept + SOFTWARE * TIMEOUT }
+#endif
+#endif
+
   :: d_step { !isTakenOver -> isTakenOver = true }
   :: d_step { /* fence */
-       isTakenOver && YOUNGER(echoed, WITNESS_SILENCE) >= NEEDED;
+       isReliedOn && isTakenOver && YOUNGER(echoed, WITNESS_SILENCE) >= NEEDED;
        assert(isReset || !owns)
      }
   od
