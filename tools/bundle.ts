@@ -37,6 +37,7 @@ const { metafile } = await build({
     'network-thread': 'src/apps/daemon/network-thread.ts',
     'spawn-thread': 'src/apps/daemon/spawn-thread.ts',
     'status-server': 'src/apps/daemon/status-server.ts',
+    'picket-keeper': 'src/apps/daemon/picket-keeper.ts',
     'picket-witness': 'src/apps/witness/picket-witness.ts',
     'picket-web': 'src/apps/web/picket-web.ts',
     picket: 'src/apps/cli/picket.ts',

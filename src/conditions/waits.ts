@@ -1,7 +1,7 @@
 /** The catalog of waits: each code with its severity, area, text and the ways in which it ends. */
 import { type Advice, advise, joined } from './advise.ts';
 import { by, firstOf, times } from './format.ts';
-import { picket } from './picket.ts';
+import { picket, startDaemon } from './picket.ts';
 import {
   APPLY_CHANGE,
   cancelReturns,
@@ -153,6 +153,19 @@ export const WAITS = {
     title: ({ node }) => `${node} is lost, and fencing is delayed`,
     impact: failoverOnHold,
     render: (facts: LostNode & Named<'cause'>) => lost(facts, facts.cause, confirmsOff(facts)),
+  },
+  'fence.spared': {
+    area: 'fencing',
+    meaning: 'A host without a daemon is not fenced, because one of its guests could not start elsewhere.',
+    title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
+    impact: () => 'its services keep running unmanaged, and no services are started',
+    render: ({ node }: Named<'node' | 'cause'>) => ({
+      ends: [
+        advise`${node} rejoins. To start its daemon, run on ${node}: ${startDaemon(node)}`,
+        `another node can take over all of its guests, and fences ${node}`,
+        resetHung(node),
+      ],
+    }),
   },
   'fence.booting': {
     area: 'fencing',

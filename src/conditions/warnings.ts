@@ -249,6 +249,15 @@ export const WARNINGS = {
       remedies: [advise`verify that /proc/sysrq-trigger exists, and that picket.service may write to it`],
     }),
   },
+  'watchdog.no-keeper': {
+    severity: 'warning',
+    area: 'fencing',
+    meaning: "The process that renews the watchdog's lease without a daemon cannot run.",
+    title: () => 'the watchdog will reset this node if its daemon fails, even if no other node can take over',
+    render: (_: Named<'cause'>) => ({
+      remedies: [advise`verify that /run has free space, and that the package is completely installed`],
+    }),
+  },
   'watchdog.not-armed': {
     area: 'fencing',
     meaning: 'The configured watchdog is not armed.',

@@ -61,12 +61,12 @@ function asPort(
 ): DatagramSocket {
   let open = true;
   return {
-    send: (packet, to) => {
+    send: (packet, to, isReply = false) => {
       if (!open) return;
       const report = (error: unknown): void =>
         failed(hostError(error, `send to UDP ${to.host} port ${to.port}`));
       try {
-        if (paths?.send(packet, to) === true) return;
+        if (!isReply && paths?.send(packet, to) === true) return;
         socket.send(packet, to.port, to.host, (error) => {
           if (error !== null && open) report(error);
         });

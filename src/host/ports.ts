@@ -116,8 +116,11 @@ export interface Datagrams {
 }
 
 export interface DatagramSocket {
-  /** Fire and forget; an error while sending goes to `failed` given to `open`. */
-  send(packet: Uint8Array, to: Address): void;
+  /**
+   * Fire and forget; an error while sending goes to `failed` given to `open`. A reply leaves from the bound port, so that it
+   * passes a stateful firewall.
+   */
+  send(packet: Uint8Array, to: Address, isReply?: boolean): void;
   close(): void;
 }
 
@@ -371,6 +374,27 @@ export interface Watchdogs {
   open(device: string, timeout: Millis, running: boolean, leaseEnd?: () => Millis): Promise<Watchdog>;
   /** Absent without a run directory. */
   readonly resetTimer?: ResetTimer | undefined;
+  readonly keeper?: Keeper | undefined;
+}
+
+/** The process that renews the feeder's lease while the daemon does not. The methods never throw. */
+export interface Keeper {
+  /** Replaces its settings (JSON) before returning, and starts it if necessary. Without settings, it renews nothing. */
+  configure(settings: object | undefined): void;
+  /** Why the keeper is not running. */
+  failure(): string | undefined;
+}
+
+/** The feeder's lease, as the keeper sees it. Times are monotonic. */
+export interface KeptLease {
+  /** Whether the watchdog has been disarmed. */
+  isOver(): boolean;
+  /** Returns the same object until the settings change. */
+  settings(): unknown;
+  /** Undefined if the daemon has revoked the lease, or the host should have been reset already. */
+  end(): Millis | undefined;
+  /** Also postpones the reset in software, if one is scheduled. */
+  extend(end: Millis, resetAt: Millis): void;
 }
 
 /** Resets this host in software, even if the daemon hangs or has exited. The methods never throw. */
@@ -378,7 +402,7 @@ export interface ResetTimer {
   /** Schedules the reset in place of that watchdog. Without a monotonic time, it only restarts a timer that was killed. */
   set(device: string, at: Millis | undefined): void;
   cancel(): void;
-  /** The time that was last set, also by an earlier daemon. */
+  /** The time that was last set, also by an earlier daemon or the keeper. */
   due(): Millis | undefined;
   /** Why the timer is not running. */
   failure(): string | undefined;

@@ -5,6 +5,7 @@ import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
+import { createKeeper } from '#src/host/keeper-process.ts';
 import { createKernel, type KernelOptions } from '#src/host/kernel.ts';
 import { createLocalBmc } from '#src/host/local-bmc.ts';
 import { createLockManager } from '#src/host/lock-manager.ts';
@@ -55,6 +56,7 @@ export function createHost(options: HostOptions): Host {
     lockManager: createLockManager(commands),
     watchdogs: {
       ...createWatchdogs(commands, options.watchdog, resident),
+      keeper: resident && createKeeper(resident),
       resetTimer:
         resident && createResetTimer({ ...resident, sysrq: '/proc/sysrq-trigger', device: options.watchdog }),
     },

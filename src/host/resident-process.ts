@@ -1,5 +1,5 @@
 /** A small process that outlives the daemon, and stays responsive under memory and CPU pressure. */
-import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readSync, writeSync } from 'node:fs';
 import { hostError } from '#src/host/host-error.ts';
 import { koffiFile } from '#src/host/installation.ts';
 import { type Clock, type Commands, HostError, type ProcessId } from '#src/host/ports.ts';
@@ -71,10 +71,11 @@ export async function launchResident(
 export interface SharedFile {
   read<T extends NodeJS.ArrayBufferView>(data: T, offset: number): T;
   write(data: NodeJS.ArrayBufferView, offset: number): void;
+  isDeleted(): boolean;
   close(): void;
 }
 
-export function openSharedFile(path: string): SharedFile {
+export function openSharedFile(path: string, { isReadOnly = false } = {}): SharedFile {
   function access<T>(call: () => T): T {
     try {
       return call();
@@ -82,12 +83,26 @@ export function openSharedFile(path: string): SharedFile {
       throw new HostError('EIO', hostError(error, `access ${path}`).message);
     }
   }
-  const fd = access(() => openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600));
+  const flags = isReadOnly ? constants.O_RDONLY : constants.O_RDWR | constants.O_CREAT;
+  const fd = access(() => openSync(path, flags, 0o600));
   const write = (data: NodeJS.ArrayBufferView, offset: number): void =>
     void access(() => writeSync(fd, data, 0, data.byteLength, offset));
   function read<T extends NodeJS.ArrayBufferView>(data: T, offset: number): T {
     access(() => readSync(fd, data, 0, data.byteLength, offset));
     return data;
   }
-  return { read, write, close: () => closeSync(fd) };
+  return { read, write, isDeleted: () => fstatSync(fd).nlink === 0, close: () => closeSync(fd) };
+}
+
+/** Each file begins with a time (CLOCK_MONOTONIC). The double is written twice, so that a torn read can be detected. */
+export const TIME_OFFSET = 0;
+
+export function writeTime(file: SharedFile, time: number): void {
+  file.write(Float64Array.of(time, time), TIME_OFFSET);
+}
+
+/** Returns 0 if the time has not been written, or is being written. */
+export function readTime(file: SharedFile): number {
+  const [time = 0, copy] = file.read(new Float64Array(2), TIME_OFFSET);
+  return time === copy ? time : 0;
 }

@@ -1,5 +1,5 @@
 /**
- * The feeder: a process that holds the watchdog device, and feeds it until a deadline that the daemon keeps extending.
+ * The feeder: a process that holds the watchdog device, and feeds it until a deadline that the daemon or the keeper extends.
  * It outlives the daemon, so the device's timeout can be shorter than a stall or a restart of the daemon.
  *
  * The feeder opens or writes the device only after reading a deadline that has not passed, and a file lock admits only
@@ -18,12 +18,17 @@ import {
   pause,
   type Watchdog,
 } from '#src/host/ports.ts';
-import { LOCKED, launchResident, openSharedFile, type ResidentDeps } from '#src/host/resident-process.ts';
+import {
+  LOCKED,
+  launchResident,
+  openSharedFile,
+  type ResidentDeps,
+  TIME_OFFSET,
+  writeTime,
+} from '#src/host/resident-process.ts';
 
 export type WatchdogFacts = Omit<Watchdog, 'feed' | 'close'>;
 
-/** The daemon writes the deadline (CLOCK_MONOTONIC, in ms) twice, so that the feeder can detect a torn read. */
-const DEADLINE_OFFSET = 0;
 /** The feeder writes the number of its feedings, its PID and its start time. All numbers are doubles. */
 const REPORT_OFFSET = 16;
 /** The facts about the device, as JSON. The next daemon cannot open the device to determine them. */
@@ -47,7 +52,7 @@ const deadline = new Float64Array(2);
 const shared = fs.openSync(file, 'r+');
 try {
   for (let fd; ; sleep(${INTERVAL_MS})) {
-    if (fs.readSync(shared, deadline, 0, 16, ${DEADLINE_OFFSET}) < 16 || deadline[0] !== deadline[1]) continue;
+    if (fs.readSync(shared, deadline, 0, 16, ${TIME_OFFSET}) < 16 || deadline[0] !== deadline[1]) continue;
     if (now() < deadline[0]) {
       // Opening the device feeds it too, so the first write needs a check of its own.
       if (fd === undefined) fd = fs.openSync(device, fs.constants.O_WRONLY | fs.constants.O_APPEND);
@@ -204,10 +209,11 @@ interface LeaseFile {
 }
 
 function openLeaseFile(path: string): LeaseFile {
-  const { read, write, close } = openSharedFile(path);
+  const file = openSharedFile(path);
+  const { read, write, close } = file;
   return {
     path,
-    setDeadline: (deadline) => write(Float64Array.of(deadline, deadline), DEADLINE_OFFSET),
+    setDeadline: (deadline) => writeTime(file, deadline),
     report() {
       const [feedings = 0, pid = 0, startTicks = 0] = read(new Float64Array(3), REPORT_OFFSET);
       return { feedings, process: { pid, startTicks } };

@@ -43,6 +43,8 @@ export interface AgreementHost {
   proposing?(epoch: Epoch, members: readonly Member[]): Promise<void>;
   /** Builds a new view's ledger from its members' acceptances. Throws Error if the view must not be formed. */
   merge(input: MergeInput): Ledger;
+  /** The ledger of a new view has been stored locally, and no other node knows that yet. */
+  viewStored?(): void;
   /** The view is active on this node. */
   viewActive(view: View): void;
   /** No view is active on this node, so no command may be issued or executed until the next `viewActive`. */
@@ -284,6 +286,7 @@ export class Agreement {
       version: 0,
       records,
     }));
+    this.#deps.host.viewStored?.();
     this.#stillPromised(epoch);
     this.#installed = view;
   }

@@ -11,6 +11,8 @@ import type { NodeId } from './types.ts';
 
 export interface Echoing {
   echoes(link: number, now: Millis): readonly Echo[];
+  /** Records a grant to the peer's keeper, which extends its lease as an echo does. */
+  granted(peer: NodeId, boot: string): void;
   /**
    * Milliseconds since this node received the last heartbeat that it has echoed, or is about to echo, for that boot of
    * the peer. The result is capped at this daemon's uptime, because any echo from a previous daemon is older than that.
@@ -45,6 +47,7 @@ export function createEchoing(
         return off === undefined ? echo : { ...echo, off };
       });
     },
+    granted: (peer, boot) => void lastEchoed.set(keyOf(peer, boot), clock.now()),
     silence(peer, boot) {
       const now = clock.now();
       // Heartbeats that have already arrived will be echoed in our next heartbeat.

@@ -14,6 +14,7 @@ import { decodeHeartbeat, encodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
 import { isOfLaterFormat, keyIdOf, SEAL_BYTES, type Sealer } from '#src/wire/seal.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
 import { sameIncarnation } from './epoch.ts';
+import type { LeaseGrants } from './lease-grants.ts';
 import { createPathMtu, type PathMtu } from './path-mtu.ts';
 import type { PeerView, RefusedFor, Stall } from './peer-view.ts';
 import { createRefusals } from './refusals.ts';
@@ -43,6 +44,7 @@ export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' 
   readonly refused: (peer: NodeId, link: number) => void;
   /** Processes an authenticated heartbeat and returns whether it was accepted. */
   readonly heard: (heartbeat: Heartbeat, link: number, at: Millis) => boolean;
+  readonly answerKeeper?: LeaseGrants;
   /** Called when that link to the peer appears to drop large packets. */
   readonly narrowed: (peer: NodeId, link: number) => void;
 }
@@ -179,6 +181,7 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     const plain = deps.sealer.open(packet);
     const heard = plain === undefined ? undefined : (deps.readHeartbeat ?? decodeHeartbeat)(plain);
     if (heard === undefined) {
+      if (deps.answerKeeper?.(packet, (reply) => sockets.get(link)?.send(reply, from, true))) return;
       counts.refused++;
       refusals.note(link, from, clock.now(), rejectionReason(packet, plain !== undefined));
       return;

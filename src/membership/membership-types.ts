@@ -29,7 +29,7 @@ export interface MembershipConfig
 export interface MembershipDelegate
   extends Pick<
     AgreementHost,
-    'report' | 'proposing' | 'merge' | 'viewActive' | 'viewEnded' | 'ledgerStored'
+    'report' | 'proposing' | 'merge' | 'viewStored' | 'viewActive' | 'viewEnded' | 'ledgerStored'
   > {
   /** The witness has promised its vote to the view that this node would propose now. */
   votePromised?(): boolean;
@@ -63,6 +63,8 @@ export interface MembershipDelegate
   recordedOff?(peer: Member): Echo['off'];
   /** Called with each accepted heartbeat. */
   heard?(heartbeat: Heartbeat): void;
+  /** Whether the keeper of that boot may renew its lease. See lease-grants.ts. */
+  grantsLease?(peer: Member): boolean;
   /** Whether echoes must be withheld from a peer. */
   unanswered?(peer: Member): boolean;
   /**

@@ -16,8 +16,10 @@ import { createEchoing, type Echoing } from './echoes.ts';
 import { sameIncarnation } from './epoch.ts';
 import { createHeartbeatExchange, type HeartbeatExchange } from './heartbeats.ts';
 import type { Hold } from './holds.ts';
+import { createLeaseGrants, type LeaseGrants } from './lease-grants.ts';
 import type { LinkTiming } from './link-timing.ts';
 import type { MembershipDeps } from './membership-types.ts';
+import { createMissingDaemons, type MissingDaemons } from './missing-daemons.ts';
 import { createOwnHeartbeat } from './own-heartbeat.ts';
 import { isHeard } from './peer-machine.ts';
 import type { PeerView, Stall } from './peer-view.ts';
@@ -49,6 +51,8 @@ export class Membership {
   readonly #restarting: Restarting;
   readonly #proposing: Proposer;
   readonly #reminding: Reminding;
+  readonly #missingDaemons: MissingDaemons;
+  #leaseGrants: LeaseGrants | undefined;
   #state: HeartbeatState = 'joining';
   #configVersion: number;
   #keys: ClusterKeys;
@@ -65,6 +69,7 @@ export class Membership {
     const peers = config.votes.nodes.map((node) => node.id).filter((id) => id !== self.id);
     this.#detector = new Detector(self, peers, config.links.length, config);
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
+    this.#missingDaemons = createMissingDaemons(config, this.#now);
     this.#verdicts = createVerdicts({
       ...config,
       detector: this.#detector,
@@ -113,6 +118,16 @@ export class Membership {
       },
       sent: (sequence, at) => this.#detector.sent(sequence, at),
       heard: (heartbeat, link, at) => this.#heard(heartbeat, link, at) === 'accepted',
+      answerKeeper: (packet, reply) => {
+        const grant = (keeper: Member): boolean => this.#grantLease(keeper);
+        this.#leaseGrants ??= createLeaseGrants({
+          self: self.id,
+          keys: this.#keys,
+          random: ports.random,
+          grant,
+        });
+        return this.#leaseGrants(packet, reply);
+      },
       narrowed: (peer, link) => freeSession(this.#sessions, config.links, peer, link),
     });
     this.#sessions = createSessionPool({
@@ -205,6 +220,7 @@ export class Membership {
         report: () => delegate.report(),
         proposing: async (epoch, members) => delegate.proposing?.(epoch, members),
         merge: (input) => delegate.merge(input),
+        viewStored: () => delegate.viewStored?.(),
         viewActive: (view) => this.#viewActive(view),
         viewEnded: () => this.#viewEnded(),
         unable: ({ id, incarnation }, ...what) => {
@@ -256,6 +272,7 @@ export class Membership {
   useKeys(keys: ClusterKeys): void {
     this.#keys = keys;
     this.#sealer.useKeys(keys);
+    this.#leaseGrants = undefined;
   }
 
   /** See SessionPool. */
@@ -369,6 +386,9 @@ export class Membership {
     return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
   }
 
+  /** See MissingDaemons.includes. */
+  readonly lacksDaemon: MissingDaemons['includes'] = (id, boot) => this.#missingDaemons.includes(id, boot);
+
   /** See StallCheck. */
   get stallCheck(): Pick<StallCheck, 'confirmed' | 'since' | 'last'> {
     return this.#stallCheck;
@@ -463,6 +483,7 @@ export class Membership {
     if (verdict === 'accepted') {
       this.#deps.delegate.heard?.(heartbeat);
       this.#restarting.heard(heartbeat);
+      this.#missingDaemons.heard(heartbeat);
       // The failed writes must not exclude the peer once its disk has been repaired.
       if (heartbeat.unwritable === true) this.#admission.able(heartbeat.sender);
       if (this.agreement.heard(heartbeat)) this.#proposing.overtaken();
@@ -476,7 +497,16 @@ export class Membership {
     return verdict;
   }
 
+  #grantLease(keeper: Member): boolean {
+    const { id, incarnation } = keeper;
+    this.#missingDaemons.keeperHeard(id, incarnation.boot);
+    if (this.#deps.delegate.grantsLease?.(keeper) !== true) return false;
+    this.echoing.granted(id, incarnation.boot);
+    return true;
+  }
+
   #refused(peer: NodeId, link: number): void {
+    this.#missingDaemons.portClosed(peer);
     this.#restarting.refused(peer);
     const change = this.#detector.refused(peer, link, this.#now());
     if (change !== undefined) this.#changed(change);

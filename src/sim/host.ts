@@ -10,6 +10,7 @@ import type { KeyFile } from './action.ts';
 import { createSimBmcTimer, type SimBmcTimer } from './bmc-timer.ts';
 import { runDaemon, type WorldParts } from './daemon-run.ts';
 import { createDisk, type Disk } from './disk.ts';
+import { runKeeper } from './keeper.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
 import type { Powered } from './power.ts';
@@ -118,6 +119,10 @@ export function createHost(deps: HostDeps): SimHost {
     },
     () => hostGate.still,
     deps.resetMissed,
+    (lease) => {
+      keeperLife = createLife([hostGate]);
+      runKeeper(deps, keeperLife, lease).catch(deps.failed);
+    },
   );
   const bmc = createSimBmcTimer(timeline, watchdog);
   let powered = false;
@@ -131,6 +136,7 @@ export function createHost(deps: HostDeps): SimHost {
   let lastStill = -Infinity;
   let daemonGate: StallGate | undefined;
   let life: Life | undefined;
+  let keeperLife: Life | undefined;
   let daemon: Node | undefined;
   let keyRead: KeyFile = 'shared';
 
@@ -264,6 +270,7 @@ export function createHost(deps: HostDeps): SimHost {
       losses++;
       boots++;
       end('power-lost');
+      keeperLife?.end('power-lost');
       hostGate.forget();
       watchdog.powerLost();
       bmc.powerLost();

@@ -4,8 +4,7 @@
  * foreign keys) goes through the real sealer.
  */
 import { decodeHeartbeat } from '#src/wire/heartbeat-codec.ts';
-import type { ClusterKeys } from '#src/wire/keys.ts';
-import { createSealer, type Sealer } from '#src/wire/seal.ts';
+import { createSealer, type DatagramKeys, type Sealer } from '#src/wire/seal.ts';
 
 export interface SharedSealers {
   readonly make: typeof createSealer;
@@ -46,7 +45,7 @@ export function createSharedSealers(): SharedSealers {
 
   const make: typeof createSealer = (first, random) => {
     const real = createSealer(first, random);
-    let keys: ClusterKeys = first;
+    let keys: DatagramKeys = first;
     return {
       sealedWith: real.sealedWith,
       seal(plain) {

@@ -4,7 +4,15 @@
  * does any other close, including the one by which the kernel cleans up after a killed daemon.
  */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
-import { type Cancel, HostError, type Millis, type Watchdog, type Watchdogs } from '#src/host/ports.ts';
+import { sameJson } from '#src/host/json.ts';
+import {
+  type Cancel,
+  HostError,
+  type KeptLease,
+  type Millis,
+  type Watchdog,
+  type Watchdogs,
+} from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
@@ -49,6 +57,7 @@ export function createSimWatchdog(
   onExpire: (by: 'hardware' | 'software') => void,
   isPaused: () => boolean,
   onMissed: () => void = () => {},
+  runKeeper?: (lease: KeptLease) => void,
 ): SimWatchdog {
   let cancel: Cancel = () => {};
   let holder: Life | undefined;
@@ -62,6 +71,28 @@ export function createSimWatchdog(
   let resets: WorkingResets = 'both';
   let cancelReset: Cancel = () => {};
   let resetAt: Millis | undefined;
+
+  let keeper: { settings: object | undefined } | undefined;
+
+  /** See host/keeper-process.ts. */
+  function configureKeeper(settings: object | undefined): void {
+    if (keeper !== undefined && !sameJson(keeper.settings, settings)) keeper.settings = settings;
+    if (keeper !== undefined || settings === undefined) return;
+    const mine: { settings: object | undefined } = { settings };
+    keeper = mine;
+    runKeeper?.({
+      isOver: () => keeper !== mine,
+      settings: () => mine.settings,
+      end: () =>
+        Number.isFinite(feeder?.deadline) && timeline.now < (resetAt ?? Infinity)
+          ? feeder?.deadline
+          : undefined,
+      extend(end, at) {
+        if (feeder !== undefined) feeder.deadline = end;
+        if (resetAt !== undefined) scheduleReset(at);
+      },
+    });
+  }
 
   function expire(by: 'hardware' | 'software'): void {
     if (resets === 'both' || resets === by) onExpire(by);
@@ -170,6 +201,12 @@ export function createSimWatchdog(
       return wasRunning;
     },
     port: (life) => ({
+      keeper: {
+        configure(settings) {
+          if (!life.over) configureKeeper(settings);
+        },
+        failure: () => undefined,
+      },
       resetTimer: {
         set(_, at) {
           if (!life.over && at !== undefined) scheduleReset(at);
@@ -224,6 +261,7 @@ export function createSimWatchdog(
     },
     powerLost() {
       scheduleReset(undefined);
+      keeper = undefined;
       cancelCall();
       endFeeder();
       calls.length = 0;

@@ -19,6 +19,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'contains-itself',
   'watchdog-drill',
   'hands-over',
+  'grants-leases',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -36,6 +37,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'contains-itself',
   'watchdog-drill',
   'hands-over',
+  'grants-leases',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

@@ -1136,7 +1136,10 @@ export namespace picket {
         WATCHDOG_DRILL = 14,
 
         /** HANDS_OVER value */
-        HANDS_OVER = 15
+        HANDS_OVER = 15,
+
+        /** GRANTS_LEASES value */
+        GRANTS_LEASES = 16
     }
 
     /**
@@ -3015,6 +3018,9 @@ export namespace picket {
         /** WitnessAnswer diskFault. */
         diskFault: string;
 
+        /** WitnessAnswer peer. */
+        peer: number;
+
         /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @param message WitnessAnswer message or plain object to encode
@@ -3074,6 +3080,9 @@ export namespace picket {
 
             /** WitnessAnswer diskFault */
             diskFault?: (string|null);
+
+            /** WitnessAnswer peer */
+            peer?: (number|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -3001,6 +3001,7 @@ export const picket = $root.picket = (() => {
      * @property {number} CONTAINS_ITSELF=13 CONTAINS_ITSELF value
      * @property {number} WATCHDOG_DRILL=14 WATCHDOG_DRILL value
      * @property {number} HANDS_OVER=15 HANDS_OVER value
+     * @property {number} GRANTS_LEASES=16 GRANTS_LEASES value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -3019,6 +3020,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[13] = "CONTAINS_ITSELF"] = 13;
         values[valuesById[14] = "WATCHDOG_DRILL"] = 14;
         values[valuesById[15] = "HANDS_OVER"] = 15;
+        values[valuesById[16] = "GRANTS_LEASES"] = 16;
         return values;
     })();
 
@@ -7708,6 +7710,7 @@ export const picket = $root.picket = (() => {
          * @property {number|null} [uptime] WitnessAnswer uptime
          * @property {Array.<picket.LastGrant.$Properties>|null} [grants] WitnessAnswer grants
          * @property {string|null} [diskFault] WitnessAnswer diskFault
+         * @property {number|null} [peer] WitnessAnswer peer
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7839,6 +7842,14 @@ export const picket = $root.picket = (() => {
         WitnessAnswer.prototype.diskFault = "";
 
         /**
+         * WitnessAnswer peer.
+         * @member {number} peer
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.peer = 0;
+
+        /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessAnswer
@@ -7880,6 +7891,8 @@ export const picket = $root.picket = (() => {
                     $root.picket.LastGrant.encode(message.grants[i], writer.uint32(/* id 15, wireType 2 =*/122).fork(), _depth + 1).ldelim();
             if (message.diskFault != null && $Object.hasOwnProperty.call(message, "diskFault") && message.diskFault !== "")
                 writer.uint32(/* id 16, wireType 2 =*/130).string(message.diskFault);
+            if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== 0)
+                writer.uint32(/* id 17, wireType 0 =*/136).uint32(message.peer);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8027,6 +8040,15 @@ export const picket = $root.picket = (() => {
                             message.diskFault = value;
                         else
                             delete message.diskFault;
+                        continue;
+                    }
+                case 17: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.uint32())
+                            message.peer = value;
+                        else
+                            delete message.peer;
                         continue;
                     }
                 }

@@ -33,6 +33,8 @@ function secretOf({ datagram }: DerivedKey): KeyObject {
   return secret;
 }
 
+export type DatagramKeys = Pick<ClusterKeys, 'sending' | 'accepted'>;
+
 export interface Sealer {
   seal(plain: Uint8Array): Uint8Array;
   /** Returns undefined unless the packet is authenticated by one of the cluster's keys. */
@@ -40,7 +42,7 @@ export interface Sealer {
   /** The key named in the packet's header. It can be trusted only if `open` succeeds. */
   sealedWith(packet: Uint8Array): DerivedKey | undefined;
   /** Switches to these keys without resetting the nonce counter. */
-  useKeys(keys: ClusterKeys): void;
+  useKeys(keys: DatagramKeys): void;
 }
 
 /** Whether a packet looks like a Picket datagram in a newer format. This check is not authenticated. */
@@ -54,7 +56,7 @@ export function keyIdOf(packet: Uint8Array): number | undefined {
 }
 
 /** Creates a sealer for one run of the daemon. Each run needs a new random nonce prefix. */
-export function createSealer(first: ClusterKeys, random: Random): Sealer {
+export function createSealer(first: DatagramKeys, random: Random): Sealer {
   const prefix = random.bytes(6);
   let keys = first;
   let counter = 0;

@@ -99,7 +99,8 @@ export type Ability =
   | 'live-only-migration'
   | 'contains-itself'
   | 'watchdog-drill'
-  | 'hands-over';
+  | 'hands-over'
+  | 'grants-leases';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

@@ -17,8 +17,8 @@ import type { FormerHolder, WitnessAnswer, WitnessRequest } from './witness-type
 const NAME_BYTES = 16;
 /** More nodes than a cluster has. */
 const MAX_MEMBERS = 255;
-/** The largest uint32. An age that is reported too low only lengthens a wait. */
 const MAX_FAULT_LENGTH = 200;
+/** The largest uint32. An age that is reported too low only lengthens a wait. */
 const MAX_AGE = 2 ** 32 - 1;
 
 export function encodeWitnessRequest({
@@ -81,6 +81,7 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     })),
     uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
     grants: (history?.grants ?? []).map((one) => ({ node: one.node, age: writeAge(one.age) })),
+    ...(answer.peer && { peer: answer.peer }),
     ...(answer.diskFault && { diskFault: answer.diskFault.slice(0, MAX_FAULT_LENGTH) }),
   }).finish();
 }
@@ -101,6 +102,7 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       holder: wire.holder ? { epoch: readEpoch(wire.holder), members: readIds(wire.holders) } : undefined,
       former: wire.former.flatMap(readFormerHolder),
       ...(wire.uptime > 0 && { history: { uptime: wire.uptime, grants } }),
+      ...(wire.peer > 0 && { peer: wire.peer }),
       ...(wire.diskFault && { diskFault: wire.diskFault }),
     };
   });

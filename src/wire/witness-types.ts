@@ -39,6 +39,8 @@ export interface WitnessAnswer {
   readonly history?: GrantHistory;
   /** Why the witness may be unable to store its next vote. Older witnesses do not report this. */
   readonly diskFault?: string | undefined;
+  /** The node that answers a keeper. Absent from the witness. */
+  readonly peer?: NodeId;
 }
 
 /** When the witness last granted each node a request. A node that is not listed has had no grant for `uptime`. */

@@ -11,7 +11,7 @@
  * | learn               | cluster/quorum/watchdog-policy.ts supportOf |
  * | renew, start, stop  | watchdog-policy.ts leaseEnd; watchdog-controller.ts forbidsStart |
  * | check, write, close | host/watchdog-feeder.ts; the kernel's watchdog_dev.c |
- * | keeper's steps      | cluster/quorum/lease-keeper.ts; cluster/quorum/lease-grants.ts |
+ * | keeper's steps      | cluster/quorum/lease-keeper.ts; membership/lease-grants.ts |
  * | depend, rely        | cluster/quorum/role-keeper.ts; cluster/quorum/keeper-settings.ts |
  * | take over, fence    | membership/witness/rule.ts; cluster/fencing/self-fence-timeout.ts |
  *

@@ -13,7 +13,7 @@ import {
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
-import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
+import { faultText, lostByMove, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
 import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
@@ -29,6 +29,7 @@ import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
+import { strandedGuest } from '#src/cluster/services/stranded-guests.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Cancel } from '#src/host/ports.ts';
@@ -55,6 +56,8 @@ export interface CoordinatorDeps extends ViewFencesDeps, Pick<NodeContext, 'log'
   readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
   /** Nodes whose daemon is restarting or cannot write its ledger. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
+  /** Whether storage is blocked until the lost nodes have been fenced. */
+  readonly storageAwaitsFence: () => boolean;
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
   readonly falseFence: () => string | undefined;
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
@@ -134,9 +137,34 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return silent === undefined ? undefined : `${nodeName(silent)} has missed heartbeats`;
   }
 
+  /** See FenceRecord.spared. A spared node blocks all starts, so it must not delay the failover of another node. */
+  function whySpared(node: NodeId): string | undefined {
+    const lacksDaemon = (id: NodeId): boolean =>
+      deps.membership.lacksDaemon(id, nodeRecord(ledger, id).incarnation?.boot);
+    if (!fences.lost().every(lacksDaemon) || deps.storageAwaitsFence() || shutdown.current() !== undefined)
+      return undefined;
+    return strandedGuest(
+      {
+        services,
+        clock,
+        members,
+        nodeName,
+        standby: directives.standbyText,
+        startsBlocked: () => directives.startsBlocked(false),
+        isGuest: (service) => canMoveExternally(service, deps.agents),
+        lostNetwork(service, from, to) {
+          const lost = lostByMove(health.networks(from, service), health.networks(to, service));
+          return lost && `${nodeName(to)}: ${faultText(lost)}`;
+        },
+      },
+      node,
+    );
+  }
+
   const { fences, selfFences } = createViewFences({
     ...deps,
     nodeName,
+    whySpared,
     isStopped: () => stopped,
     fenced: (node, why) => {
       // The power-on is scheduled only after this callback has returned.

@@ -44,7 +44,7 @@ export interface ViewFencesDeps
    * The ledger without the last change of the previous view, if it is uncertain whether all members stored that change.
    */
   readonly ledgerBeforeDoubt: Ledger | undefined;
-  readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'membersSince'>;
+  readonly membership: Pick<Membership, 'peer' | 'couldJoin' | 'lacksDaemon' | 'membersSince'>;
   readonly quorum: Pick<
     QuorumController,
     | 'verdict'
@@ -67,7 +67,9 @@ export interface ViewFencesDeps
   readonly submit: Submit;
 }
 
-interface Hooks extends Pick<FenceControllerDeps, 'fenced' | 'powerOnAfter'>, Pick<NodeContext, 'nodeName'> {
+interface Hooks
+  extends Pick<FenceControllerDeps, 'fenced' | 'powerOnAfter' | 'whySpared'>,
+    Pick<NodeContext, 'nodeName'> {
   readonly isStopped: () => boolean;
 }
 

@@ -60,6 +60,8 @@ export interface FenceControllerDeps
   readonly epoch: Epoch;
   readonly forbidden: string | undefined;
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
+  /** Why the node is not fenced yet. See FenceRecord.spared. */
+  readonly whySpared?: (node: NodeId) => string | undefined;
   /** Resolves when `delay` can be called, which takes a few seconds at most. */
   readonly ready?: () => Promise<void>;
   readonly delay: (node: NodeId) => Delay;
@@ -97,6 +99,7 @@ export interface FenceController {
   shooting(node: NodeId): boolean;
   /** The time since the node was confirmed off in this view, if it was. */
   offFor(node: NodeId): Millis | undefined;
+  isSpared(node: NodeId): boolean;
   job(node: NodeId): FenceJob | undefined;
   /**
    * Records an operator's confirm-down and resolves with whether it was stored. Undefined if it does not apply.
@@ -121,6 +124,7 @@ const IN_FLIGHT: ReadonlySet<FenceJobState['what']> = new Set([
   ...(['shooting', 'verifying', 'helped', 'backing-off', 'settling'] as const),
 ]);
 const DEADTIMES_TO_REJOIN = 3;
+const SPARING_MS: Millis = 1_000;
 
 interface Run {
   readonly id: string;
@@ -198,8 +202,21 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     // The agents of earlier views must exit before the device receives another command.
     await deps.agentsGone;
     quiet = true;
+    if (early === undefined && !record.asked && !record.refuted)
+      while (spare(node, run)) await pause(deps.clock, SPARING_MS, viewEnded.signal);
     await launchWhenReady(node, run);
     if ((await deps.turns?.waitsAtDeadtime(viewEnded.signal)) === true) await startOver(node, run);
+  }
+
+  /** Records whether the node is still spared, and returns that. */
+  function spare(node: NodeId, run: Run): boolean {
+    if (stopped || recordOf(node).standing !== 'lost') return false;
+    const why = deps.asked(node) === undefined ? deps.whySpared?.(node) : undefined;
+    if (why !== (run.record.spared ? run.record.lastError : undefined)) {
+      if (why !== undefined) void observe(node, run, { type: 'held-back', why });
+      void update(run, { spared: why !== undefined, lastError: why ?? '' });
+    }
+    return why !== undefined;
   }
 
   async function launchWhenReady(node: NodeId, run: Run): Promise<void> {
@@ -498,6 +515,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
       const at = offAt.get(node);
       return at === undefined ? undefined : deps.clock.now() - at;
     },
+    isSpared: (node) => runs.get(node)?.record.spared === true,
     job: (node) => runs.get(node)?.job,
     leaveOff: restorer.leaveOff,
     confirmDown(node, why, renew = false) {
@@ -526,7 +544,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     },
     awaitingTimeout(node, why, until, unanswered) {
       const run = runs.get(node);
-      if (run === undefined || stopped || recordOf(node).standing !== 'lost') return;
+      if (run === undefined || run.record.spared || stopped || recordOf(node).standing !== 'lost') return;
       const change = unanswered ? ({ unanswered: true } as const) : {};
       // While fence devices are being tried, status shows their progress instead.
       if (run.job !== undefined) return void (unanswered && update(run, change));
@@ -539,7 +557,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     reloaded() {
       for (const [node, run] of runs) {
         if (run.job !== undefined) run.job.replaceMethods(deviceMethods(nodeOf(node)));
-        else if (run.record.state === 'waiting') launch(node, run);
+        else if (run.record.state === 'waiting' && !run.record.spared) launch(node, run);
       }
     },
     async stop() {

@@ -34,7 +34,7 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly ledger: Ledger;
   /** See QuorumController. */
   readonly isBoundByTerms: (node: NodeId) => boolean;
-  readonly fences: Pick<FenceController, 'lost' | 'fencedByTimeout' | 'awaitingTimeout'>;
+  readonly fences: Pick<FenceController, 'lost' | 'isSpared' | 'fencedByTimeout' | 'awaitingTimeout'>;
   /**
    * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
    */
@@ -94,7 +94,7 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
     const needed = resetWithin(terms);
     // The replies vary by a few milliseconds, which must not add a whole keepalive to the short wait for a feeder.
     const shortestPause = terms.deviceTimeout === undefined ? keepalive : keepalive / 10;
-    const began = clock.now();
+    let began = clock.now();
     /** Since when this node has been receiving the target's heartbeats, monotonic ms. */
     let heardSince: Millis | undefined;
     let recorded: WaitState = 'nothing';
@@ -105,6 +105,11 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       const isBound = deps.isBoundByTerms(node);
       const { span, by, own } = await silentSpan(node);
       if (stopped.signal.aborted || !fences.lost().includes(node)) return;
+      if (fences.isSpared(node)) {
+        await pause(clock, keepalive, stopped.signal);
+        [recorded, heardSince, began] = ['nothing', undefined, clock.now()];
+        continue;
+      }
       if (!isBound || !deps.isBoundByTerms(node)) {
         if (recorded !== 'independent')
           fences.awaitingTimeout(node, textFor('independent', name), null, false);

@@ -130,6 +130,7 @@ function fenceWait({ id, name, fence }: NodeConfig, input: FenceStatusInput): Co
       ...manualSteps(id, run, input),
     ],
   };
+  if (run?.spared) return condition('fence.spared', { node: name, since: facts.since, cause: run.lastError });
   if (fence.length === 0) return condition('fence.no-method', facts);
   if (run === undefined) return condition('fence.running', facts);
   const { lastError: cause, attempts, retryAt, state, helper } = run;

@@ -22,6 +22,14 @@ export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boo
   return lastFenceOf(ledger, id)?.record.unanswered === true;
 }
 
+/** Whether the keeper of that boot may renew its lease, because no fence of the node is in progress or complete. */
+export function grantsLease(ledger: Ledger, { id, incarnation }: Member): boolean {
+  const { standing, incarnation: recorded } = nodeRecord(ledger, id);
+  if (recorded?.boot !== incarnation.boot) return false;
+  if (standing === 'lost') return lastFenceOf(ledger, id)?.record.spared === true;
+  return standing === 'member' || standing === 'held';
+}
+
 /** Replies only to the coordinator of the locally active view, because the reply is valid only in that view. */
 export function reportEchoAge(
   { agreement, echoing }: Pick<Membership, 'agreement' | 'echoing'>,

@@ -90,6 +90,7 @@ const FENCE: Fields<FenceRecord> = {
   leftOff: true,
   helper: true,
   unanswered: true,
+  spared: true,
   early: true,
   answered: true,
   hostSilent: true,

@@ -85,6 +85,8 @@ export interface FenceRecord {
    * The members no longer acknowledge the node's heartbeats, so it must stop its services or be reset by its watchdog.
    */
   readonly unanswered?: true;
+  /** The node has lost only its daemon, and a fence would stop a guest that cannot start elsewhere. See `lastError`. */
+  readonly spared?: boolean;
 }
 
 const FENCE = 'fence:';

@@ -23,6 +23,7 @@ import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
+import { keeperKeys, keeperSettings } from './keeper-settings.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
 import { type RoleKeeper, startRoleKeeper } from './role-keeper.ts';
@@ -96,6 +97,7 @@ export function quorumDelegate(
   Pick<
     MembershipDelegate,
     | 'proposing'
+    | 'viewStored'
     | 'votePromised'
     | 'quorate'
     | 'feedsBmc'
@@ -106,6 +108,7 @@ export function quorumDelegate(
 > {
   return {
     proposing: (epoch, members) => quorum().proposing(epoch, members),
+    viewStored: () => quorum().watchdog?.updateKeeper(),
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
@@ -167,6 +170,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       isReadable: () => config().nodes.some((node) => node.id === deps.self.id && canReadTimer(node)),
       isWatchdog: () => watchdog?.usesBmc() === true,
     });
+  let keys = keeperKeys(deps.keys);
   const path = deps.watchdogTestPath;
   const watchdog: WatchdogController | undefined =
     watchdogs &&
@@ -190,6 +194,11 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           witnessedAt: hasFeeder ? watch.grantedAt() : watch.holdsVote() ? clock.now() : undefined,
           quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
         }),
+      keeperSettings: (...terms) =>
+        keeperSettings(
+          { config, membership, boot: deps.boot, self: deps.self.id, votes: watch.votes(), keys },
+          ...terms,
+        ),
       owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
       refused() {
         const isIdle = guardsDisks() && noQuorum.forbidsStart() !== undefined && !runsAnything();
@@ -308,7 +317,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       await watchdog?.left();
       await feeder?.left();
     },
-    useKeys: watch.useKeys,
+    useKeys(next) {
+      watch.useKeys(next);
+      keys = keeperKeys(next);
+    },
     witnessKey: watch.witnessKey,
     lacksWitness: watch.lacksWitness,
     now: watch.now,

@@ -34,11 +34,15 @@ export interface SoftwareReset {
   warnings(): readonly Condition[];
 }
 
+/** The time from the end of the permission until the reset. */
+export function resetDelay({ device, settings }: WatchdogState): Millis {
+  return 2 * (device === undefined ? settings.timeout : latestReset(device));
+}
+
 /** Returns undefined if the reset must not be postponed. */
-function resetTime({ device, settings }: WatchdogState, input: FeedingInput): Millis | undefined {
+function resetTime(state: WatchdogState, input: FeedingInput): Millis | undefined {
   if (!judgeFeeding(input).feed) return undefined;
-  const timeout = device === undefined ? settings.timeout : latestReset(device);
-  return (settings.hasFeeder ? leaseEnd(input) : input.now) + 2 * timeout;
+  return (state.settings.hasFeeder ? leaseEnd(input) : input.now) + resetDelay(state);
 }
 
 export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps): SoftwareReset {
@@ -52,6 +56,8 @@ export function createSoftwareReset({ clock, timer, missed }: SoftwareResetDeps)
     postpone(state, input) {
       const { device, lease, timeout } = state.settings;
       const at = resetTime(state, input);
+      // The keeper may have postponed the reset while this daemon was stalled or starting.
+      if (resetAt !== undefined && input.now > resetAt) resetAt = timer?.due() ?? resetAt;
       timer?.set(device, at);
       if (input.now > (resetAt ?? Infinity)) {
         const isFirst = overdueAt === undefined;

@@ -33,7 +33,7 @@ import {
   type Watchdogs,
 } from '#src/host/ports.ts';
 import { createGapTracker, type GapTrackerDeps, type OwnTimer } from './bmc-timer.ts';
-import { createSoftwareReset } from './software-reset.ts';
+import { createSoftwareReset, resetDelay } from './software-reset.ts';
 import {
   dueAction,
   FEEDINGS,
@@ -57,6 +57,8 @@ export interface WatchdogControllerDeps
   readonly test?: WatchdogTest | undefined;
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
   readonly supportedAt: (hasFeeder: boolean) => Millis | undefined;
+  /** See keeper-settings.ts. */
+  readonly keeperSettings?: (rules: FeedingRules, resetAfter: Millis) => object | undefined;
   /** See FeedingInput. */
   readonly owns: () => boolean;
   /** Whether no view has been active since this daemon started. */
@@ -72,6 +74,8 @@ export interface WatchdogController extends OwnTimer {
   begin(): Promise<void>;
   /** Must be called when the ledger or the view has changed, because the terms may need to be published again. */
   follow(): void;
+  /** Must be called before another node can learn that this node's votes have changed. `follow` includes it. */
+  updateKeeper(): void;
   /** Whether the watchdog resets this node unless it is fed. */
   armed(): boolean;
   /** Whether this daemon has no view yet, and needs a majority for a watchdog that the previous daemon left running. */
@@ -115,6 +119,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   /** The last note written by this daemon or its predecessor. */
   let note: WatchdogNote | undefined;
   let isTakenOver = false;
+  let hasLeft = false;
   let lastSupport: Millis | undefined;
   let pendingFeed: Promise<void> = Promise.resolve();
   let pendingOpen: Promise<void> = Promise.resolve();
@@ -175,6 +180,18 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     postponeReset();
   }
 
+  function updateKeeper(): void {
+    if (!state.settings.hasFeeder || note === undefined || isReleased()) return;
+    deps.watchdogs.keeper?.configure(
+      hasLeft ? undefined : deps.keeperSettings?.(state.settings, resetDelay(state)),
+    );
+  }
+
+  function keeperWarnings(): readonly Condition[] {
+    const cause = deps.watchdogs.keeper?.failure();
+    return cause === undefined ? [] : [condition('watchdog.no-keeper', { cause })];
+  }
+
   function postponeReset(): void {
     const { settings } = state;
     if (note === undefined || settings.guardsDisks !== true || isReleased()) return;
@@ -199,6 +216,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       tick,
     );
     postponeReset();
+    updateKeeper();
     const input = observe(settings);
     const { now, strict, lease } = input;
     const action = dueAction(state, input);
@@ -342,9 +360,11 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
         state.settings,
       );
       send({ type: 'configured', settings: { ...state.settings, ...rules } });
+      updateKeeper();
       updateLease();
       publisher.follow();
     },
+    updateKeeper,
     armed: () => state.device !== undefined,
     hasFeeder: () => state.settings.hasFeeder === true && !isReleased(),
     isTakingOver: () => isTakenOver && state.settings.strict && deps.joining(),
@@ -365,6 +385,8 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
     },
     async left() {
       timer();
+      hasLeft = true;
+      updateKeeper();
       // A watchdog that is still being opened would otherwise be left armed and unfed.
       await pendingOpen;
       if (state.phase === 'deferred' && !deps.owns()) await open(true);
@@ -423,6 +445,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
       ...warningsOf(state, deps.config().watchdog),
       ...blocked(),
       ...softwareReset.warnings(),
+      ...keeperWarnings(),
       ...gaps.warnings(),
     ],
     stop() {

@@ -12,6 +12,8 @@ export interface WatchdogNote extends FeedingRules {
   readonly hasFeeder?: true;
   /** Versions up to 0.2.0 omit this field, which disables the reset that they would not postpone (host/reset-timer.ts). */
   readonly hasResetTimer?: true;
+  /** Likewise for the keeper, whose settings those versions would not update (host/keeper-process.ts). */
+  readonly hasKeeper?: true;
   /** The host has kept running although it should have been reset. */
   readonly hasMissedReset?: true;
   /**
@@ -35,7 +37,8 @@ export function createWatchdogNotes(files: Files, path: string, log: Log): Watch
       const { patience: lease, ...rest } = found;
       return { ...rest, lease };
     },
-    write: ({ lease, ...rest }) => stored.write({ ...rest, patience: lease, hasResetTimer: true }),
+    write: ({ lease, ...rest }) =>
+      stored.write({ ...rest, patience: lease, hasResetTimer: true, hasKeeper: true }),
     forget: stored.forget,
   };
 }

@@ -129,7 +129,7 @@ export interface ServiceController
   /** See OrderRunner.dropDoubts. */
   dropDoubts(service: string): void;
   /** Returns a controller with the same entries and facts, whose effects go to the given ports. See dry-run.ts. */
-  copy(ports: CopyPorts): ServiceController;
+  copy(ports: CopyPorts & Partial<Pick<ServiceControllerDeps, 'startsBlocked'>>): ServiceController;
   /** The services and their assigned nodes. */
   readonly index: ServiceIndex;
   stop(): void;

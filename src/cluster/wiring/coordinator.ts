@@ -107,6 +107,7 @@ export function coordinate(
     hasFixedStopTimeout: (id) => id !== self && !hasAbility(membership.peer(id), 'extends-stop-timeout'),
     shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
+    storageAwaitsFence: () => parts.drbd.waits().length > 0 || parts.lockspaces.mayHaveAny(),
     falseFence: () =>
       findFalseFence({
         ledger: agreement.ledger,

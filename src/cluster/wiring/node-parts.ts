@@ -17,7 +17,7 @@ import { createContainment } from '#src/cluster/fencing/containment.ts';
 import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
 import { createRefutation } from '#src/cluster/fencing/refutation.ts';
-import { isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
+import { grantsLease, isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
@@ -165,6 +165,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,
+      grantsLease: (peer) => grantsLease(membership.agreement.ledger, peer),
       recordedOff: (peer) => refutation.recordedOff(peer),
       heard: (heartbeat) => refutation.heard(heartbeat),
       barred: (peer, as) =>

@@ -1,9 +1,4 @@
-/**
- * The witness server, which authenticates and decides requests, stores the vote and sends encrypted replies.
- *
- * Replays have no effect. A request is valid only if it contains the random name that the witness chose at startup and
- * a higher sequence number than any earlier request from that incarnation.
- */
+/** The witness server, which authenticates and decides requests, stores the vote and sends encrypted replies. */
 
 import type { Host, Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
@@ -15,6 +10,7 @@ import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-cod
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
 import { createDiskCheck } from './disk-check.ts';
+import { createReplayGuard } from './replay-guard.ts';
 import { type Holder, judgeVote, type StoredVote, sameVote, withBoot } from './rule.ts';
 
 export interface WitnessServerDeps extends Pick<Host, 'random' | 'clock' | 'log'> {
@@ -31,9 +27,6 @@ export interface WitnessServer {
   readonly holder: StoredVote | undefined;
 }
 
-const NAME_BYTES = 16;
-/** Beyond this many incarnations, the witness picks a new name, which invalidates all earlier requests. */
-const MAX_INCARNATIONS = 1_000;
 /** Further requests are dropped, so that a disk that hangs does not exhaust the memory. */
 const MAX_WAITING = 10_000;
 const DEFAULT_LEASE: Millis = 20_000;
@@ -41,11 +34,10 @@ const DEFAULT_LEASE: Millis = 20_000;
 export function createWitnessServer({ clock, random, log, ...deps }: WitnessServerDeps): WitnessServer {
   const requests = createSealer(witnessKeys(deps.keys, 'request'), random);
   const answers = createSealer(witnessKeys(deps.keys, 'answer'), random);
-  const sequences = new Map<string, number>();
   let holder: Holder | undefined = deps.initial && { ...deps.initial, heard: clock.now() };
   const startedAt = clock.now();
   const lastGrants = new Map<NodeId, Millis>();
-  let name = newName();
+  const { name, isReplayed } = createReplayGuard(random);
   const enqueue = createQueue();
   let waiting = 0;
   // A node uses a vote for half a lease from its request, and a late vote costs a second write.
@@ -62,22 +54,6 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
       if (vote !== undefined) await deps.store(vote);
       stored = vote;
     });
-  }
-
-  function newName(): string {
-    return Buffer.from(random.bytes(NAME_BYTES)).toString('hex');
-  }
-
-  function isReplayed({ node, incarnation, sequence }: WitnessRequest): boolean {
-    const key = `${node}/${incarnation.boot}/${incarnation.count}`;
-    if (sequence <= (sequences.get(key) ?? -1)) return true;
-    if (!sequences.has(key) && sequences.size >= MAX_INCARNATIONS) {
-      sequences.clear();
-      name = newName();
-      return true;
-    }
-    sequences.set(key, sequence);
-    return false;
   }
 
   function history(): GrantHistory {
@@ -114,12 +90,20 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const request = plain === undefined ? undefined : decodeWitnessRequest(plain);
     if (request === undefined) return undefined;
     const { node, incarnation, sequence } = request;
-    const known = request.witness === name;
+    const known = request.witness === name();
     if (known && isReplayed(request)) return undefined;
     const verdict = known ? await judge(request) : { granted: false, why: 'the witness has restarted' };
     if (verdict.granted) lastGrants.set(node, clock.now());
     const former = (holder?.former ?? []).map((one) => ({ ...one, boots: holder?.boots?.[one.node] ?? [] }));
-    const answer: WitnessAnswer = { node, incarnation, sequence, witness: name, ...verdict, holder, former };
+    const answer: WitnessAnswer = {
+      node,
+      incarnation,
+      sequence,
+      witness: name(),
+      ...verdict,
+      holder,
+      former,
+    };
     return answers.seal(encodeWitnessAnswer({ ...answer, history: history(), diskFault: disk.fault() }));
   }
 

@@ -1,0 +1,10 @@
+/** The process that renews the watchdog's lease while picketd is down. Its last argument is the run directory. */
+import { runLeaseKeeper } from '#src/cluster/quorum/lease-keeper.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createDatagrams } from '#src/host/datagrams.ts';
+import { openKeptLease } from '#src/host/keeper-process.ts';
+import { createRandom } from '#src/host/random.ts';
+
+const clock = createClock();
+const lease = openKeptLease(process.argv.at(-1) ?? '', clock);
+await runLeaseKeeper({ clock, lease, datagrams: createDatagrams(), random: createRandom() });

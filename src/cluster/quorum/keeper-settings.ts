@@ -1,0 +1,68 @@
+/** Derives what the keeper (lease-keeper.ts) needs to renew the lease without the daemon. */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { FeedingRules } from '#src/cluster/ledger/watchdog-terms.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { hasAbility } from '#src/membership/peer-view.ts';
+import type { Votes } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { ClusterKeys } from '#src/wire/keys.ts';
+import { witnessKeys } from '#src/wire/witness-keys.ts';
+import type { KeeperSettings } from './lease-keeper.ts';
+
+export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
+  readonly votes: Votes;
+  readonly keys: KeeperSettings['keys'];
+}
+
+const KEEPALIVES_BEFORE_RENEWAL = 3;
+
+/** Undefined until the node has joined in this boot. Its keeper would otherwise hold the vote of an earlier boot. */
+export function keeperSettings(
+  facts: KeeperFacts,
+  { lease, strict }: FeedingRules,
+  resetAfter: Millis,
+): KeeperSettings | undefined {
+  const { self: node, boot, votes, keys } = facts;
+  const { members = [] } = facts.membership().agreement.disk.state.view ?? {};
+  if (!members.some(({ id, incarnation }) => id === node && incarnation.boot === boot)) return undefined;
+  const { keepalive, deadtime } = facts.config().heartbeat;
+  return {
+    node,
+    boot,
+    lease,
+    renewAfter: Math.min(KEEPALIVES_BEFORE_RENEWAL * keepalive, lease / 2),
+    resetAfter,
+    voteLease: 2 * deadtime,
+    votes: strict ? votes : undefined,
+    routes: routesOf(facts),
+    keys,
+  };
+}
+
+function routesOf({ self, config, membership }: KeeperFacts): KeeperSettings['routes'] {
+  const { nodes, quorum } = config();
+  const own = nodes.find(({ id }) => id === self)?.addresses ?? [];
+  // An older daemon would report the requests as datagrams with a wrong key.
+  const mayGrant = (id: NodeId): boolean => {
+    const peer = membership().peer(id);
+    return id !== self && (peer?.heartbeat === undefined || hasAbility(peer, 'grants-leases'));
+  };
+  const toPeers = nodes
+    .filter(({ id }) => mayGrant(id))
+    .flatMap(({ addresses }) =>
+      addresses.map(({ ip, port }, link) => ({ from: own[link]?.ip ?? '', to: { host: ip, port } })),
+    );
+  if (quorum.witness === undefined) return toPeers;
+  const { host, port } = quorum.witness;
+  return [{ from: host.includes(':') ? '::' : '0.0.0.0', to: { host, port } }, ...toPeers];
+}
+
+/** The keeper gets neither the heartbeat keys nor the session keys. */
+export function keeperKeys(keys: ClusterKeys): KeeperSettings['keys'] {
+  const derive = (kind: 'request' | 'answer'): KeeperSettings['keys']['request'] =>
+    witnessKeys(keys, kind).accepted.map(({ id, datagram }) => ({
+      id,
+      hex: Buffer.from(datagram).toString('hex'),
+    }));
+  return { request: derive('request'), answer: derive('answer') };
+}

@@ -1,0 +1,146 @@
+/**
+ * The keeper renews the watchdog's lease while the daemon is down or hung, so that the host is reset only if another node
+ * may be taking over. It runs in its own process, and applies the daemon's rule (watchdog-policy.ts) to two kinds of
+ * acknowledgment that a fence by timeout waits for:
+ *
+ * - The witness's grants for the view that holds the vote. They end when a peer takes the vote. The keeper never moves it.
+ * - The grants of the peers' daemons (membership/lease-grants.ts). They end when the peers decide to fence this node.
+ */
+import {
+  type Address,
+  type DatagramSocket,
+  type Host,
+  type KeptLease,
+  type Millis,
+  pause,
+} from '#src/host/ports.ts';
+import { sameIncarnation } from '#src/membership/epoch.ts';
+import type { Votes } from '#src/membership/quorum.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { DerivedKey } from '#src/wire/keys.ts';
+import { createSealer } from '#src/wire/seal.ts';
+import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
+import type { WitnessAnswer } from '#src/wire/witness-types.ts';
+import { supportOf } from './watchdog-policy.ts';
+
+/** A keeper keeps running during a package upgrade, so these fields must keep their meaning. */
+export interface KeeperSettings {
+  readonly node: NodeId;
+  readonly boot: string;
+  readonly lease: Millis;
+  /** How much of the lease must have elapsed before the keeper renews it. A working daemon does so earlier. */
+  readonly renewAfter: Millis;
+  /** The time from the end of the lease until the reset in software. */
+  readonly resetAfter: Millis;
+  /** See VoteWish.lease. */
+  readonly voteLease: Millis;
+  /** Absent if the lease requires no majority. */
+  readonly votes?: Votes | undefined;
+  readonly routes: readonly { readonly from: string; readonly to: Address }[];
+  /** The keys of the witness protocol, in hexadecimal. */
+  readonly keys: Readonly<Record<'request' | 'answer', readonly { id: number; hex: string }[]>>;
+}
+
+export interface LeaseKeeperDeps extends Pick<Host, 'clock' | 'datagrams' | 'random'> {
+  readonly lease: KeptLease;
+}
+
+type Route = KeeperSettings['routes'][number];
+
+const INTERVAL_MS: Millis = 500;
+/** The witness tracks sequence numbers by incarnation, so the keeper uses a start counter that no daemon reaches. */
+const FIRST_COUNT = 2 ** 31;
+const WITNESS = 0;
+
+/** Resolves when the watchdog has been disarmed. */
+export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {
+  const { clock, lease } = deps;
+  let renewal: Renewal | undefined;
+  for (; !lease.isOver(); await pause(clock, INTERVAL_MS)) {
+    const settings = lease.settings() as KeeperSettings | undefined;
+    const end = lease.end();
+    if (settings === undefined || end === undefined) continue;
+    if (end - clock.now() > settings.lease - settings.renewAfter) continue;
+    if (renewal?.settings !== settings) {
+      renewal?.close();
+      renewal = createRenewal(deps, settings);
+    }
+    await renewal.attempt();
+  }
+  renewal?.close();
+}
+
+interface Renewal {
+  readonly settings: KeeperSettings;
+  attempt(): Promise<void>;
+  close(): void;
+}
+
+function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal {
+  const { clock, datagrams, random, lease } = deps;
+  const { node, boot, votes } = settings;
+  const incarnation = { boot, count: FIRST_COUNT + random.below(FIRST_COUNT) };
+  const [requests = [], answers = []] = [settings.keys.request, settings.keys.answer].map((keys) =>
+    keys.map(({ id, hex }) => {
+      const key: DerivedKey = { id, datagram: Buffer.from(hex, 'hex'), fingerprint: 0 };
+      return createSealer({ sending: key, accepted: [key] }, random);
+    }),
+  );
+  const sockets = new Map<string, DatagramSocket | undefined>();
+  const pending = new Map<number, { readonly route: Route; readonly at: Millis }>();
+  const lastAnswers = new Map<Route, WitnessAnswer>();
+  /** When the last granted request was sent, by voter. */
+  const grants = new Map<NodeId, Millis>();
+  let sequence = 0;
+
+  function send(route: Route): void {
+    const { witness = '', holder } = lastAnswers.get(route) ?? {};
+    const vote = holder?.members.includes(node) ? { ...holder, lease: settings.voteLease } : undefined;
+    pending.set(++sequence, { route, at: clock.now() });
+    const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote });
+    for (const sealer of requests) sockets.get(route.from)?.send(sealer.seal(plain), route.to);
+  }
+
+  function receive(packet: Uint8Array): void {
+    const plain = answers.map((sealer) => sealer.open(packet)).find((one) => one !== undefined);
+    const answer = plain && decodeWitnessAnswer(plain);
+    const request = answer && pending.get(answer.sequence);
+    if (!answer || !request || answer.node !== node || !sameIncarnation(answer.incarnation, incarnation))
+      return;
+    pending.delete(answer.sequence);
+    lastAnswers.set(request.route, answer);
+    if (!answer.granted) return;
+    const voter = answer.peer ?? WITNESS;
+    grants.set(voter, Math.max(request.at, grants.get(voter) ?? request.at));
+    extend();
+  }
+
+  function extend(): void {
+    // The time is read first, so that a stall cannot apply the settings to a time after their replacement.
+    const now = clock.now();
+    if (lease.settings() !== settings) return;
+    const peers = [...grants].flatMap(([id, at]) => (id === WITNESS ? [] : { id, unheardFor: now - at }));
+    const support = { self: node, now, peers, witnessedAt: grants.get(WITNESS), quorate: true };
+    const end =
+      ((votes === undefined ? now : supportOf({ ...support, votes })) ?? -Infinity) + settings.lease;
+    if (end > (lease.end() ?? Infinity)) lease.extend(end, end + settings.resetAfter);
+  }
+
+  return {
+    settings,
+    async attempt() {
+      extend();
+      for (const [old, { at }] of pending) if (clock.now() - at > settings.lease) pending.delete(old);
+      // The requests are sent even if no majority is required, because they show the peers that this host still works.
+      for (const route of settings.routes) {
+        const open = (): Promise<DatagramSocket | undefined> =>
+          datagrams.open({ host: route.from, port: 0 }, receive, () => {}).catch(() => undefined);
+        sockets.set(route.from, sockets.get(route.from) ?? (await open()));
+        send(route);
+      }
+    },
+    close() {
+      for (const socket of sockets.values()) socket?.close();
+    },
+  };
+}

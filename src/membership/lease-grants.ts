@@ -1,0 +1,40 @@
+/**
+ * Answers the keeper of a peer whose daemon is down (cluster/quorum/lease-keeper.ts). The keeper uses the witness's
+ * protocol on the heartbeat port, with the same protection against replays.
+ */
+import type { Random } from '#src/host/ports.ts';
+import type { ClusterKeys } from '#src/wire/keys.ts';
+import { createSealer } from '#src/wire/seal.ts';
+import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
+import { witnessKeys } from '#src/wire/witness-keys.ts';
+import type { Member, NodeId } from './types.ts';
+import { createReplayGuard } from './witness/replay-guard.ts';
+
+export interface LeaseGrantsDeps {
+  readonly self: NodeId;
+  readonly keys: ClusterKeys;
+  readonly random: Random;
+  /** Decides a request that is not a replay. */
+  readonly grant: (keeper: Member) => boolean;
+}
+
+/** Returns false if the datagram is not from a keeper. */
+export type LeaseGrants = (packet: Uint8Array, reply: (packet: Uint8Array) => void) => boolean;
+
+export function createLeaseGrants({ self, keys, random, grant }: LeaseGrantsDeps): LeaseGrants {
+  const requests = createSealer(witnessKeys(keys, 'request'), random);
+  const answers = createSealer(witnessKeys(keys, 'answer'), random);
+  const guard = createReplayGuard(random);
+  return (packet, reply) => {
+    const plain = requests.open(packet);
+    const request = plain && decodeWitnessRequest(plain);
+    if (request === undefined) return false;
+    const { node, incarnation, sequence } = request;
+    const isKnown = request.witness === guard.name();
+    if (isKnown && guard.isReplayed(request)) return true;
+    const granted = isKnown && grant({ id: node, incarnation });
+    const answer = { node, incarnation, sequence, witness: guard.name(), peer: self, granted };
+    reply(answers.seal(encodeWitnessAnswer({ ...answer, why: '', holder: undefined, former: [] })));
+    return true;
+  };
+}

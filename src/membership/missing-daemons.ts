@@ -1,0 +1,59 @@
+/**
+ * Detects that a peer has lost only its daemon, so that its services presumably still work. The evidence is a request from
+ * its keeper, or its kernel's reports of a closed port. Those reports do not identify the boot, so they count only if the
+ * host has not been silent for a deadtime. The result can delay a fence, but proves nothing.
+ */
+import type { Millis } from '#src/host/ports.ts';
+import type { Heartbeat } from '#src/wire/types.ts';
+import type { NodeId } from './types.ts';
+
+export interface MissingDaemons {
+  heard(heartbeat: Pick<Heartbeat, 'sender' | 'incarnation'>): void;
+  portClosed(peer: NodeId): void;
+  keeperHeard(peer: NodeId, boot: string): void;
+  /** Whether that boot is still running, and its daemon is down or has only just returned. */
+  includes(peer: NodeId, boot: string | undefined): boolean;
+}
+
+interface Signs {
+  readonly boot: string;
+  readonly aliveAt: Millis;
+  /** When the daemon was last found missing. */
+  readonly missingAt: Millis;
+}
+
+export function createMissingDaemons(
+  { deadtime, initdead }: Readonly<Record<'deadtime' | 'initdead', Millis>>,
+  now: () => Millis,
+): MissingDaemons {
+  const peers = new Map<NodeId, Signs>();
+
+  function current(peer: NodeId): Signs | undefined {
+    const signs = peers.get(peer);
+    return signs !== undefined && now() - signs.aliveAt < deadtime ? signs : undefined;
+  }
+
+  const missing = (peer: NodeId, boot: string): void =>
+    void peers.set(peer, { boot, aliveAt: now(), missingAt: now() });
+
+  return {
+    heard({ sender, incarnation: { boot } }) {
+      const before = current(sender);
+      peers.set(sender, {
+        boot,
+        aliveAt: now(),
+        missingAt: before?.boot === boot ? before.missingAt : -Infinity,
+      });
+    },
+    portClosed(peer) {
+      const signs = current(peer);
+      if (signs !== undefined) missing(peer, signs.boot);
+    },
+    keeperHeard: missing,
+    includes(peer, boot) {
+      const signs = current(peer);
+      // A daemon that has returned gets as long to rejoin as at startup.
+      return signs !== undefined && signs.boot === boot && now() - signs.missingAt < 2 * initdead;
+    },
+  };
+}
