@@ -273,7 +273,8 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/memory-files.ts':
     'closeSync fchmodSync lstatSync openSync readFileSync readdirSync renameSync statfsSync trySync unlinkSync writeFileSync',
   // The daemon accesses only the runtime directory. The other calls run in the resident processes.
-  'host/resident-process.ts': 'Atomics.wait closeSync openSync readFileSync readSync writeFileSync writeSync',
+  'host/resident-process.ts':
+    'Atomics.wait closeSync fstatSync openSync readFileSync readSync writeFileSync writeSync',
   'host/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
   'host/watchdog-feeder.ts': 'openSync readFileSync readSync writeSync',
   // /proc, sysfs and configfs.

@@ -17,7 +17,7 @@ export async function measureIdle(lab: Lab, node: string, seconds: number): Prom
   const cpu = (pids: readonly number[]): number => sum(pids, (one) => cpuSeconds(one, proc));
   const anonymous = (pids: readonly number[]): number => sum(pids, (one) => memoryMiB(one, proc, 'RssAnon'));
   const feeder = processTree(pid, proc).filter((one) =>
-    /^picket-(feeder|reset)$/.test(unlessExited(() => nameOf(one), '')),
+    /^picket-(feeder|keeper|reset)$/.test(unlessExited(() => nameOf(one), '')),
   );
 
   const before = { all: cpu(processTree(pid, proc)), feeder: cpu(feeder), at: performance.now() };

@@ -44,7 +44,7 @@ export interface World {
   readonly locks: Pick<LockWorld, 'wrong' | 'mount' | 'unmount' | 'withdraw' | 'install'>;
   readonly hosts: readonly SimHost[];
   readonly pingTarget: Outsider;
-  readonly witness: Outsider & Pick<SimWitness, 'replace' | 'setDisk'>;
+  readonly witness: Outsider & Pick<SimWitness, 'replace' | 'restart' | 'setDisk'>;
   readonly log: WorldLog;
   /** All daemon events and ground-truth events, in order. */
   readonly events: readonly WorldEvent[];

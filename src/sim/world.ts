@@ -561,6 +561,7 @@ export function createWorldFrom(
     witness: {
       ...outsider(config.quorum.witness !== undefined, witness.setUp),
       replace: witness.replace,
+      restart: witness.restart,
       setDisk: witness.setDisk,
     },
     log,

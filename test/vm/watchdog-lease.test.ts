@@ -101,10 +101,11 @@ test('stopping Picket disarms the watchdog and ends the feeder', async () => {
   expect([await driver('state', 'n2'), await feeder('n2')]).toEqual(['inactive', '']);
 });
 
-test('the host is reset if the daemon stays dead', async () => {
+test('the host is reset if the daemon and the keeper stay dead', async () => {
   await shell(`mkdir -p /run/systemd/system/picket.service.d
     printf '[Service]\\nRestart=no\\n' >/run/systemd/system/picket.service.d/dead.conf
     systemctl daemon-reload`);
   await signalDaemon('KILL');
+  await shell('kill -KILL "$(pgrep -x picket-keeper)"');
   expect((await machine.wait('WATCHDOG', WAIT_MS)).data).toEqual({ action: 'reset' });
 });

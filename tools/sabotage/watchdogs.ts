@@ -3,6 +3,26 @@ import type { Sabotage } from './sabotage.ts';
 
 export const WATCHDOGS: readonly Sabotage[] = [
   {
+    name: 'keeper-needs-no-grant',
+    what: 'A host without a daemon renews its lease although no majority acknowledges it.',
+    rules: ['S1', 'S2'],
+    patches: [
+      { file: 'cluster/quorum/lease-keeper.ts', find: 'if (!answer.granted) return;', replace: '' },
+    ],
+    seeds: 0,
+    scenario: 'host-without-a-daemon-is-spared',
+  },
+  {
+    name: 'grant-is-not-counted',
+    what: "A fence by timeout ignores the leases that were granted to the target's keeper.",
+    rules: ['S1', 'S2'],
+    patches: [
+      { file: 'membership/membership.ts', find: 'this.echoing.granted(id, incarnation.boot);', replace: '' },
+    ],
+    seeds: 0,
+    scenario: 'host-without-a-daemon-is-spared',
+  },
+  {
     name: 'shoots-after-standing-still',
     what: 'A node that has not fed its BMC watchdog for a long time still fences after its usual delay.',
     rules: ['L2'],

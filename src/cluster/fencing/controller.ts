@@ -213,8 +213,10 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
     if (stopped || recordOf(node).standing !== 'lost') return false;
     const why = deps.asked(node) === undefined ? deps.whySpared?.(node) : undefined;
     if (why !== (run.record.spared ? run.record.lastError : undefined)) {
-      if (why !== undefined) void observe(node, run, { type: 'held-back', why });
-      void update(run, { spared: why !== undefined, lastError: why ?? '' });
+      const message = `not fencing ${nameOf(node)}, which has only lost its daemon: ${why}`;
+      if (!run.record.spared)
+        deps.emit({ name: 'fence.spared', node: nameOf(node), failover: run.id, message });
+      void update(run, { state: 'waiting', retryAt: null, spared: why !== undefined, lastError: why ?? '' });
     }
     return why !== undefined;
   }

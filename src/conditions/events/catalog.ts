@@ -162,6 +162,10 @@ const CATALOG = {
       'node',
       'failover',
     ),
+    spared: nodeEvent(
+      'warning',
+      'A host without a daemon is not fenced, because one of its guests could not start elsewhere.',
+    ),
     'letting-in': nodeEvent(
       'info',
       'the node sends heartbeats again, so it is admitted instead of fenced',

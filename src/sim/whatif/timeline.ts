@@ -8,7 +8,15 @@ import type { TimelineEntry } from './result.ts';
 /** The events shown in the timeline. Transitions such as `service.starting` are represented by their results. */
 const SHOWN: ReadonlySet<string> = new Set([
   ...['peer.dead', 'node.fenced', 'node.joined', 'node.left', 'node.held', 'node.reboots', 'node.stays-out'],
-  ...['node.reboot-failed', 'node.standby', 'node.online', 'fence.failed', 'fence.isolated', 'fence.waiting'],
+  ...[
+    'node.reboot-failed',
+    'node.standby',
+    'node.online',
+    'fence.failed',
+    'fence.isolated',
+    'fence.spared',
+    'fence.waiting',
+  ],
   ...['fence.called-off', 'fence.powered-on', 'fence.power-on-failed', 'fence.restoring', 'drbd.claimed'],
   ...['service.started', 'service.stopped', 'service.disabled', 'service.failed', 'service.error'],
   ...['service.unknown', 'service.partial', 'service.whole', 'resource.failed', 'resource.start-failed'],

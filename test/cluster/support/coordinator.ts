@@ -56,7 +56,8 @@ export function coordinatorOn(
       afterGrace: () => async () => undefined,
       cutOff: () => Promise.resolve({ sign: undefined, reached: false }),
     },
-    membership: { peer: () => undefined, couldJoin: () => false, membersSince: 0 },
+    membership: { peer: () => undefined, couldJoin: () => false, lacksDaemon: () => false, membersSince: 0 },
+    storageAwaitsFence: () => false,
     rpc: {
       fence: () => Promise.resolve(new Error('no node is lost')),
       echoAge: async () => undefined,

@@ -1,0 +1,174 @@
+/** A host without a daemon keeps its guests, unless its peer can take them over, or may be doing so. */
+import { describe, expect, test } from 'vitest';
+import { AS_IN_THE_GUIDE, RECOMMENDED } from '#src/sim/pair/config.ts';
+import { pullCords, setCable, stopPicket } from '#src/sim/pair/faults.ts';
+import { createPair } from '#src/sim/pair/pair.ts';
+import { statusOf } from '#test/cluster/support/cluster.ts';
+
+async function started(wiring = RECOMMENDED) {
+  const pair = createPair(wiring, 1);
+  const client = await pair.start();
+  const { world } = pair;
+  return {
+    ...pair,
+    kill(...nodes: number[]) {
+      for (const node of nodes) world.host(node).killDaemon();
+    },
+    async standby(on = true) {
+      world.apply({ kind: 'standby', node: 1, on, target: 1 });
+      await pair.run(30_000);
+    },
+    servers: () => client.guests().map(({ servedBy }) => servedBy),
+    losses: () => world.hosts.map(({ losses }) => losses),
+    async recoversWithoutReboot() {
+      for (const host of world.hosts) host.startDaemon();
+      await pair.run(40_000);
+      expect(statusOf(world, 1).view?.members).toHaveLength(2);
+      expect(client.guests().map(({ boots }) => boots)).toEqual([0, 0]);
+      expect(world.hosts.map(({ losses }) => losses)).toEqual([0, 0]);
+    },
+  };
+}
+
+describe('with both daemons down', () => {
+  test.each(['exit', 'hang'])('the guests keep running if they %s', async (how) => {
+    const pair = await started();
+    if (how === 'exit') pair.kill(1, 2);
+    else for (const host of pair.world.hosts) host.stopDaemon(61_000);
+    await pair.run(60_000);
+    expect(pair.servers()).toEqual([1, 2]);
+    await pair.recoversWithoutReboot();
+  });
+
+  test('the witness may restart', async () => {
+    const pair = await started();
+    pair.kill(1, 2);
+    await pair.run(20_000);
+    pair.world.witness.restart();
+    await pair.run(30_000);
+    await pair.recoversWithoutReboot();
+  });
+
+  test('a host that loses the witness is reset, because its peer may be taking over', async () => {
+    const pair = await started();
+    pair.kill(1, 2);
+    await pair.run(20_000);
+    pair.lan.set('host2', 'down');
+    await pair.run(15_000);
+    expect(pair.losses()).toEqual([0, 1]);
+  });
+});
+
+test('the only host needs neither a daemon nor the witness, and its next daemon stops nothing', async () => {
+  const pair = await started();
+  await stopPicket(pair, 1);
+  pair.lan.set('witness', 'down');
+  pair.kill(2);
+  await pair.run(60_000);
+  pair.world.host(2).startDaemon();
+  await pair.run(90_000);
+  expect(pair.servers()).toEqual([2, 2]);
+  await pair.recoversWithoutReboot();
+});
+
+test('a host depends on acknowledgments again once the witness has returned', async () => {
+  const pair = await started();
+  pair.lan.set('witness', 'down');
+  await pair.run(20_000);
+  pair.lan.set('witness', 'forwarding');
+  pair.lan.set('bmc2', 'down');
+  await pair.run(10_000);
+  pair.kill(2);
+  await pair.run(45_000);
+  expect([pair.losses(), pair.servers()]).toEqual([
+    [0, 1],
+    [1, 1],
+  ]);
+});
+
+describe.each([
+  ['with a witness', RECOMMENDED],
+  ['without a witness', AS_IN_THE_GUIDE],
+])('a peer that cannot take over, %s,', (_, wiring) => {
+  async function sparing() {
+    const pair = await started(wiring);
+    await pair.standby();
+    pair.kill(2);
+    await pair.run(60_000);
+    return pair;
+  }
+
+  test('waits for the daemon, and reports why', async () => {
+    const pair = await sparing();
+    const wait = statusOf(pair.world, 1).conditions?.find(({ code }) => code === 'fence.spared');
+    expect(wait?.text).toMatch(/no other node can take over service:guest\d \(node1: .*standby/);
+    expect(wait?.steps.map(({ command }) => command.join(' '))).toEqual([
+      'systemctl start picket',
+      'picket fence node2',
+    ]);
+    await pair.recoversWithoutReboot();
+  });
+
+  test('fences the host as soon as it can take over', async () => {
+    const pair = await sparing();
+    await pair.standby(false);
+    await pair.run(30_000);
+    expect([pair.losses(), pair.servers()]).toEqual([
+      [0, 1],
+      [1, 1],
+    ]);
+  });
+
+  test('fences the host on request', async () => {
+    const pair = await sparing();
+    pair.world.apply({ kind: 'fence', node: 1, target: 2, action: 'off' });
+    await pair.run(40_000);
+    expect(pair.losses()).toEqual([0, 1]);
+  });
+
+  test('fences the host if it crashes', async () => {
+    const pair = await sparing();
+    pair.world.host(2).pause(3_600_000);
+    await pair.run(65_000);
+    expect(statusOf(pair.world, 1).nodes[1]?.standing).toBe('fenced');
+  });
+
+  test('does not fence a host whose copy is the only current one', async () => {
+    const pair = await started(wiring);
+    setCable(pair, 'no-carrier');
+    await pair.run(30_000);
+    pair.kill(2);
+    await pair.run(60_000);
+    await pair.recoversWithoutReboot();
+  });
+});
+
+test('a hung daemon is spared too', async () => {
+  const pair = await started();
+  await pair.standby();
+  pair.world.host(2).stopDaemon(50_000);
+  await pair.run(50_000);
+  await pair.recoversWithoutReboot();
+});
+
+test('a spared host survives a restart of the daemon that spares it', async () => {
+  const pair = await started();
+  await pair.standby();
+  pair.kill(2);
+  await pair.run(30_000);
+  pair.world.host(1).restartDaemon();
+  await pair.run(90_000);
+  await pair.recoversWithoutReboot();
+});
+
+test.each(['its BMC', 'its power'])('a spared host without %s is fenced by timeout', async (lacks) => {
+  const pair = await started();
+  await pair.standby();
+  pair.kill(2);
+  await pair.run(60_000);
+  if (lacks === 'its BMC') pair.lan.set('bmc2', 'down');
+  else pullCords(pair, 2);
+  await pair.standby(false);
+  await pair.run(15_000);
+  expect(pair.servers()).toEqual([1, 1]);
+});

@@ -1,0 +1,110 @@
+/** The real keeper process, with a peer on loopback, and plain files in place of the feeder and the reset timer. */
+
+import { createSocket } from 'node:dgram';
+import { once } from 'node:events';
+import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { expect, onTestFinished, test } from 'vitest';
+import { keeperKeys } from '#src/cluster/quorum/keeper-settings.ts';
+import type { KeeperSettings } from '#src/cluster/quorum/lease-keeper.ts';
+import { createWatchdogNotes } from '#src/cluster/quorum/watchdog-note.ts';
+import { createClock } from '#src/host/clock.ts';
+import { createCommands } from '#src/host/commands.ts';
+import { createFiles } from '#src/host/files.ts';
+import { createKeeper, openKeptLease } from '#src/host/keeper-process.ts';
+import type { Commands, Log, ProcessId } from '#src/host/ports.ts';
+import { createRandom } from '#src/host/random.ts';
+import { openSharedFile, readTime, writeTime } from '#src/host/resident-process.ts';
+import { createLeaseGrants } from '#src/membership/lease-grants.ts';
+import { deriveKeys } from '#src/wire/keys.ts';
+
+const clock = createClock();
+const HOUR = 3_600_000;
+const SOON = { timeout: 20_000 };
+const keys = deriveKeys('test', [{ id: 1, secret: new Uint8Array(32).fill(7) }]);
+
+async function fixture() {
+  const runDirectory = await mkdtemp(`${tmpdir()}/picket-keeper-`);
+  const note = `${runDirectory}/watchdog.json`;
+  const armed = { boot: 'a', device: '/dev/null', timeout: 5_000, lease: 8_000, strict: true, heard: true };
+  await createWatchdogNotes(createFiles(), note, {} as Log).write(armed);
+  const feeder = openSharedFile(`${runDirectory}/watchdog-lease`);
+  const reset = openSharedFile(`${runDirectory}/watchdog-reset`);
+  const first = clock.now() + (clock.origin ?? 0) + HOUR;
+  for (const file of [feeder, reset]) writeTime(file, first);
+  onTestFinished(() => rm(runDirectory, { recursive: true, force: true }));
+  return { runDirectory, note, feeder, reset, first };
+}
+
+test('the keeper renews the lease only with a grant, and exits when the watchdog is disarmed', async () => {
+  const { runDirectory, feeder, reset, first } = await fixture();
+  const peer = { requests: 0, grants: false, last: new Uint8Array() };
+  const grant = () => ++peer.requests > 0 && peer.grants;
+  const answer = createLeaseGrants({ self: 2, keys, random: createRandom(), grant });
+  const socket = createSocket('udp4', (packet, from) => {
+    peer.last = packet;
+    answer(packet, (reply) => socket.send(reply, from.port, from.address));
+  });
+  await once(socket.bind(0, '127.0.0.1'), 'listening');
+  const real = createCommands();
+  const started: ProcessId[] = [];
+  const launch: Commands['launch'] = async (...args) => {
+    const one = await real.launch(...args);
+    started.push(one);
+    return one;
+  };
+  onTestFinished(() => {
+    for (const one of started) real.signalGroup(one, 'SIGKILL');
+    socket.close();
+  });
+  createKeeper({ commands: { ...real, launch }, clock, runDirectory }).configure({
+    node: 1,
+    boot: 'ab'.repeat(16),
+    lease: 3 * HOUR,
+    renewAfter: HOUR,
+    resetAfter: 10_000,
+    voteLease: 20_000,
+    votes: { nodes: [1, 2, 3].map((id) => ({ id, votes: 1 })), expectedVotes: 3, twoNode: false },
+    routes: [{ from: '127.0.0.1', to: { host: '127.0.0.1', port: socket.address().port } }],
+    keys: keeperKeys(keys),
+  } satisfies KeeperSettings);
+  expect((await stat(`${runDirectory}/watchdog-keeper`)).mode & 0o777).toBe(0o600);
+
+  await expect.poll(() => peer.requests, SOON).toBeGreaterThan(1);
+  expect(readTime(feeder)).toBe(first);
+  peer.grants = true;
+  await expect.poll(() => readTime(feeder), SOON).toBeGreaterThan(first + HOUR);
+  expect(readTime(reset)).toBeGreaterThan(first + HOUR);
+
+  const { requests } = peer;
+  answer(peer.last, () => expect.unreachable('a replay was answered'));
+  expect(peer.requests).toBe(requests);
+
+  writeTime(feeder, -1);
+  await expect.poll(() => started.map((one) => real.alive(one)), SOON).toEqual([false]);
+});
+
+test.each([
+  ['the daemon has revoked it', 'feeder', 0],
+  ['the reset is overdue', 'reset', 1],
+] as const)('there is no lease to renew if %s', async (_, file, time) => {
+  const files = await fixture();
+  const lease = openKeptLease(files.runDirectory, clock);
+  expect(lease.end()).toBeDefined();
+  writeTime(files[file], time);
+  expect(lease.end()).toBeUndefined();
+});
+
+test('a renewal does not schedule a reset that the daemon has canceled', async () => {
+  const { runDirectory, feeder, reset, first } = await fixture();
+  writeTime(reset, -1);
+  openKeptLease(runDirectory, clock).extend(3 * HOUR, 4 * HOUR);
+  expect([readTime(feeder) > first, readTime(reset)]).toEqual([true, -1]);
+});
+
+test('nothing is renewed after a downgrade', async () => {
+  const { runDirectory, note, feeder, reset, first } = await fixture();
+  await writeFile(note, '{"format":1,"boot":"a","device":"/dev/null","hasFeeder":true}');
+  openKeptLease(runDirectory, clock).extend(3 * HOUR, 4 * HOUR);
+  expect([readTime(feeder), readTime(reset)]).toEqual([first, first]);
+});
