@@ -48,6 +48,9 @@ export interface MembershipDelegate
   toLeave?(): boolean;
   /** Whether storage on this node is waiting for a peer to be fenced. */
   awaitsFence?(): boolean;
+  /** See cluster/fencing/futile-hold.ts. */
+  servesNothing?(): boolean;
+  canReplace?(held: NodeId): boolean;
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;

@@ -101,6 +101,7 @@ export class Membership {
           unfedLimit: config.unfedLimit,
           lacksWitness: delegate.lacksWitness?.() === true,
           unwritable: this.asksToBeHeld,
+          servesNothing: this.asksToBeHeld && this.#state === 'member' && delegate.servesNothing?.() === true,
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,
@@ -383,6 +384,7 @@ export class Membership {
     const { state, heartbeat, incarnation } = this.peer(id) ?? {};
     if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
     const { delegate } = this.#deps;
+    if (heartbeat.servesNothing === true && delegate.canReplace?.(id) === true) return false;
     return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
   }
 

@@ -23,6 +23,7 @@ export interface OwnHeartbeatDeps {
     readonly unfedLimit: Millis | undefined;
     readonly lacksWitness: boolean;
     readonly unwritable: boolean;
+    readonly servesNothing: boolean;
     readonly race: Heartbeat['race'];
     readonly configVersion: number;
     /** Fingerprints of the keys that this node accepts. */
@@ -46,6 +47,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       unfedLimit,
       lacksWitness,
       unwritable,
+      servesNothing,
       configVersion,
       keys,
       agreement,
@@ -70,6 +72,7 @@ export function createOwnHeartbeat({ self, links, kernel, clock, now }: OwnHeart
       highestEpoch: agreement.highestEpoch,
       unstored: agreement.unstored(),
       unwritable,
+      servesNothing,
       diskFull: agreement.disk.isFull,
       configVersion,
       echoes: echoing.echoes(link, clock.now()),

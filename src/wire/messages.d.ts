@@ -336,6 +336,9 @@ export namespace picket {
         /** Heartbeat commit. */
         commit: string;
 
+        /** Heartbeat servesNothing. */
+        servesNothing: boolean;
+
         /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @param message Heartbeat message or plain object to encode
@@ -458,6 +461,9 @@ export namespace picket {
 
             /** Heartbeat commit */
             commit?: (string|null);
+
+            /** Heartbeat servesNothing */
+            servesNothing?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

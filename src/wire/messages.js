@@ -557,6 +557,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<string>|null} [disksUp] Heartbeat disksUp
          * @property {picket.RaceTerms.$Properties|null} [race] Heartbeat race
          * @property {string|null} [commit] Heartbeat commit
+         * @property {boolean|null} [servesNothing] Heartbeat servesNothing
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -860,6 +861,14 @@ export const picket = $root.picket = (() => {
         Heartbeat.prototype.commit = "";
 
         /**
+         * Heartbeat servesNothing.
+         * @member {boolean} servesNothing
+         * @memberof picket.Heartbeat
+         * @instance
+         */
+        Heartbeat.prototype.servesNothing = false;
+
+        /**
          * Encodes the specified Heartbeat message. Does not implicitly {@link picket.Heartbeat.verify|verify} messages.
          * @function encode
          * @memberof picket.Heartbeat
@@ -944,6 +953,8 @@ export const picket = $root.picket = (() => {
                 $root.picket.RaceTerms.encode(message.race, writer.uint32(/* id 40, wireType 2 =*/322).fork(), _depth + 1).ldelim();
             if (message.commit != null && $Object.hasOwnProperty.call(message, "commit") && message.commit !== "")
                 writer.uint32(/* id 41, wireType 2 =*/330).string(message.commit);
+            if (message.servesNothing != null && $Object.hasOwnProperty.call(message, "servesNothing") && message.servesNothing !== false)
+                writer.uint32(/* id 50, wireType 0 =*/400).bool(message.servesNothing);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -1291,6 +1302,15 @@ export const picket = $root.picket = (() => {
                             message.commit = value;
                         else
                             delete message.commit;
+                        continue;
+                    }
+                case 50: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.servesNothing = value;
+                        else
+                            delete message.servesNothing;
                         continue;
                     }
                 }

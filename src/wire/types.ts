@@ -138,6 +138,8 @@ export interface Heartbeat {
   readonly diskFull?: boolean;
   /** Whether the sender asks to be held, because its state disk refuses writes. Absent in older versions. */
   readonly unwritable?: boolean;
+  /** Whether the sender is `unwritable`, and none of its services works. Absent in older versions. */
+  readonly servesNothing?: boolean;
   /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
   readonly toLeave?: boolean;
   /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */

@@ -17,6 +17,14 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'sole-survivor-is-not-timed-out',
   },
   {
+    name: 'departure-frees-disk',
+    what: 'DRBD resumes without a peer that has left, before that peer has taken its copy down or must have been reset.',
+    rules: ['S6'],
+    patches: [{ file: 'cluster/drbd/facts.ts', find: 'deps.hasTimedOut(peer.id)', replace: 'true' }],
+    seeds: 1,
+    scenario: 'node-is-unplugged-while-it-leaves',
+  },
+  {
     name: 'trusts-its-copy-after-any-vote',
     what: 'A rebooted node uses its DRBD copy although the witness has voted for the peer in the meantime.',
     rules: ['S6'],

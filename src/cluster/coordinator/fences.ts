@@ -153,9 +153,10 @@ export function createViewFences(deps: ViewFencesDeps & Hooks): {
     helpers: view.members.map(({ id }) => id).filter((id) => id !== self),
     askToFence: (member, order, timeout) => deps.rpc.fence(view, member, order, timeout),
     returned: (node) => deps.membership.couldJoin(node) && !mustBeFenced(node),
-    isContained(node) {
+    cannotJoin(node) {
       const peer = deps.membership.peer(node);
-      return heardAs(peer) !== undefined && peer?.heartbeat?.contained === true;
+      const { contained, servesNothing } = peer?.heartbeat ?? {};
+      return heardAs(peer) !== undefined && (contained === true || servesNothing === true);
     },
     asked: deps.fenceAsked,
     silentFor,

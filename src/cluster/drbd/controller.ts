@@ -50,7 +50,7 @@ export interface DrbdControllerDeps
     OffNowDeps,
     Pick<MigrationAborterDeps, 'local'>,
     Pick<OpenCallsDeps, 'suspect'>,
-    Pick<CallRunnerDeps, 'readsOn' | 'nextChange'>,
+    Pick<CallRunnerDeps, 'readsOn' | 'nextChange' | 'hasTimedOut'>,
     Pick<LivePeerDeps, 'cutOff' | 'checkDevices'>,
     Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready' | 'overdueAt'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {

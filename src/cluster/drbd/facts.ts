@@ -23,6 +23,8 @@ export interface DrbdFactsDeps extends Pick<NodeContext, 'clock' | 'config' | 'm
   readonly isConfigured: (resource: string) => boolean;
   /** See FenceTimes.of. */
   readonly fencedAt: (node: NodeId) => Millis | undefined;
+  /** See QuorumController. */
+  readonly hasTimedOut: (node: NodeId) => boolean;
   /** See UseData.isChosen. */
   readonly isChosen: (resource: string) => boolean;
   /** ID of the last proof reported to DRBD for that resource and node. */
@@ -124,7 +126,8 @@ export function drbdFacts(
  * connection was made after it. In both cases the peer has booted again, and may be running without its daemon.
  *
  * A fence by timeout is proof only if the peer's watchdog protects its disks. A peer that has left and taken its devices
- * down is like one that was powered off, because its copies attach as Consistent at best.
+ * down is like one that was powered off, because its copies attach as Consistent at best. If it fails before it
+ * announces that, its watchdog is still armed, so the same timeout applies.
  */
 export function drbdProof(
   deps: Omit<DrbdFactsDeps, 'quorum' | 'isChosen'>,
@@ -155,16 +158,19 @@ export function drbdProof(
     seen?.heartbeat?.disksDown?.except.includes(note.resource) === false &&
     seen.heartbeat.configVersion === deps.config().version &&
     deps.isConfigured(note.resource);
+  const isAnnounced = (isGuarded || isTakenDown) && seen?.heartbeat?.state === 'left';
   const hasLeft =
-    (isGuarded || isTakenDown) &&
     standing === 'left' &&
-    seen?.heartbeat?.state === 'left' &&
-    sameIncarnation(seen.incarnation, incarnation);
+    sameIncarnation(seen?.incarnation, incarnation) &&
+    (isAnnounced || (isGuarded && deps.hasTimedOut(peer.id)));
   const isOff = isFenced && (acceptsTimeout || byTime !== true);
   if (!(isOff || hasLeft) || heard !== undefined) return undefined;
   const at = isOff ? (deps.fencedAt(peer.id) ?? 0) : deps.clock.now() - (seen?.silentFor ?? Infinity);
   if (at < (deps.connectedSince(note.resource, peer.id) ?? 0)) return undefined;
   const reportedId = deps.reportedProof(proofKey(note.resource, peer.id));
-  const words = hasLeft ? 'offline: it took its devices down when it left' : byTime ? `fenced: ${why}` : why;
+  const down = isAnnounced
+    ? 'it took its devices down when it left'
+    : 'it left, and its watchdog has expired';
+  const words = hasLeft ? `offline: ${down}` : byTime ? `fenced: ${why}` : why;
   return proof === id || reportedId !== id ? { id, words } : undefined;
 }

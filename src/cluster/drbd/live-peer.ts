@@ -4,6 +4,7 @@
  */
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
@@ -11,7 +12,6 @@ import type { Member, NodeId } from '#src/membership/types.ts';
 import type { DrbdCall, PeerReply } from './call.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import type { PeerCopy } from './decision.ts';
-import { canTakeOver, whyUnhealthy } from './host-rank.ts';
 
 export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: NodeId;

@@ -67,8 +67,8 @@ export interface FenceControllerDeps
   readonly delay: (node: NodeId) => Delay;
   /** See PowerUp.bootTimeLeft. */
   readonly bootTimeLeft?: (node: NodeId) => Millis;
-  /** Whether the node is sending heartbeats that announce its containment. It is then not booting. */
-  readonly isContained?: (node: NodeId) => boolean;
+  /** Whether the node's heartbeats report that it cannot join and has no working service. It is then not booting. */
+  readonly cannotJoin?: (node: NodeId) => boolean;
   /** The check before the first power-off command. See FenceRequest. */
   readonly permit: (node: NodeId) => FenceRequest['permit'];
   readonly turns?: Turns;
@@ -295,14 +295,14 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
   function waitBeforeFence(node: NodeId, record: FenceRecord): Delay & Pick<FenceRequest, 'precheck'> {
     if (deps.asked(node) !== undefined) return { delay: 0, why: '', precheck: 'none' };
     const usual = deps.delay(node);
-    const mayBeBooting = record.mayBeBooting === true && !record.asked && !deps.isContained?.(node);
+    const mayBeBooting = record.mayBeBooting === true && !record.asked && !deps.cannotJoin?.(node);
     const boot = mayBeBooting ? (deps.bootTimeLeft?.(node) ?? 0) : 0;
     if (boot <= usual.delay)
       return { ...usual, precheck: record.lookFirst ? 'first' : usual.delay > 0 ? 'during-delay' : 'none' };
     const shortcut = async (cancel: AbortSignal): Promise<string | undefined> => {
       for (; !cancel.aborted; await pause(deps.clock, deps.config().heartbeat.keepalive, cancel)) {
         if (deps.asked(node) !== undefined) return 'an operator requested fencing';
-        if (deps.isContained?.(node)) return 'it is running, and cannot rejoin until it reboots';
+        if (deps.cannotJoin?.(node)) return 'it is running, and cannot rejoin until it reboots';
       }
       return undefined;
     };

@@ -8,6 +8,7 @@ import { isRecalled } from '#src/cluster/ledger/reboot-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
+import { whyPeerDepends } from '#src/cluster/quorum/held-peers.ts';
 import { indispensable, leaverWaits, type Stuck, stuckOn } from '#src/cluster/services/leavers.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -225,6 +226,7 @@ export function createDeparture(deps: DepartureDeps): Departure {
     const all = [...leavers()];
     const ready = all.filter((node) => {
       if (coordinator.services.mayRunOn(node) || deps.lockspaces().has(node)) return false;
+      if (node === deps.self && whyNeeded() !== undefined) return false;
       return nodeRecord(ledger, node).standing === 'member' && onlyOn(node).length === 0;
     });
     if (!deps.quorum.handOver(all.length === 1 && !deps.isShuttingDown() ? ready[0] : undefined)) return;
@@ -250,7 +252,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
 
   function whyNeeded(): string | undefined {
     const services = onlyOn(deps.self);
-    return services.length === 0 ? undefined : `these services need this node: ${textOf(services)}`;
+    if (services.length > 0) return `these services need this node: ${textOf(services)}`;
+    return deps.isShuttingDown() ? undefined : whyPeerDepends(deps);
   }
 
   /** Whether the peers still count this node as a member, and this daemon may be about to join them. */
@@ -359,7 +362,8 @@ export function createDeparture(deps: DepartureDeps): Departure {
         kept = why;
         // If the ledger lists no blocking service, a stop has failed and may succeed later.
         if (stuck().length + foreign.length === 0) await pause(deps.clock, deps.config().heartbeat.deadtime);
-        while (stuck().length + onlyOn(deps.self).length + stillForeign().length > 0) await deps.nextChange();
+        while (stuck().length + stillForeign().length > 0 || whyNeeded() !== undefined)
+          await deps.nextChange();
       }
     },
     waits() {

@@ -12,8 +12,13 @@ import { type CutOff, findCutOff } from '#src/cluster/fencing/cut-off.ts';
 import { createIsolationCheck, type IsolationCheck } from '#src/cluster/fencing/isolation-check.ts';
 import { createPingWatch } from '#src/cluster/fencing/ping-watch.ts';
 import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { isBoundByTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import {
+  countedOn,
+  isBoundByTerms,
+  resetAfterGrant,
+  resetWithin,
+} from '#src/cluster/ledger/watchdog-terms.ts';
+import { isWitnessedPair } from '#src/cluster/ledger/witness-role.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
@@ -23,18 +28,19 @@ import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
+import { hasMajorityWithHeld } from './held-peers.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
 import { type RoleKeeper, startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
-import { createQuorumWatch, type QuorumWatch } from './watch.ts';
+import { createQuorumWatch, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
 import { supportOf } from './watchdog-policy.ts';
 import { createWatchdogTest } from './watchdog-test.ts';
 
-export interface QuorumControllerDeps extends Omit<NodeContext, 'self'> {
+export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<QuorumWatchDeps, 'powerOf'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
@@ -69,6 +75,8 @@ export interface QuorumController
   isIndependent(): boolean;
   /** For the coordinator: whether the lost node must fence itself as its published terms state. */
   isBoundByTerms(view: View, node: NodeId): boolean;
+  /** Whether the absent peer of a pair must have been reset unless it runs nothing, by the rule in self-fence-timeout.ts. */
+  hasTimedOut(node: NodeId): boolean;
   /**
    * Whether the view being formed may fence and start services. Throws to abort the first view after a start if it has
    * no quorum and a missing node is unaccounted for, because later views would trust its record of that node.
@@ -141,6 +149,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     verdict: watch.now,
     hasView: () => membership().agreement.activeView !== undefined,
     agreeing,
+    hasMajorityWithHeld: () => hasMajorityWithHeld(deps),
     exempt: () => membership().state === 'left',
     armed: () => watchdog?.armed() === true,
     lacksWitness: () => watch.status()?.reachable === false,
@@ -246,7 +255,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     if (membership().agreement.activeView !== undefined) return false;
     const peers = membership().peers();
     const heard = peers.filter(({ state }) => state === 'up' || state === 'late').map(({ id }) => id);
-    return judgeQuorum(votesOf(config()), [deps.self.id, ...heard]).quorate;
+    return judgeQuorum(watch.votes(), [deps.self.id, ...heard]).quorate;
   }
 
   /** After a late vote, the next view waits until it has been promised the vote. Otherwise its vote could be late again. */
@@ -279,6 +288,16 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     isIndependent,
     isBoundByTerms: ({ epoch }, node) =>
       isBoundByTerms(membership().agreement.ledger, node, watch.formerHolders(epoch)),
+    hasTimedOut(node) {
+      const { activeView: view, ledger } = membership().agreement;
+      const terms = countedOn(ledger, node);
+      if (terms === undefined || view?.members.length !== 1 || !isWitnessedPair(config())) return false;
+      return (
+        isBoundByTerms(ledger, node, watch.formerHolders(view.epoch)) &&
+        watch.witnessSilence(view, node) >= resetAfterGrant(terms, config().heartbeat.deadtime) &&
+        membership().echoing.silence(node, terms.boot) >= resetWithin(terms)
+      );
+    },
     merged({ epoch, members, startUp }, confirmedDown) {
       formed = watch.judge(epoch, idsOf(members));
       const present = idsOf(members);

@@ -20,6 +20,8 @@ export interface NoQuorumDeps extends Pick<NodeContext, 'clock' | 'log' | 'confi
   readonly hasView: () => boolean;
   /** Whether enough nodes are reachable to form a view, but they have not agreed on one yet. */
   readonly agreeing?: () => boolean;
+  /** See hasMajorityWithHeld. */
+  readonly hasMajorityWithHeld?: () => boolean;
   /** Whether this node has left the cluster, in which case its services are not touched. */
   readonly exempt: () => boolean;
   /** Whether the watchdog resets this node unless it is fed. */
@@ -45,6 +47,7 @@ export interface NoQuorum {
 
 /** The delay before another attempt to stop the services that are still running. */
 const RETRY_MS: Millis = 5_000;
+const POSTPONED = 'the services on this node keep running while its held peers respond';
 
 export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   const { clock, log, emit } = deps;
@@ -64,6 +67,10 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   function policy(): 'stop' | 'freeze' | 'self-fence' {
     const { noQuorumPolicy } = deps.config().quorum;
     return noQuorumPolicy === 'self-fence' && deps.armed?.() !== true ? 'stop' : noQuorumPolicy;
+  }
+
+  function isPostponed(): boolean {
+    return !applied && policy() !== 'freeze' && deps.hasMajorityWithHeld?.() === true;
   }
 
   function affected(): readonly string[] {
@@ -112,7 +119,8 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     }[policy()];
     const hasLease = deps.armed?.() === true && deps.config().watchdog?.lease !== undefined;
     const sooner = hasLease ? "; the watchdog's lease can end sooner and reset this node" : '';
-    const message = `no quorum: ${deps.verdict().reason}; unless quorum returns, ${then}${sooner}`;
+    const effect = isPostponed() ? POSTPONED : `unless quorum returns, ${then}${sooner}`;
+    const message = `no quorum: ${deps.verdict().reason}; ${effect}`;
     emit({
       name: 'quorum.lost',
       message,
@@ -131,6 +139,11 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     // them.
     if (!applied && deps.agreeing?.() === true) {
       lost();
+      return;
+    }
+    if (isPostponed()) {
+      deadline = clock.now() + RETRY_MS;
+      timer = clock.after(RETRY_MS, apply);
       return;
     }
     reportOnce();
@@ -247,11 +260,11 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
         freeze: 'the services on this node keep running, but no others are started',
         'self-fence': 'the watchdog will reset this node if it owns services',
       };
-      const until = applied || policy() === 'freeze' ? null : wallOf(deadline);
+      const until = applied || policy() === 'freeze' || isPostponed() ? null : wallOf(deadline);
       return [
         condition('quorum.lost', {
           cause: reason,
-          effect: effects[policy()],
+          effect: isPostponed() ? POSTPONED : effects[policy()],
           lacksWitness: deps.lacksWitness?.() === true,
           since: wallOf(since),
           until,

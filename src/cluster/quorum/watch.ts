@@ -5,16 +5,19 @@
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { hasHandedOver, mayRunIndependently, votesIn } from '#src/cluster/ledger/witness-role.ts';
+import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { Power } from '#src/fencing/power-state.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
+import { isHeard } from '#src/membership/peer-machine.ts';
 import { hasSpareWitness, judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
+import { allowsStartUpFence } from './start-up-fence.ts';
 
 export interface QuorumWatchDeps
   extends Pick<NodeContext, 'log' | 'config' | 'membership' | 'nodeName' | 'emit'> {
@@ -33,6 +36,8 @@ export interface QuorumWatchDeps
   readonly isTakingOver: () => boolean;
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
   readonly hasFeeder: () => boolean;
+  /** See PowerUp.reading. */
+  readonly powerOf?: (node: NodeId) => Power['is'] | undefined;
 }
 
 export interface QuorumWatch {
@@ -141,12 +146,21 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     return order > 0 || (order === 0 && holders.length !== members.length);
   }
 
+  function mayBeServing(node: NodeId): boolean {
+    const peer = deps.membership().peer(node);
+    if (isHeard(peer?.state)) return peer?.heartbeat?.contained !== true;
+    // Without a watchdog, a silent host may have hung, and only a fence restarts it.
+    return deps.config().watchdog !== undefined && (deps.powerOf?.(node) ?? 'on') === 'on';
+  }
+
   function mayFenceAtStartUp(): boolean {
-    const { nodes, quorum } = deps.config();
-    const { ledger } = deps.membership().agreement;
-    const isPeerIndependent = nodes.some(({ id }) => id !== self.id && mayRunIndependently(ledger, id));
-    // A handover does not show that the peer lacks the witness, so the vote decides, as after any other departure.
-    return quorum.startupFencing && (!isPeerIndependent || hasHandedOver(ledger, self.id));
+    return allowsStartUpFence({
+      config: deps.config(),
+      ledger: deps.membership().agreement.ledger,
+      self: self.id,
+      holders: client?.state.holders ?? [],
+      mayBeServing,
+    });
   }
 
   function wanted(): Wish | undefined {

@@ -44,6 +44,7 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
     quorum: () => parts.quorum().now(),
+    hasTimedOut: (id) => parts.quorum().hasTimedOut(id),
     overdueAt: () => parts.quorum().watchdog?.overdueAt(),
     async cutOff() {
       const { sign } = await parts.quorum().cutOff();

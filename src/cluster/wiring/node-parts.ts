@@ -15,6 +15,7 @@ import { localEvent } from '#src/cluster/events/local-events.ts';
 import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
 import { createContainment } from '#src/cluster/fencing/containment.ts';
 import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import { canReplace, servesNothing } from '#src/cluster/fencing/futile-hold.ts';
 import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
 import { createRefutation } from '#src/cluster/fencing/refutation.ts';
 import { grantsLease, isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
@@ -32,6 +33,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
+import type { Power } from '#src/fencing/power-state.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
@@ -162,6 +164,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
       awaitsFence: () => drbd.waits().length > 0,
+      servesNothing: () => servesNothing(config(), local, watches.networks()),
+      canReplace: (held) =>
+        canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,
@@ -227,6 +232,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     local,
     runDirectory,
     watchdogTestPath: node.watchdogTestPath,
+    powerOf: (peer): Power['is'] | undefined => watches.powerUp.reading(peer),
   });
   const daemon = createDaemonControl({
     ...shared,

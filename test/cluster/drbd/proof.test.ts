@@ -67,6 +67,7 @@ function proof({
     reportedProof: () => reports,
     connectedSince: () => connectedSince,
     fencedAt: () => 0,
+    hasTimedOut: () => false,
     isConfigured: () => isConfigured,
     clock: manualClock(),
     config: () => clusterConfig({ nodes: 2, services: [] }),

@@ -1,6 +1,5 @@
-/** Determines from the ledger which of two members that have lost their DRBD connection is the better one to keep. */
+/** Determines from the ledger which of two live nodes is the better one to keep if one of them must be fenced. */
 
-import { weightOf } from '#src/cluster/fencing/race-weights.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthFinding, healthRecord } from '#src/cluster/ledger/health-records.ts';
@@ -14,6 +13,7 @@ import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+import { weightOf } from './race-weights.ts';
 
 export interface RankFacts {
   readonly config: ClusterConfig;

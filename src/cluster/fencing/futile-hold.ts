@@ -1,0 +1,42 @@
+/**
+ * Ends the hold of a node that cannot write its ledger once none of its services works. That node can neither restart nor
+ * migrate them, so only a fence restores them.
+ */
+
+import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
+import { networksOf } from '#src/cluster/ledger/network-records.ts';
+import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { LocalServices } from '#src/resources/node/local-types.ts';
+import { canTakeOver, type RankFacts } from './host-rank.ts';
+
+/** Whether every service is stopped on this node, or has lost all of its networks. */
+export function servesNothing(
+  config: ClusterConfig,
+  local: Pick<LocalServices, 'localState'>,
+  networks: readonly NetworkState[],
+): boolean {
+  return config.services.every(({ id }) => {
+    if (local.localState(id) === 'stopped') return true;
+    const used = networks.filter(({ services }) => services.includes(id));
+    return (
+      config.onNetworkLoss === 'migrate' && used.length > 0 && used.every(({ state }) => state === 'lost')
+    );
+  });
+}
+
+/** Whether a member could run the held node's services. A network that has just returned may soon work on that node too. */
+export function canReplace(facts: RankFacts, held: NodeId): boolean {
+  const { config, ledger, view } = facts;
+  const services = servicesOn(held, config, ledger).filter(({ instanceOf }) => instanceOf === undefined);
+  if (services.length === 0 || view === undefined) return false;
+  return view.members.some(({ id, incarnation }) => {
+    const networks = services.flatMap((one) =>
+      networksOf(healthRecord(ledger, id), incarnation.boot, one.id),
+    );
+    return (
+      id !== held && canTakeOver(facts, id, held) && networks.every(({ state }) => state !== 'returning')
+    );
+  });
+}

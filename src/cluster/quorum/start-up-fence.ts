@@ -1,0 +1,34 @@
+/** Decides whether a node without a view may use the witness's vote to fence a peer that has not joined. */
+import { hasHandedOver, isWitnessedPair, mayRunIndependently } from '#src/cluster/ledger/witness-role.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import { startOrder } from '#src/config/order.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+
+export interface StartUpFenceFacts {
+  readonly config: ClusterConfig;
+  readonly ledger: Ledger;
+  readonly self: NodeId;
+  /** The members of the last view that had the vote, according to the witness. */
+  readonly holders: readonly NodeId[];
+  /** Whether a fence could hit working services. */
+  readonly mayBeServing: (node: NodeId) => boolean;
+}
+
+export function allowsStartUpFence({
+  config,
+  ledger,
+  self,
+  holders,
+  mayBeServing,
+}: StartUpFenceFacts): boolean {
+  const { nodes, quorum, services } = config;
+  const peers = nodes.flatMap(({ id }) => (id === self ? [] : id));
+  const isPeerIndependent = peers.some((id) => mayRunIndependently(ledger, id));
+  // A handover does not show that the peer lacks the witness, so the vote decides, as after any other departure.
+  if (!quorum.startupFencing || (isPeerIndependent && !hasHandedOver(ledger, self))) return false;
+  if (!isWitnessedPair(config) || quorum.witness?.optional !== true) return true;
+  // A sole survivor keeps its services without the vote, and this node could not start them from its older copies.
+  const hasRunAlone = isPeerIndependent || (holders.length > 0 && !holders.includes(self));
+  if (!hasRunAlone || !peers.some(mayBeServing)) return true;
+  return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');
+}

@@ -1,0 +1,71 @@
+/** A second fault on the recommended pair, while one host is held because its system disk is read-only. */
+import { expect, test } from 'vitest';
+import type { Client } from '#src/sim/pair/client.ts';
+import { RECOMMENDED } from '#src/sim/pair/config.ts';
+import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { PORTS } from '#src/sim/pair/switch.ts';
+import { statusOf } from '#test/cluster/support/cluster.ts';
+
+const UNAFFECTED = ['node 1, 0 boots', 'node 2, 0 boots'];
+
+async function holdNode1(ms = 30_000): Promise<Pair & { readonly client: Client }> {
+  const pair = createPair(RECOMMENDED, 1);
+  const client = await pair.start();
+  pair.world.apply({ kind: 'disk', node: 1, mode: 'read-only' });
+  await pair.run(ms);
+  return { ...pair, client };
+}
+
+function guestsOf(client: Client): readonly string[] {
+  return client.guests().map(({ servedBy, boots }) => `node ${servedBy}, ${boots} boots`);
+}
+
+test.each([0, 30_000])('all guests keep running if the witness fails %i ms later', async (ms) => {
+  const { world, lan, run, client } = await holdNode1(ms);
+  lan.set('witness', 'down');
+  await run(60_000);
+  expect(JSON.stringify(statusOf(world, 2))).toContain('the services on this node keep running');
+  world.apply({ kind: 'disk', node: 1, mode: 'ok' });
+  await run(30_000);
+  expect(guestsOf(client)).toEqual(UNAFFECTED);
+  expect(statusOf(world, 2).nodes[0]?.standing).toBe('member');
+});
+
+test('no guest reboots if the switch restarts, and the port of the held node returns last', async () => {
+  const { lan, run, client } = await holdNode1();
+  for (const port of PORTS) lan.set(port, 'down');
+  await run(40_000);
+  for (const port of PORTS) if (port !== 'host1') lan.set(port, 'forwarding');
+  await run(30_000);
+  lan.set('host1', 'forwarding');
+  await run(30_000);
+  expect(guestsOf(client)).toEqual(UNAFFECTED);
+});
+
+test('the peer takes over a guest that has lost its network on the held node', async () => {
+  const { lan, run, client } = await holdNode1();
+  lan.set('host1', 'down');
+  await run(40_000);
+  expect(guestsOf(client)).toEqual(['node 2, 1 boots', 'node 2, 0 boots']);
+});
+
+test('a peer that has rebooted fences the held node promptly, so that its reboot can repair the disk', async () => {
+  const { world, until, run, setBootTime, client } = await holdNode1();
+  for (const node of [1, 2]) setBootTime(node, 30_000);
+  world.apply({ kind: 'reset', node: 2 });
+  await until('the fence', () => world.host(1).losses > 0, 90_000);
+  world.apply({ kind: 'disk', node: 1, mode: 'ok' });
+  await run(70_000);
+  expect(client.guests().map(({ servedBy }) => servedBy)).not.toContain(undefined);
+});
+
+test('the held node leaves only once its peer has the witness again', async () => {
+  const { world, lan, run, client } = await holdNode1();
+  lan.set('witness', 'down');
+  world.apply({ kind: 'leave', node: 1 });
+  await run(70_000);
+  expect(guestsOf(client)).toEqual(UNAFFECTED);
+  lan.set('witness', 'forwarding');
+  await run(80_000);
+  expect(guestsOf(client)).toEqual(['node 2, 1 boots', 'node 2, 0 boots']);
+});
