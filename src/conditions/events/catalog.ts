@@ -164,7 +164,9 @@ const CATALOG = {
     ),
     spared: nodeEvent(
       'warning',
-      'A host without a daemon is not fenced, because one of its guests could not start elsewhere.',
+      'a host without a daemon is not fenced, because one of its guests could not start elsewhere',
+      'node',
+      'failover',
     ),
     'letting-in': nodeEvent(
       'info',
