@@ -4,12 +4,18 @@
  */
 import { expect, test } from 'vitest';
 import type { GuestHosts } from '#test/lab/guest-hosts.ts';
+import { nodeAddress } from '#test/lab/network.ts';
 import { until } from '#test/lab/until.ts';
 import { freshGuestHosts } from './guest-fixture.ts';
 
 const fixture = freshGuestHosts({
   // The transfer must outlast the fence. QEMU has crashed when it was canceled after the memory had been sent.
-  g1: { home: 'n1', drbd: true, fill: 32, attributes: { migrate_bandwidth: '1' } },
+  g1: {
+    home: 'n1',
+    drbd: true,
+    fill: 32,
+    attributes: { migrate_bandwidth: '1', migration_mapping: `n2:${nodeAddress('lan1', 1)}` },
+  },
 });
 
 /** Resolves when its copy waits for its memory on n2. */
@@ -30,7 +36,8 @@ async function onItsWay({ guest, control, libvirt }: GuestHosts): Promise<void> 
 test('the replication link is cut: the migration is aborted without a fence, and the guest keeps running', async () => {
   const { hosts } = fixture;
   await onItsWay(hosts);
-  hosts.drbd.cut();
+  // The migration uses this link too, so libvirt cannot remove the copy on n2.
+  await hosts.lab.cutLinks('n2', { only: 'lan1' });
   await hosts.drbd.when(
     'n1',
     'g1',
@@ -43,7 +50,7 @@ test('the replication link is cut: the migration is aborted without a fence, and
   expect(hosts.watch.places('g1')).toEqual(['n1']);
   expect(await hosts.boots('g1')).toBe(1);
   expect(hosts.drbd.side('n2', 'g1')).toMatchObject({ role: 'Secondary', disk: 'Outdated' });
-  hosts.drbd.heal();
+  await hosts.lab.heal('n2');
   await hosts.drbd.when(
     'n2',
     'g1',

@@ -10,6 +10,18 @@ const NO_GUEST_SEARCH: Patch = {
 
 export const MIGRATIONS: readonly Sabotage[] = [
   {
+    name: 'running-target-discarded',
+    what: 'When DRBD loses its connection during a migration, the target stops the guest even if it already runs there.',
+    rules: ['L3'],
+    patches: [
+      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!before.ok)', replace: 'if (false)' },
+      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!after.ok)', replace: 'if (false)' },
+      { file: 'cluster/drbd/migration-abort.ts', find: 'checked.ok ?', replace: 'true ?' },
+    ],
+    seeds: 1,
+    scenario: 'cable-fails-during-post-copy',
+  },
+  {
     name: 'target-forgotten',
     what: 'The target of a migration is not treated as a node that may be running the service.',
     rules: ['S1', 'S2', 'L1'],
