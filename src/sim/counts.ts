@@ -19,6 +19,8 @@ export const EXEMPTIONS = {
   'unproven-copy': 'L1: a command was needed, because nothing proved that a copy was current',
   'unproven-fence': 'L1: a command was needed, because nothing proved that a silent host was off',
   'no-quorum': 'L1: a command was needed, because a host had lost both its peer and the witness',
+  'lone-start': 'L1: a command was needed, because a daemon had started alone, and there is no witness',
+  'diskless-guest': "L1: a command was needed, because a guest had lost both its disk and the peer's",
   standby: 'L1: a command was needed, because the remaining host was in standby',
   'requested-fence': 'L2: an operator requested the fence',
   'impaired-node': 'L2: heartbeats passed, but a disk, a key, a probe or the sessions were faulty',
@@ -31,7 +33,9 @@ export const EXEMPTIONS = {
     'L2, L3: a host was fenced to resume suspended I/O, although its peer could not take over',
   'isolated-host': 'L3: a host reached no majority, and stopped its services or was reset',
   'unfed-watchdog': 'L3: the watchdog reset a host whose daemon was missing or stalled',
+  'lost-feeder': 'L3: the watchdog reset a host that had lost both its feeder and its daemon',
   'stop-after-false-off': 'L3: a service was stopped after a false report of off',
+  'reported-limit': 'L4: pulled power cords needed a command, as status had reported in advance',
 } as const;
 
 export type Exemption = keyof typeof EXEMPTIONS;

@@ -67,6 +67,9 @@ export interface SimHost extends Powered {
   /** See SimWatchdog. */
   setWatchdogLatency(ms: Millis): void;
   setWatchdogResets(working: WorkingResets): void;
+  killFeeder(): void;
+  /** When the watchdog's feeder was last killed, or -Infinity. */
+  readonly lastFeederLoss: Millis;
 }
 
 export interface HostDeps extends WorldParts {
@@ -133,6 +136,7 @@ export function createHost(deps: HostDeps): SimHost {
   let bootId = '';
   let wallAtStart = EPOCH_MS;
   let lastLife = -Infinity;
+  let lastFeederLoss = -Infinity;
   let lastStill = -Infinity;
   let daemonGate: StallGate | undefined;
   let life: Life | undefined;
@@ -228,6 +232,13 @@ export function createHost(deps: HostDeps): SimHost {
     bmcTimer: bmc.timer,
     setWatchdogLatency: watchdog.setLatency,
     setWatchdogResets: watchdog.setResets,
+    killFeeder() {
+      lastFeederLoss = timeline.now;
+      watchdog.killFeeder();
+    },
+    get lastFeederLoss() {
+      return lastFeederLoss;
+    },
     get powered() {
       return powered;
     },

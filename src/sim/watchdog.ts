@@ -44,6 +44,8 @@ export interface SimWatchdog extends BmcWatchdog {
   /** Sets how long each later write and close blocks, as with a busy BMC. A call takes effect when it completes. */
   setLatency(ms: Millis): void;
   setResets(working: WorkingResets): void;
+  /** Kills the feeder process, if there is one. */
+  killFeeder(): void;
   /** Stops the watchdog after a power loss. */
   powerLost(): void;
 }
@@ -67,7 +69,8 @@ export function createSimWatchdog(
   /** The calls to the device, in order. The first one is in progress. */
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
-  let feeder: { deadline: Millis; cancel: Cancel } | undefined;
+  let feeder: { deadline: Millis; cancel: Cancel; readonly feed: () => void } | undefined;
+  let killed: typeof feeder;
   let resets: WorkingResets = 'both';
   let cancelReset: Cancel = () => {};
   let resetAt: Millis | undefined;
@@ -96,7 +99,7 @@ export function createSimWatchdog(
 
   function expire(by: 'hardware' | 'software'): void {
     if (resets === 'both' || resets === by) onExpire(by);
-    else if (resets === 'nothing') onMissed();
+    else if (resets === 'nothing' || (resets === 'software' && isPaused())) onMissed();
   }
 
   function resetAfter(delay: Millis): void {
@@ -143,7 +146,7 @@ export function createSimWatchdog(
   }
 
   function startFeeder(device: string, timeout: Millis): NonNullable<typeof feeder> {
-    const started = { deadline: -Infinity, cancel: () => {} };
+    const started = { deadline: -Infinity, cancel: () => {}, feed: () => feed(device, timeout) };
     const wait = (): void => {
       started.cancel = timeline.after(FEEDER_MS, () => {
         if (isPaused() || timeline.now >= started.deadline) return wait();
@@ -168,6 +171,8 @@ export function createSimWatchdog(
     return {
       ...factsOf(device, timeout),
       async feed() {
+        if (!life.over && killed === mine)
+          throw new HostError('ESRCH', `the process that feeds ${device} exited`);
         if (!life.over) mine.deadline = leaseEnd();
         return true;
       },
@@ -258,6 +263,12 @@ export function createSimWatchdog(
     },
     setResets(working) {
       resets = working;
+    },
+    killFeeder() {
+      if (feeder === undefined) return;
+      killed = feeder;
+      endFeeder();
+      call(killed.feed);
     },
     powerLost() {
       scheduleReset(undefined);

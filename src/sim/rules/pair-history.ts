@@ -21,6 +21,10 @@ export interface PairHistory {
   mustBeIndependent(node: number): boolean;
   /** Whether the node has had any chance to continue without the witness since the pair was last healthy. */
   mayBeIndependent(node: number): boolean;
+  /** Whether the node's current daemon has had the time to form a view with its peer. */
+  hasMetPeer(node: number): boolean;
+  /** Whether the node kept working for long enough to detect the death of its peer, which has not returned. */
+  hasOutlivedPeer(node: number): boolean;
 }
 
 export interface PairHistoryDeps {
@@ -35,6 +39,8 @@ export interface PairHistoryDeps {
 
 /** The time for detecting a change and agreeing on it, or for a fence by timeout. */
 const AGREEMENT_MS: Millis = 35_000;
+/** The time for DRBD to connect to a peer or to detect its loss, and for the daemon to store that. */
+const CONTACT_MS: Millis = 8_000;
 /** The witness needs up to two periodic writes to detect that its disk has failed or recovered. */
 const DISK_TEST_MS: Millis = 125_000;
 
@@ -54,6 +60,8 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   /** For each node that must be independent, its number of power losses at that time. */
   const certain = new Map<number, number>();
   const possible = new Set<number>();
+  const acquainted = new Set<number>();
+  const survivors = new Set<number>();
   let diskFailedAt = -Infinity;
   /** The daemon that left last, which may still be exiting. */
   let departed: SimHost['daemon'];
@@ -84,6 +92,11 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       const { id, losses } = host;
       const peer = peerOf(id);
       const hasPeer = isLinked && isManaged(peer) && peer.daemon !== departed;
+      if (duration('together', areTogether) > CONTACT_MS) acquainted.add(id);
+      else if (!host.hasDaemon) acquainted.delete(id);
+      if (duration(`outlives ${id}`, acquainted.has(id) && works(host) && !peer.answers) > CONTACT_MS)
+        survivors.add(id);
+      else if (peer.answers) survivors.delete(id);
       if (!isManaged(host)) unmanagedAt.set(id, now());
       if (!hasPeer && !hasWitness(id)) isolatedAt.set(id, now());
       const hasVoteAlone = works(host) && hasWitness(id) && !(isLinked && works(peer));
@@ -109,6 +122,8 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     lastIsolated: (node) => isolatedAt.get(node) ?? -Infinity,
     lastUnmanaged: (node) => unmanagedAt.get(node) ?? -Infinity,
     mustBeIndependent: (node) => certain.has(node),
+    hasMetPeer: (node) => acquainted.has(node),
+    hasOutlivedPeer: (node) => survivors.has(node),
     mayBeIndependent: (node) => possible.has(node),
   };
 }

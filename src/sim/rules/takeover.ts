@@ -69,6 +69,7 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
     ofSelfFence(node) {
       const since = now() - RESET_MS;
       if (!host(node).answers) return 'justified';
+      if (Math.min(host(node).lastFeederLoss, history.lastUnmanaged(node)) >= since) return 'lost-feeder';
       if (history.mustBeIndependent(node)) return 'needless';
       if (history.lastIsolated(node) >= since) return 'isolated-host';
       // A peer that fences this host by timeout withholds its lease, which it can begin only while it has a daemon.

@@ -127,6 +127,7 @@ export const EVENTS = {
   daemon: { weight: 5, begin: killDaemon, undo: startDaemon },
   daemons: { weight: 3, isGlobal: true, begin: onBoth(killDaemon), undo: onBoth(startDaemon) },
   'daemon-crash': { weight: 2, begin: applies((node) => ({ kind: 'kill-daemon', node, restart: true })) },
+  feeder: { weight: 2, begin: ({ world }, node) => world.host(node).killFeeder() },
   'dead-watchdogs': resetsBy(2, 'software'),
   /** Even the reset in software fails. */
   'no-resets': resetsBy(1, 'nothing'),

@@ -38,12 +38,15 @@ function obstacleOn(site: Site, device: Device, node: number): Exemption | undef
   if (data < device.written || disk === 'Outdated') return 'stale-copy';
   const isWitnessProof = history.hasWitness(node) && !history.mayBeIndependent(peer.id);
   if (!history.areLinked() || !isManaged(peer) || !canStore(peer)) {
-    const hasVote = config.quorum.witness === undefined || history.hasWitness(node);
-    if (!hasVote && !history.mustBeIndependent(node)) return 'no-quorum';
+    if (config.quorum.witness === undefined) {
+      if (!history.hasMetPeer(node)) return 'lone-start';
+    } else if (!history.hasWitness(node) && !history.mustBeIndependent(node)) return 'no-quorum';
     const fencesItself = config.watchdog !== undefined && isWitnessProof;
     if (!fencesItself && !hasFenceDevice(site, peer.id)) return 'unproven-fence';
   }
-  if (disk === 'Consistent' && !isWitnessProof) return 'unproven-copy';
+  if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
+  const remote = drbd.side(device, peer.id);
+  if (remote.frozen && remote.disk === 'Inconsistent') return 'diskless-guest';
   return isEvacuated(node) ? 'standby' : undefined;
 }
 

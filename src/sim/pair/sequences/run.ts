@@ -3,6 +3,7 @@
  * remain, every guest must then work again, automatically or after one command (L1). If status reports "Failover ready",
  * the pair must also survive the loss of a host (L4). Finally, everything is repaired.
  */
+import type { StatusDocument } from '#src/api/types/status.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
@@ -90,8 +91,8 @@ function unserved({ world }: Site, client: Client): readonly Device[] {
 /** Creates a violation, and logs the state that is needed to analyze it. */
 function withStatus({ world }: Site, rule: string, detail: string): Violation {
   for (const { name, daemon } of world.hosts.filter(isManaged))
-    for (const { code, text } of daemon?.status().conditions ?? [])
-      world.report(`${name} reports ${code}: ${text}`);
+    for (const { code, text, steps } of daemon?.status().conditions ?? [])
+      world.report(`${name} reports ${code} [${steps.map(commandLine).join('; ')}]: ${text}`);
   for (const { name, sides } of world.drbd.devices)
     world.report(`${name} is ${sides.map(({ role, disk }) => `${role}/${disk}`).join(' and ')}`);
   return new Violation(rule, world.now, detail);
@@ -153,10 +154,11 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
 /** Removes one host if a node reports "Failover ready". Resolves with false if none does. */
 async function checkReadiness(site: Site, client: Client): Promise<boolean> {
   const { world } = site;
-  const isReady = world.hosts.some(
-    (host) => isManaged(host) && host.daemon?.status().readiness?.state === 'ready',
-  );
-  if (!isReady) return false;
+  const status = world.hosts
+    .filter(isManaged)
+    .map(({ daemon }) => daemon?.status())
+    .find((one) => one?.readiness?.state === 'ready');
+  if (status === undefined) return false;
   const dice = createDice(world.seed);
   const loss = {
     event: dice.pick(['mainboard', 'crash', 'cords', 'leave'] as const),
@@ -167,13 +169,11 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
   begin(site, loss);
   await site.run(AFTERMATH_MS);
   await waitFor(site, FAILOVER_MS, () => unserved(site, client).length === 0);
-  const isUnproven = (device: Device): boolean => judgeOutage(site, device).exemption === 'unproven-fence';
-  if (
-    loss.event === 'cords' &&
-    world.config.watchdog === undefined &&
-    unserved(site, client).some(isUnproven)
-  )
-    return checkRecovery(site, client);
+  if (loss.event === 'cords' && reportsPowerLimit(status, loss.node) && unserved(site, client).length > 0) {
+    world.exempt('reported-limit');
+    await checkRecovery(site, client);
+    return true;
+  }
   for (const [index, { service, servedBy, boots }] of client.guests().entries()) {
     const mayBoot = loss.event !== 'leave' && before[index]?.servedBy !== 3 - loss.node;
     const hasRebooted = boots > (before[index]?.boots ?? 0) + Number(mayBoot);
@@ -182,6 +182,11 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
     throw withStatus(site, 'L4', `surprise: ${result}, although status reported "Failover ready"`);
   }
   return true;
+}
+
+/** Whether status states that a total power loss of the node requires an operator. */
+function reportsPowerLimit({ nodes }: StatusDocument, node: number): boolean {
+  return nodes[node - 1]?.fencing?.powerLoss?.survives === 'no';
 }
 
 async function repair(site: Site): Promise<void> {
