@@ -4,6 +4,7 @@
  * the pair must also survive the loss of a host (L4). Finally, everything is repaired.
  */
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
@@ -185,8 +186,9 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
 }
 
 /** Whether status states that a total power loss of the node requires an operator. */
-function reportsPowerLimit({ nodes }: StatusDocument, node: number): boolean {
-  return nodes[node - 1]?.fencing?.powerLoss?.survives === 'no';
+function reportsPowerLimit({ nodes, conditions = [] }: StatusDocument, node: number): boolean {
+  const lacksWitness = conditions.some((one) => hasCode(one, 'witness.unreachable', 'witness.cannot-store'));
+  return lacksWitness || nodes[node - 1]?.fencing?.powerLoss?.survives === 'no';
 }
 
 async function repair(site: Site): Promise<void> {
