@@ -47,10 +47,10 @@ function obstacleOn(site: Site, device: Device, node: number): Exemption | undef
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
   const remote = drbd.side(device, peer.id);
   if (remote.frozen && remote.disk === 'Inconsistent') return 'diskless-guest';
-  return isEvacuated(node) ? 'standby' : undefined;
+  return isEvacuated(node) && disk === 'UpToDate' ? 'standby' : undefined;
 }
 
-function hasFenceDevice({ world, lan, active }: Site, target: number): boolean {
+export function hasFenceDevice({ world, lan, active }: Site, target: number): boolean {
   const devices = world.config.nodes.flatMap(({ fence }) => fence.flatMap((method) => method.devices));
   const hasBmc = lan.forwards(`bmc${target}`) && !active.has(`cords:${target}`);
   return hasBmc || devices.some(({ attributes }) => 'outlet' in attributes);

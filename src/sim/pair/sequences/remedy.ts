@@ -3,12 +3,14 @@ import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import { EVENTS, type Site } from './events.ts';
+import { hasFenceDevice } from './outages.ts';
 
 /** Returns the printed command that is meant to start the guest, as opposed to one that inspects or repairs something. */
-export function findRemedy({ world }: Site, node: number, device: Device): Step | undefined {
-  const { daemon, name } = world.host(node);
+export function findRemedy(site: Site, node: number, device: Device): Step | undefined {
+  const { daemon, name } = site.world.host(node);
   const steps = daemon === undefined ? [] : proposedSteps(daemon.status());
   const remedies = [
+    ...(hasFenceDevice(site, 3 - node) ? [] : ['drbd use-data .*--confirm-down']),
     'drbd use-data .*--all',
     `drbd use-data ${device.name}`,
     'confirm-down',

@@ -16,7 +16,7 @@ import type { Client } from '../client.ts';
 import { NODES, type Wiring } from '../config.ts';
 import { createPair } from '../pair.ts';
 import { BOOT_MS, EVENTS, type EventName, type PairEvent, type Site } from './events.ts';
-import { judgeOutage } from './outages.ts';
+import { hasFenceDevice, judgeOutage } from './outages.ts';
 import { applyRemedy, findRemedy } from './remedy.ts';
 import { labelOf, SETUPS, type Sequence, type SequenceStep } from './sequence.ts';
 
@@ -170,7 +170,12 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
   begin(site, loss);
   await site.run(AFTERMATH_MS);
   await waitFor(site, FAILOVER_MS, () => unserved(site, client).length === 0);
-  if (loss.event === 'cords' && reportsPowerLimit(status, loss.node) && unserved(site, client).length > 0) {
+  if (
+    loss.event === 'cords' &&
+    !hasFenceDevice(site, loss.node) &&
+    reportsPowerLimit(status, loss.node) &&
+    unserved(site, client).length > 0
+  ) {
     world.exempt('reported-limit');
     await checkRecovery(site, client);
     return true;
@@ -185,10 +190,10 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
   return true;
 }
 
-/** Whether status states that a total power loss of the node requires an operator. */
+/** Whether status states that a total power loss of the node may require an operator. */
 function reportsPowerLimit({ nodes, conditions = [] }: StatusDocument, node: number): boolean {
   const lacksWitness = conditions.some((one) => hasCode(one, 'witness.unreachable', 'witness.cannot-store'));
-  return lacksWitness || nodes[node - 1]?.fencing?.powerLoss?.survives === 'no';
+  return lacksWitness || nodes[node - 1]?.fencing?.powerLoss?.survives !== 'yes';
 }
 
 async function repair(site: Site): Promise<void> {
