@@ -14,9 +14,9 @@ export const MIGRATIONS: readonly Sabotage[] = [
     what: 'When DRBD loses its connection during a migration, the target stops the guest even if it already runs there.',
     rules: ['L3'],
     patches: [
-      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!before.ok)', replace: 'if (false)' },
-      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!after.ok)', replace: 'if (false)' },
-      { file: 'cluster/drbd/migration-abort.ts', find: 'checked.ok ?', replace: 'true ?' },
+      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!before.ok)', replace: 'if (!before.ok && since < 0)' },
+      { file: 'cluster/drbd/migration-abort.ts', find: 'if (!after.ok)', replace: 'if (!after.ok && since < 0)' },
+      { file: 'cluster/drbd/migration-abort.ts', find: 'checked.ok ?', replace: 'checked.ok || since >= 0 ?' },
     ],
     seeds: 1,
     scenario: 'cable-fails-during-post-copy',
