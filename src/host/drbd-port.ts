@@ -1,6 +1,6 @@
 /** The port to DRBD, exported through ports.ts. */
 
-/** DRBD on this host. No call rejects, and all except `promote` return within seconds, even if the kernel hangs. */
+/** DRBD on this host. No call rejects, and all except the promotions return within seconds, even if the kernel hangs. */
 export interface Drbd {
   /** Returns all resources in the kernel, or why they cannot be listed (DRBD is missing or does not respond). */
   query(): Promise<readonly DrbdResource[] | DrbdProblem>;
@@ -8,6 +8,8 @@ export interface Drbd {
   resumeIo(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Primary. Without its peer, DRBD first calls the fence-peer handler, which can take minutes. */
   promote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
+  /** Promotes an Outdated copy. DRBD does not wait for any proof that the peer is off. */
+  forcePromote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
   /** Marks the copy of a disconnected Secondary as Outdated in its metadata. A connected copy stays UpToDate. */
   outdate(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Secondary. */

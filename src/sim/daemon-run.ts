@@ -146,6 +146,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
     measureMemory: (config) => parts.memory.measure(self.id, config),
     events,
     runDirectory: '/run/picket',
+    survivalPath: `${STATE}/survival`,
     inSyncPath: `${STATE}/drbd.json`,
     alertsPath: `${STATE}/alerts.json`,
     watchdogTestPath: `${STATE}/watchdog-test`,

@@ -29,8 +29,7 @@ export function useAllData(world: World, node: number, confirmDown: boolean): bo
     const sides = world.drbd.devices.flatMap((device) =>
       device.connected ? [] : world.drbd.side(device, node),
     );
-    for (const side of sides)
-      side.chosen ||= side.role !== 'Primary' && ['Consistent', 'UpToDate'].includes(side.disk);
+    for (const side of sides) side.chosen ||= side.role !== 'Primary' && side.disk !== 'Inconsistent';
     await daemon.drbd.useAllData(command);
   });
   return true;

@@ -115,6 +115,11 @@ export async function drbdadm(
     case 'net-options':
       return allow(option === '--allow-two-primaries=yes');
     case 'primary':
+      // For an Outdated copy, the kernel skips the handler and records the peer as Outdated (drbd_set_role).
+      if (option === '--force' && mine.up && diskOf(mine) === 'Outdated' && !device.connected) {
+        mine.disk = 'UpToDate';
+        mine.peerOutdated = true;
+      }
       return promote(world, node, device);
     case 'secondary':
       if (world.isUsed(device, node)) return HELD;

@@ -44,6 +44,8 @@ export interface DrbdWorld {
   /** From now on, DRBD needs this long to detect a lost peer, unless a promotion pings it. */
   setLossTime(ms: Millis): void;
   setResyncTime(ms: Millis): void;
+  /** Applies `ping-int 2`, as `picket disk` configures it, so that an idle device detects a lost peer as fast as a busy one. */
+  shortenPingInterval(): void;
   /** Makes `drbdadm outdate` fail on the node, or work again. Returns false if nothing has changed. */
   setOutdateFails(node: number, fails: boolean): boolean;
   outdateFails(node: number): boolean;
@@ -94,6 +96,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const all = [...devices].map(([name, use]) => newDevice(name, use));
   const cannotOutdate = new Set<number>();
   let resyncTime = RESYNC_MS;
+  let quietLoss = QUIET_LOSS;
   let lossTime: Millis | undefined;
   const host = (node: number): SimHost => parts.hosts().find(({ id }) => id === node) as SimHost;
   const side = ({ sides }: Device, node: number): Side => sides[node - 1] as Side;
@@ -342,7 +345,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
         continue;
       }
       const writes = device.sides.some(({ up, role }) => up && role === 'Primary');
-      const until = reaches ? CONNECT : writes ? LOSS : QUIET_LOSS;
+      const until = reaches ? CONNECT : writes ? LOSS : quietLoss;
       device.noticesAt ??= timeline.now + ((reaches ? undefined : lossTime) ?? dice.between(...until));
       if (timeline.now < device.noticesAt) continue;
       device.handshaking = reaches && !device.handshaking && parts.handshakeMs > 0;
@@ -372,6 +375,9 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     setResyncTime(ms) {
       resyncTime = ms;
+    },
+    shortenPingInterval() {
+      quietLoss = LOSS;
     },
     setOutdateFails(node, fails) {
       if (all.length === 0 || cannotOutdate.has(node) === fails) return false;

@@ -269,7 +269,13 @@ export const CHECKS: readonly Check[] = [
   selfFence('KEEPER UNCOUNTED_GRANT', 'violation'),
   selfFence('KEEPER LATE_SETTINGS', 'violation'),
   selfFence('KEEPER LATE_CLOCK', 'violation'),
-  ...['', 'NO_NEUTRAL', 'NO_WITNESS_CHECK', 'NO_VOTE_FIRST', 'KEEP_AFTER_BOOT', 'TRUST_DEPARTURE'].map(
-    optionalWitness,
-  ),
+  ...[
+    '',
+    'NO_NEUTRAL',
+    'NO_WITNESS_CHECK',
+    'NO_VOTE_FIRST',
+    'KEEP_AFTER_BOOT',
+    'NO_SURVIVAL_CHECK',
+    'TRUST_DEPARTURE',
+  ].map(optionalWitness),
 ];

@@ -10,10 +10,15 @@
  * | beginChange, store     | cluster/quorum/role-keeper.ts, roleTogether             |
  * | recordAlone            | roleAlone in cluster/quorum/role-rules.ts               |
  * | fenceByTimeout         | dependsOnWitness in cluster/ledger/witness-role.ts      |
+ * | waive                  | cluster/commands/waiver.ts                              |
+ * | mayBeOutlived          | cluster/drbd/survival-rules.ts                          |
+ *
+ * A waiver is checked only against a peer that had not outlived this node. Any other peer cannot detect it, so the operator
+ * must not let that peer boot in isolation.
  *
  * Both nodes have stored `optional` before the model begins.
  *
- * Each switch disables one measure: NO_NEUTRAL, NO_WITNESS_CHECK, NO_VOTE_FIRST, KEEP_AFTER_BOOT and TRUST_DEPARTURE.
+ * Each switch disables one measure: NO_NEUTRAL, NO_WITNESS_CHECK, NO_VOTE_FIRST, KEEP_AFTER_BOOT, NO_SURVIVAL_CHECK and TRUST_DEPARTURE.
  */
 #ifndef EMAX
 #define EMAX 4
@@ -41,7 +46,7 @@ typedef Role { byte stamp; byte lastVote; byte independent };
 
 Role role[2], merged, change;
 byte view[2], epoch[2], proof[2];
-bool vote[2], runs[2];
+bool vote[2], runs[2], mayBeOutlived[2];
 byte proposed;
 /* The nodes that have not stored `change` yet. */
 byte unstored;
@@ -110,7 +115,7 @@ end:
        isNeutral = false; beginChange(0, 1)
      }
   :: d_step { me == 0 && view[0] == TOGETHER && !unstored && isNeutral -> isNeutral = false; beginChange(0, 2) }
-  :: d_step { /* store */ view[me] == TOGETHER && (unstored >> me) & 1 -> copy(role[me], change); unstored = unstored & ~(1 << me) }
+  :: d_step { /* store */ view[me] == TOGETHER && (unstored >> me) & 1 -> copy(role[me], change); mayBeOutlived[me] = false; unstored = unstored & ~(1 << me) }
 
   :: d_step { /* recordAlone */
 #ifdef NO_VOTE_FIRST
@@ -127,16 +132,25 @@ end:
 #else
        :: vote[me] && proof[me] == LEFT && !((role[me].independent >> peer) & 1) -> role[me].lastVote = former[peer]
 #endif
-       :: else -> if :: role[me].lastVote != former[peer] -> role[me].lastVote = 0 :: else fi
-       fi
+       :: else -> if :: role[me].lastVote != former[peer] || mayBeOutlived[me] -> role[me].lastVote = 0 :: else fi
+       fi;
+       if :: proof[me] != NONE -> mayBeOutlived[me] = false :: else fi
+     }
+  :: d_step { /* waive: an operator has verified that the peer is off */
+       view[me] == ALONE && !hasQuorum(me) ->
+       boot(peer);
+#ifndef NO_SURVIVAL_CHECK
+       mayBeOutlived[peer] = true;
+#endif
+       role[me].stamp = 8 * epoch[me]; role[me].lastVote = 0; role[me].independent = 1 << me; proof[me] = FENCED
      }
 
   :: d_step { /* A device powers the peer off. */ view[me] == ALONE && hasQuorum(me) -> boot(peer); proof[me] = FENCED }
   :: d_step { /* fenceByTimeout */
 #ifdef NO_WITNESS_CHECK
-       view[me] == ALONE && vote[me] && role[me].lastVote != 0 ->
+       view[me] == ALONE && vote[me] && role[me].lastVote != 0 && !mayBeOutlived[me] ->
 #else
-       view[me] == ALONE && vote[me] && role[me].lastVote != 0 && role[me].lastVote == former[peer] ->
+       view[me] == ALONE && vote[me] && role[me].lastVote != 0 && role[me].lastVote == former[peer] && !mayBeOutlived[me] ->
 #endif
        if :: !isIndependent(peer) -> runs[peer] = false; proof[peer] = NONE; endView(peer) :: else fi;
        proof[me] = FENCED

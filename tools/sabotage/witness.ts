@@ -25,14 +25,28 @@ export const WITNESS: readonly Sabotage[] = [
     scenario: 'node-is-unplugged-while-it-leaves',
   },
   {
+    name: 'times-out-after-a-waiver',
+    what: 'A node that failed before its peer relies on a timeout after its boot.',
+    rules: ['S1', 'S2'],
+    patches: [
+      {
+        file: 'cluster/drbd/survival-rules.ts',
+        find: 'return role.optional === true &&',
+        replace: 'return false &&',
+      },
+    ],
+    seeds: 1,
+    scenario: 'survivor-waives-the-witness',
+  },
+  {
     name: 'trusts-its-copy-after-any-vote',
     what: 'A rebooted node uses its DRBD copy although the witness has voted for the peer in the meantime.',
     rules: ['S6'],
     patches: [
       {
         file: 'cluster/quorum/role-rules.ts',
-        find: 'if (sameEpoch(peerVote, lastVote)) {',
-        replace: 'if (lastVote !== undefined) {',
+        find: 'if (sameEpoch(peerVote, lastVote) &&',
+        replace: 'if (lastVote !== undefined &&',
       },
     ],
     seeds: 1,

@@ -118,6 +118,7 @@ export function createDrbd(
     // drbdadm would refuse to run if any of its configuration files had an error.
     down: (resource) => act(['down', resource], ACT_LIMIT, 'drbdsetup'),
     promote: (resource, timeout) => act(['primary', resource], timeout),
+    forcePromote: (resource, timeout) => act(['primary', '--force', resource], timeout),
     outdate: (resource) => act(['outdate', resource]),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>

@@ -128,6 +128,7 @@ export async function runDaemon(
     events,
     runDirectory: options.run,
     guestsDirectory: `${options.state}/guests`,
+    survivalPath: `${options.state}/survival`,
     inSyncPath: `${options.state}/drbd.json`,
     alertsPath: `${options.state}/alerts.json`,
     watchdogTestPath: `${options.state}/watchdog-test`,

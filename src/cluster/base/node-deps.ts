@@ -46,6 +46,8 @@ export interface NodeDeps
   readonly guestsDirectory?: string;
   /** File that records when DRBD was last in sync; absent if this is not stored. */
   readonly inSyncPath?: string;
+  /** The file of drbd/survival.ts. */
+  readonly survivalPath?: string;
   /** File that records which alerts were delivered; absent if this is not stored. */
   readonly alertsPath?: string;
   /** File that records the last watchdog drill; absent if such drills are unsupported. */

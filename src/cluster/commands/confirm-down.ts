@@ -25,6 +25,7 @@ import type { Acceptance } from '#src/membership/agreement.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
+import type { Waiver } from './waiver.ts';
 
 export interface NodeCommandsDeps extends NodeContext {
   readonly coordinator: () => Coordinator | undefined;
@@ -35,8 +36,14 @@ export interface NodeCommandsDeps extends NodeContext {
 /** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
 export const POWER_READ_TIMEOUT_MS: Millis = 10_000;
 
+interface Confirmation extends ConfirmDownCommand {
+  readonly waiver?: Waiver | undefined;
+}
+
 export interface ConfirmDown {
   confirmDown(command: ConfirmDownCommand): Promise<CommandResult>;
+  /** Like `confirmDown`, but also gives this node the quorum that it needs to record the confirmation. */
+  confirmWithWaiver(command: ConfirmDownCommand, waiver: Waiver): Promise<CommandResult>;
   /**
    * Returns the nodes that an operator confirmed down during this startup, each with the reason to record. Only
    * confirmations that are still valid in the view formed from `acceptances` are included.
@@ -53,7 +60,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
    * Handles confirm-down before this node has joined a view. Nothing can be recorded yet, so the confirmation is kept
    * in memory. It allows a view to form, and is then recorded in that view.
    */
-  async function confirmAtStartUp(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
+  async function confirmAtStartUp(node: NodeConfig, command: Confirmation): Promise<CommandResult> {
     const { agreement } = deps.membership();
     const peers = deps.membership().peers();
     const heard = peers.flatMap(({ id, incarnation, state }) =>
@@ -79,11 +86,19 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
   /**
    * Handles confirm-down in a view. Only the coordinator can do so, because only it knows what all members have stored.
    */
-  async function confirmInView(node: NodeConfig, command: ConfirmDownCommand): Promise<CommandResult> {
+  async function confirmInView(
+    node: NodeConfig,
+    { waiver, ...command }: Confirmation,
+  ): Promise<CommandResult> {
     const coordinator = deps.coordinator();
     if (coordinator === undefined) return deps.rpc().forward('confirm-down', command);
     const alive = aliveObjection(node);
     if (alive !== undefined) return alive;
+    if (waiver !== undefined && !coordinator.quorum().quorate) {
+      const since = deps.clock.now();
+      await waiver.apply();
+      return heardSince(node, since) ?? confirmInView(node, command);
+    }
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);
     const renew = needsNewProof(node);
     if (recorded.standing === 'fenced' && !mayBeConfirmed(recorded) && !renew) {
@@ -109,7 +124,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
         : advise`If the witness does not respond, ${START_WITNESS}; or, ${REPLACE_WITNESS}`;
     return result(
       'INVAL',
-      advise`cannot record ${name} as down without quorum (${reason}). ${remedy}. Then repeat this command`,
+      advise`cannot record ${name} as down without quorum (${reason}). ${remedy}. Then repeat this command, or see picket status for other remedies`,
     );
   }
 
@@ -143,11 +158,13 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
    */
   async function poweredObjection(
     node: NodeConfig,
-    { althoughPowerIsOn }: ConfirmDownCommand,
+    { althoughPowerIsOn, waiver }: Confirmation,
   ): Promise<CommandResult | undefined> {
     const { activeView, ledger } = deps.membership().agreement;
     const record = nodeRecord(ledger, node.id);
-    const isGone = deps.coordinator() !== undefined && (mayBeConfirmed(record) || needsNewProof(node));
+    const isGone =
+      waiver !== undefined ||
+      (deps.coordinator() !== undefined && (mayBeConfirmed(record) || needsNewProof(node)));
     // Only the hosts of lost nodes are pinged continuously.
     const isUnwatched = isGone && record.standing !== 'lost';
     if (althoughPowerIsOn === true || !(isGone || activeView === undefined)) return undefined;
@@ -169,20 +186,23 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     );
   }
 
+  async function confirm(command: Confirmation): Promise<CommandResult> {
+    const node = deps.config().nodes.find(({ name }) => name === command.node);
+    if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
+    const since = deps.clock.now();
+    const against =
+      aliveObjection(node) ??
+      (await poweredObjection(node, command)) ??
+      aliveObjection(node) ??
+      heardSince(node, since);
+    if (against !== undefined) return against;
+    if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
+    return confirmAtStartUp(node, command);
+  }
+
   return {
-    async confirmDown(command) {
-      const node = deps.config().nodes.find(({ name }) => name === command.node);
-      if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
-      const since = deps.clock.now();
-      const against =
-        aliveObjection(node) ??
-        (await poweredObjection(node, command)) ??
-        aliveObjection(node) ??
-        heardSince(node, since);
-      if (against !== undefined) return against;
-      if (deps.membership().agreement.activeView !== undefined) return confirmInView(node, command);
-      return confirmAtStartUp(node, command);
-    },
+    confirmDown: (command) => confirm({ ...command, waiver: undefined }),
+    confirmWithWaiver: (command, waiver) => confirm({ ...command, waiver }),
     confirmed: (acceptances) => validConfirmations(confirmed, acceptances, deps.self),
     seen: (peer) => void confirmed.delete(peer),
   };

@@ -27,7 +27,7 @@ import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
 import { createConnectionTimes } from './connection-times.ts';
 import { type CopyTracker, type CopyTrackerDeps, createCopyTracker } from './copy-tracker.ts';
 import { hasAllData } from './decision.ts';
-import { drbdProof, lastFence, proofKey } from './facts.ts';
+import { type DrbdProof, drbdProof, lastFence, proofKey } from './facts.ts';
 import { createInSync } from './in-sync.ts';
 import { createDrbdStatusCache } from './kernel-status.ts';
 import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
@@ -38,15 +38,18 @@ import { type OffNowDeps, whyOff } from './off-now.ts';
 import { recordOnlyCopy } from './only-copy.ts';
 import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
+import { createProvenCopies } from './proven-copies.ts';
 import { createProvenOff } from './proven-off.ts';
 import type { StartGuard } from './start-guard.ts';
+import { createSurvivalKeeper, type SurvivalDeps, type SurvivalKeeper } from './survival.ts';
 import { createUseAllData, type UseAllDataDeps } from './use-all-data.ts';
 import { createUseData, type UseData } from './use-data.ts';
 import { routeUseData } from './use-data-routing.ts';
 
 export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'copies' | 'operators'>,
-    Pick<UseAllDataDeps, 'power'>,
+    Pick<UseAllDataDeps, 'power' | 'waiver'>,
+    Pick<SurvivalDeps, 'survivalPath' | 'formerHolders'>,
     OffNowDeps,
     Pick<MigrationAborterDeps, 'local'>,
     Pick<OpenCallsDeps, 'suspect'>,
@@ -69,7 +72,10 @@ export interface DrbdControllerDeps
   readonly runDirectory: string;
 }
 
-export interface DrbdController extends HandlersOf<'drbd'>, StartGuard {
+export interface DrbdController
+  extends HandlersOf<'drbd'>,
+    StartGuard,
+    Pick<SurvivalKeeper, 'mayBeOutlived'> {
   /** Resumes the calls left by an earlier daemon, or by handlers that found no daemon. */
   start(): Promise<void>;
   readonly copies: Pick<CopyTracker, 'follow' | 'unready'>;
@@ -133,6 +139,15 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     connectedSince,
   };
   const migrations = createMigrationAborter({ ...deps, self: deps.self.id, known, cancel: ending.signal });
+  const survival = createSurvivalKeeper({ ...deps, known, copies });
+  const provenCopies = createProvenCopies({
+    ...deps,
+    known,
+    survival,
+    copies,
+    choice,
+    isPeerOff: (resource) => config().nodes.some((peer) => currentProof(resource, peer) !== undefined),
+  });
   const livePeer = createLivePeer({
     ...factsDeps,
     self: deps.self.id,
@@ -176,6 +191,14 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return last === undefined ? seen : Math.max(seen ?? 0, last);
   }
 
+  /** `reported` is the ID of a proof that may be used again. */
+  function currentProof(resource: string, peer: NodeConfig, reported?: string): DrbdProof | undefined {
+    if (peer.id === deps.self.id) return undefined;
+    const before = lastFence(committedLedger(membership().agreement), peer.id);
+    const note = { resource, names: [peer.name], address: '' };
+    return drbdProof(factsDeps, { note, peer, before, proof: reported });
+  }
+
   /**
    * Returns the nodes that are confirmed off for the resource, or none if the local data is not up to date. Each proof
    * is marked as reported before this returns, because DRBD may continue without these nodes even if the start fails.
@@ -186,11 +209,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     if (seen === undefined || 'problem' in seen || !hasAllData(seen)) return [];
     if (membership().stallCheck.since !== undefined || !deps.quorum().quorate) return [];
     const off = config().nodes.flatMap((peer) => {
-      const before = lastFence(committedLedger(membership().agreement), peer.id);
-      const note = { resource, names: [peer.name], address: '' };
-      if (peer.id === deps.self.id) return [];
       const key = proofKey(resource, peer.id);
-      const found = drbdProof(factsDeps, { note, peer, before, proof: notes.reportedByThisDaemon(key) });
+      const found = currentProof(resource, peer, notes.reportedByThisDaemon(key));
       if (found === undefined) return [];
       notes.markReported(key, found.id);
       return [peer.name];
@@ -235,6 +255,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
 
   function follow(): void {
     copies.follow();
+    survival.follow();
     for (const [name, replica] of new Map(known().map((one) => [one.name, one.replica]))) {
       connectionTimes.observe(name, replica);
       missed.observe(name, replica);
@@ -244,6 +265,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   return {
     async start() {
       if (deps.drbd === undefined) return;
+      // Adding or removing a witness restarts the daemon.
+      if (config().quorum.witness !== undefined) {
+        await survival.load();
+        provenCopies.start();
+      }
       await inSync.start();
       for (const note of await notes.read()) {
         // A handler may already have contacted this daemon.
@@ -285,6 +311,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       command.missingOn === undefined
         ? routeUseData(deps, choice, command)
         : recordOnlyCopy({ ...factsDeps, copies }, command),
+    mayBeOutlived: survival.mayBeOutlived,
     useAllData: allCopies.decide,
     undecided: allCopies.waits,
     provenOff: createProvenOff({ ...deps, names: offFor }),
@@ -309,6 +336,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     // Waiting handlers get no answer. They retry with the next daemon.
     stop() {
       ending.abort();
+      provenCopies.stop();
       inSync.stop();
       copies.stop();
       missed.stop();

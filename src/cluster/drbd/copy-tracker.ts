@@ -115,6 +115,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   const unobserved = new Set(records.keys());
   const lastStates = new Map<string, ReplicaState | undefined>();
   const beforeChoice = new Map<string, CopyRecord | undefined>();
+  /** The chosen copies that DRBD has not made UpToDate yet. Their state would revive the doubt that the choice has ended. */
+  const beingForced = new Set<string>();
   /** The precautionary marks from `prepareResume`, with the peers that were connected. */
   const precautions = new Map<string, { readonly mark: Divergence; readonly peers: Set<string> }>();
   /** The marks from `announceAlone`. */
@@ -180,7 +182,8 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     for (const { name, replica, mayBeUp } of known()) {
       const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
       if (missing !== undefined) records.set(name, missing);
-      if (replica !== undefined) {
+      if (replica?.outdated !== true) beingForced.delete(name);
+      if (replica !== undefined && !beingForced.has(name)) {
         unobserved.delete(name);
         records.set(name, observe(copiesOf(name), replica, Math.round(clock.wall()), lastStates.get(name)));
       }
@@ -241,6 +244,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const since = Math.round(clock.wall());
       const end = clock.now() + STORE_MS;
       const isStored = (): boolean => stored(resource)?.diverged?.since === since;
+      beingForced.add(resource);
       beforeChoice.set(resource, records.get(resource));
       const copies = copiesOf(resource);
       records.set(
@@ -252,6 +256,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       return isStored();
     },
     withdraw(resource) {
+      beingForced.delete(resource);
       const before = beforeChoice.get(resource);
       if (before === undefined) records.delete(resource);
       else records.set(resource, before);

@@ -38,8 +38,10 @@ function historyText({ copies, ranOn, lastInSync }: CopyHistory): string {
   const loss =
     rival !== undefined
       ? `everything that ${rival} has written alone would be lost`
-      : isAhead(copies)
-        ? `nothing would be lost unless an operator has since chosen the copy on ${peer}`
-        : `anything that ${peer} wrote after ${own.node} went down would be lost`;
+      : own.record?.needsComparison
+        ? `anything that ${peer} wrote after the copies were last in sync would be lost`
+        : isAhead(copies)
+          ? `nothing would be lost unless an operator has since chosen the copy on ${peer}`
+          : `anything that ${peer} wrote after ${own.node} went down would be lost`;
   return `${use}, ${alone}, ${sync} (${loss})`;
 }

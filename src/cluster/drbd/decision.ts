@@ -19,7 +19,7 @@ export interface DrbdFacts {
   readonly resource: string;
   /** The resource's kernel state, or why it is unavailable; undefined if the resource does not exist. */
   readonly drbd: DrbdResource | { readonly problem: string } | undefined;
-  /** An operator has chosen this copy, although the peer may have newer data (use-data.ts). */
+  /** See UseData.isChosen. */
   readonly chosen: boolean;
   /** See CopyTracker.whyOvertaken. */
   readonly overtaken?: string | undefined;
@@ -81,7 +81,7 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
   if ('problem' in drbd) return decision('wait', `its state is unknown: ${drbd.problem}`, 'DRBD responds');
   const reconnected = `${resource} is connected to ${peer.name} again`;
   if (facts.connected) return decision('connected', reconnected, '');
-  if (!hasAllData(drbd) && !(facts.chosen && isConsistent(drbd))) {
+  if (!hasAllData(drbd) && !(facts.chosen && isComplete(drbd))) {
     const disks = drbd.disks.length === 0 ? 'no disk' : `a disk that is ${drbd.disks.join(', ')}`;
     return decision('refuse', `this node has ${disks} and needs the data of ${peer.name}`, reconnected);
   }
@@ -113,8 +113,8 @@ export function hasAllData({ disks }: DrbdResource): boolean {
 }
 
 /** Whether every volume holds a consistent state, although possibly not the latest one. */
-function isConsistent({ disks }: DrbdResource): boolean {
-  return disks.length > 0 && disks.every((disk) => disk === 'UpToDate' || disk === 'Consistent');
+export function isComplete({ disks }: DrbdResource): boolean {
+  return disks.length > 0 && disks.every((disk) => ['UpToDate', 'Consistent', 'Outdated'].includes(disk));
 }
 
 /** Whether the resource is in use here and its I/O is suspended until the peer is off. */

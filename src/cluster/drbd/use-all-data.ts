@@ -1,13 +1,16 @@
 /**
  * `picket drbd use-data --all`, and the wait that suggests it. The command continues without the missing peers in one
  * step: it fences them or records the operator's confirmation, and then chooses this node's copy of every waiting disk.
+ * A confirmation also replaces the vote of a witness that is down.
  */
 import type { CommandResult, DrbdUseAllDataCommand } from '#src/api/types/commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
+import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { awaitsFence, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -19,7 +22,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { findNode, nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -37,7 +40,8 @@ export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | '
   readonly choice: () => UseData;
   readonly lastInSync: (resource: string) => Millis | undefined;
   readonly quorum: () => QuorumVerdict;
-  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown'>;
+  readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown' | 'confirmWithWaiver'>;
+  readonly waiver: () => Waiver;
   readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
 }
 
@@ -47,6 +51,10 @@ export interface UseAllData {
   history(resource: string): string;
   waits(): readonly Condition[];
 }
+
+/** How long the devices may take to come up once this node has quorum. */
+const ATTACH_MS: Millis = 60_000;
+const POLL_MS: Millis = 250;
 
 export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   const { self, config, membership, copies, clock } = deps;
@@ -58,12 +66,24 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const found = deps.known().filter(({ name, replica }) => {
       if (replica === undefined || replica.connected || replica.writable) return false;
       const all = copies.copiesOf(name);
-      if (replica.inconsistent || replica.outdated || isMissing(all, all.own) || !isPeerMissing(all))
-        return false;
+      if (replica.inconsistent || isMissing(all, all.own) || !isPeerMissing(all)) return false;
       return !replica.upToDate || copies.whyStale(name) !== undefined;
     });
     return [...new Set(found.map(({ name }) => name))];
   }
+
+  /** The resources that may have a complete copy here. Without quorum, a self-fencing node keeps its devices down. */
+  function possiblyComplete(): readonly string[] {
+    const found = deps.known().filter(({ name, replica, mayBeUp }) => {
+      const all = copies.copiesOf(name);
+      return !isMissing(all, all.own) && (replica === undefined ? !mayBeUp : !replica.inconsistent);
+    });
+    return [...new Set(found.map(({ name }) => name))];
+  }
+
+  /** A DRBD connection shows that the peer is running, even if it sends no heartbeats. */
+  const needsWaiver = (): boolean =>
+    deps.waiver().isNeeded() && !deps.known().some(({ replica }) => replica?.connected);
 
   function entriesOf(resource: string): readonly NonNullable<ReturnType<typeof serviceEntry>>[] {
     return deps
@@ -121,23 +141,26 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   }
 
   /** Whether the peer will probably join or be fenced without an operator. */
-  function isExpected({ id }: NodeConfig): boolean {
+  function isExpected({ id, name }: NodeConfig): boolean {
     if (membership().agreement.activeView === undefined) return deps.power().isExpected(id);
     const last = lastFenceOf(ledger(), id)?.record;
     if (!awaitsFence(ledger(), id)) return last?.restore !== undefined || deps.power().isExpected(id);
+    // A host whose fence device does not respond probably has no power, so it is not booting.
+    if (last?.mayBeBooting && deviceFaults(ledger(), self.id).some(({ node }) => node === name)) return false;
     return last?.attempts === 0 && last.staysOff !== true;
   }
 
   function waits(): readonly Condition[] {
     const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));
-    const resources = undecided().filter(isWanted);
-    if (resources.length === 0 || !mayContinue()) return [];
+    const lacksQuorum = needsWaiver();
+    const resources = (lacksQuorum ? possiblyComplete() : undecided()).filter(isWanted);
+    if (resources.every(deps.choice().isChosen) || !(lacksQuorum || mayContinue())) return [];
     const members = membership().agreement.activeView?.members ?? [self];
     const peers = config().nodes.filter(({ id }) => !members.some((member) => member.id === id));
     if (peers.some((peer) => whyAlive(peer) !== undefined)) return [];
     // The choice of a copy that was written alone loses nothing, so there is no reason to wait for the peer.
     if (peers.some(isExpected) && !resources.every(copies.isAhead)) return [];
-    const devices = peers.map(canFence);
+    const devices = lacksQuorum ? [false] : peers.map(canFence);
     return [
       condition('drbd.undecided', {
         node: self.name,
@@ -173,6 +196,45 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         'INVAL',
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
+    const peer = config().nodes.find(({ id }) => id !== self.id);
+    const lacksQuorum = peer !== undefined && needsWaiver() && possiblyComplete().length > 0;
+    return lacksQuorum ? decideWithoutQuorum(request, peer) : decideForWaiting(request);
+  }
+
+  async function decideWithoutQuorum(
+    request: DrbdUseAllDataCommand,
+    peer: NodeConfig,
+  ): Promise<CommandResult> {
+    const alive = whyAlive(peer);
+    if (alive !== undefined) return result('FAIL', alive);
+    if (request.confirmDown !== true)
+      return result(
+        'QUORUM',
+        advise`${self.name} cannot fence ${peer.name} without quorum; ${confirmation([peer])}`,
+      );
+    const resources = possiblyComplete();
+    const caution = `Until ${self.name} has reached the witness, power on ${peer.name} only while ${self.name} is running and connected to it`;
+    if (request.dryRun === true) {
+      const facts = decidingFacts(resources.map(historyOf));
+      return result('SUCCESS', `${peer.name} will be recorded as off without a check. ${facts}. ${caution}`);
+    }
+    const confirmed = await deps
+      .operators()
+      .confirmWithWaiver({ node: peer.name, who: request.who }, deps.waiver());
+    if (confirmed.code !== 'SUCCESS') return confirmed;
+    const stateOf = (resource: string) => deps.known().find(({ name }) => name === resource)?.replica;
+    const isSettled = (resource: string): boolean =>
+      stateOf(resource) !== undefined && !deps.choice().isChosen(resource);
+    const deadline = clock.now() + ATTACH_MS;
+    while (!resources.every(isSettled) && clock.now() < deadline) await pause(clock, POLL_MS);
+    const unusable = resources.filter((resource) => stateOf(resource)?.inconsistent !== false);
+    const rest = unusable.length === 0 ? '' : `; ${self.name} has no complete copy of ${listed(unusable)}`;
+    if (unusable.length === resources.length) return result('FAIL', `${confirmed.message}${rest}`);
+    const outcome = undecided().length === 0 ? confirmed : await decideForWaiting(request);
+    return { ...outcome, message: `${outcome.message}${rest}. ${caution}` };
+  }
+
+  async function decideForWaiting(request: DrbdUseAllDataCommand): Promise<CommandResult> {
     const found = await Promise.all(
       undecided().map(async (resource) => ({ resource, peers: await deps.choice().missingPeers(resource) })),
     );

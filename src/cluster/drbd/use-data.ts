@@ -1,6 +1,5 @@
 /**
- * An operator's decision to use this node's copy of a resource. After both nodes have lost power, only an operator can
- * decide this: the node that returns alone has data that was current when it failed, but its peer may have continued.
+ * An operator's decision to use this node's copy of a resource, although the missing peer may have newer data.
  * The decision is stored in the ledger before DRBD acts on it, so the other copy is never used again without a resync.
  */
 import type { CommandResult, DrbdUseDataCommand } from '#src/api/types/commands.ts';
@@ -14,7 +13,7 @@ import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { missingDiskRemedy } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
-import { hasAllData } from './decision.ts';
+import { hasAllData, isComplete } from './decision.ts';
 import type { MissedCalls } from './missed-calls.ts';
 import { findDrbdPeer } from './peer.ts';
 
@@ -47,7 +46,9 @@ export interface UseData {
   ): Promise<CommandResult>;
   /** The peers that must be off before this copy can be chosen, or why it cannot be chosen at all. */
   missingPeers(resource: string): Promise<string | readonly NodeConfig[]>;
-  /** Whether an operator has chosen this copy of the resource and the decision is being applied to DRBD. */
+  /** Has DRBD accept a copy that needs no decision (proven-copies.ts). Resolves with the reason if that failed. */
+  accept(resource: string): Promise<string | undefined>;
+  /** Whether this copy is being made UpToDate, because an operator has chosen it or it is proven to be current. */
   isChosen(resource: string): boolean;
 }
 
@@ -121,9 +122,19 @@ export function createUseData(deps: UseDataDeps): UseData {
     const proofs = peerObjection(found) ?? (await provePeersOff(found, isOff));
     if (typeof proofs === 'string') return proofs;
     if (role === 'Primary') return undefined;
-    // The promotion makes DRBD mark the copy as up to date. The service promotes it again later.
+    if (!found.disks.includes('Outdated')) return makeUpToDate(name, 'promote');
+    // Force would also promote a copy whose resync has begun while the peer's power state was being read.
+    const latest = await usable(name);
+    return typeof latest === 'string' ? latest : makeUpToDate(name, 'forcePromote');
+  }
+
+  /**
+   * A promotion marks the copy as up to date, and starts a new data generation. If the peer has one too, DRBD later
+   * reports a split brain instead of overwriting either copy. The service promotes the resource again.
+   */
+  async function makeUpToDate(name: string, how: 'promote' | 'forcePromote'): Promise<string | undefined> {
     const began = clock.now();
-    const failure = await drbd?.promote(name, PROMOTION_MS);
+    const failure = await drbd?.[how](name, PROMOTION_MS);
     // A promotion that timed out may still take effect, so the demotion follows in any case.
     await release(name);
     if (failure?.refusal === undefined || !PEER_NOT_FENCED.has(failure.refusal)) return failure?.reason;
@@ -187,6 +198,10 @@ export function createUseData(deps: UseDataDeps): UseData {
 
   return {
     isChosen: (resource) => chosen.has(resource),
+    accept(resource) {
+      chosen.add(resource);
+      return makeUpToDate(resource, 'promote').finally(() => chosen.delete(resource));
+    },
     async missingPeers(resource) {
       const found = await usable(resource);
       return typeof found === 'string' ? found : disconnectedPeers(found);
@@ -234,9 +249,13 @@ function peerObjection({ name, connections }: DrbdResource, peer?: string): stri
 }
 
 function localObjection(found: DrbdResource, isStale: boolean): string | undefined {
-  const { name, disks } = found;
+  const { name, disks, connections } = found;
   if (hasAllData(found) && !isStale) return `the local copy of ${name} is already up to date`;
-  const unfit = disks.find((disk) => disk !== 'Consistent' && disk !== 'UpToDate');
-  if (disks.length > 0 && unfit === undefined) return undefined;
-  return `the local copy of ${name} is ${unfit ?? 'missing'} and cannot be used: its peer must come back`;
+  if (!isComplete(found))
+    return `the local copy of ${name} is ${listed([...new Set(disks)]) || 'missing'} and cannot be used: its peer must come back`;
+  const better = connections
+    .filter(isConnected)
+    .find(({ peerDisks }) => peerDisks.some((disk) => disk === 'Consistent' || disk === 'UpToDate'));
+  if (better === undefined || !disks.includes('Outdated')) return undefined;
+  return `the local copy of ${name} is Outdated; use the copy on ${better.name}`;
 }

@@ -7,6 +7,9 @@
  * - Both nodes become independent while the witness is unreachable. Both have removed `lastVote` before.
  * - A node becomes independent just before its peer leaves. Both have removed `lastVote` before that too.
  * - A sole survivor becomes independent after a vote for a view without its peer. The witness then contradicts the peer's `lastVote`.
+ * - An operator confirms that the peer is off, and waives the witness (commands/waiver.ts). After its boot, the peer relies on
+ *   `lastVote` only if it had outlived this node (drbd/survival-rules.ts). In that case it learns nothing, so the operator
+ *   must not let it boot in isolation before this node has had the vote.
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
  */

@@ -48,6 +48,8 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<Qu
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;
+  /** See SurvivalKeeper. */
+  readonly mayBeOutlived?: () => boolean;
   readonly watchdogTestPath?: string | undefined;
 }
 
@@ -287,6 +289,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     votePromised: watch.promised,
     isIndependent,
     isBoundByTerms: ({ epoch }, node) =>
+      deps.mayBeOutlived?.() !== true &&
       isBoundByTerms(membership().agreement.ledger, node, watch.formerHolders(epoch)),
     hasTimedOut(node) {
       const { activeView: view, ledger } = membership().agreement;

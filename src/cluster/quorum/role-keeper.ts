@@ -21,6 +21,8 @@ import type { QuorumWatch } from './watch.ts';
 
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
   readonly view: View;
+  /** See SurvivalKeeper. */
+  readonly mayBeOutlived?: () => boolean;
   readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
 }
 
@@ -98,6 +100,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
     const wanted = roleAlone(current, {
       boot: boots[0] ?? '',
       isOptional,
+      mayBeOutlived: deps.mayBeOutlived?.() === true,
       peerVote: watch.formerHolders(view.epoch).find((former) => former.node === node.id)?.epoch,
       peer: { standing, boot: incarnation?.boot, survivesFence },
     });

@@ -19,6 +19,8 @@ export interface AloneFacts {
   readonly isOptional: boolean;
   /** The last view with the peer that had the vote, according to the witness. */
   readonly peerVote: Epoch | undefined;
+  /** Whether the peer may have continued without a vote. */
+  readonly mayBeOutlived: boolean;
   readonly peer: {
     readonly standing: NodeStanding;
     readonly boot: string | undefined;
@@ -46,7 +48,7 @@ export function roleTogether({ epoch, boots, isOptional, witness, remaining }: T
 /** For a view of one node that has the witness's vote. */
 export function roleAlone(
   current: WitnessRole,
-  { boot, isOptional, peerVote, peer }: AloneFacts,
+  { boot, isOptional, peerVote, mayBeOutlived, peer }: AloneFacts,
 ): WitnessRole {
   const { optional, agreed, lastVote, confirmedIn = [] } = current;
   const isDown = peer.standing === 'fenced' || peer.standing === 'left';
@@ -59,7 +61,7 @@ export function roleAlone(
     ...(independent.length > 0 && { independent }),
   };
   if (peerVote === undefined) return role;
-  if (sameEpoch(peerVote, lastVote)) {
+  if (sameEpoch(peerVote, lastVote) && !mayBeOutlived) {
     const boots = confirmedIn.includes(boot) ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
     return { ...role, lastVote: peerVote, confirmedIn: boots };
   }

@@ -2,6 +2,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { createWaiver } from '#src/cluster/commands/waiver.ts';
 import {
   createDrbdController,
   type DrbdController,
@@ -43,6 +44,9 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     ask: (...question) => parts.rpc().ask(...question),
     drbd: node.drbd,
     inSyncPath: node.inSyncPath,
+    survivalPath: node.survivalPath,
+    formerHolders: (epoch) => parts.quorum().formerHolders(epoch),
+    waiver: () => createWaiver({ ...parts, quorum: parts.quorum() }),
     quorum: () => parts.quorum().now(),
     hasTimedOut: (id) => parts.quorum().hasTimedOut(id),
     overdueAt: () => parts.quorum().watchdog?.overdueAt(),

@@ -233,6 +233,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     runDirectory,
     watchdogTestPath: node.watchdogTestPath,
     powerOf: (peer): Power['is'] | undefined => watches.powerUp.reading(peer),
+    mayBeOutlived: (): boolean => drbd.mayBeOutlived(),
   });
   const daemon = createDaemonControl({
     ...shared,

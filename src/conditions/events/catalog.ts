@@ -78,6 +78,7 @@ const CATALOG = {
       'node',
     ),
     connected: nodeEvent('info', 'the peer reconnected, and no node was fenced', 'node', 'resource', 'why'),
+    'data-proven': nodeEvent('info', 'the witness proved that this copy is current', 'node', 'resource'),
     'data-chosen': nodeEvent(
       'info',
       '`picket drbd use-data`: an operator chose this copy',

@@ -63,6 +63,7 @@ export function createPair(
         : (bootTimes.get(node) ?? world.dice.between(MIN_BOOT_MS, MAX_BOOT_MS)),
   });
   const lan = createSwitch(world);
+  world.drbd.shortenPingInterval();
 
   async function run(ms: Millis): Promise<void> {
     for (const end = world.now + ms; world.now < end; ) {

@@ -31,7 +31,7 @@ const WRITES_AROUND_FAULT = 20;
 const POLL_MS = 2_000;
 
 /** Resolves when both hosts report "Failover ready". */
-async function failoverReady(pair: Pair): Promise<void> {
+export async function failoverReady(pair: Pair): Promise<void> {
   const isReady = async (): Promise<true | undefined> => {
     const statuses = await Promise.all(HOSTS.map((host) => pair.status(host)));
     return statuses.every((status) => status?.readiness?.state === 'ready') || undefined;
@@ -40,7 +40,7 @@ async function failoverReady(pair: Pair): Promise<void> {
 }
 
 /** An earlier fault may have left both guests on one host. Resolves with the guest of each of the given hosts. */
-async function spreadGuests(pair: Pair, hosts: readonly string[]): Promise<readonly string[]> {
+export async function spreadGuests(pair: Pair, hosts: readonly string[]): Promise<readonly string[]> {
   await failoverReady(pair);
   for (const host of hosts) {
     const [, second] = await guestsOn(pair, host);

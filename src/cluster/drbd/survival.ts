@@ -1,0 +1,135 @@
+/**
+ * Keeps the record of survival-rules.ts in a file. The ledger cannot hold it, because a node that has lost its peer and
+ * the witness may be reset before it has formed another view.
+ */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { isWitnessedPair, witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { sameJson } from '#src/host/json.ts';
+import type { Drbd, Files } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import type { WitnessClient } from '#src/membership/witness-client.ts';
+import { readStored, writeStored } from '#src/wire/stored.ts';
+import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
+import {
+  mayBeOutlived,
+  nextSurvival,
+  provenCopies,
+  type Survival,
+  type SurvivalFacts,
+} from './survival-rules.ts';
+
+export interface SurvivalDeps
+  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership'>,
+    Pick<CopyTrackerDeps, 'self' | 'boot' | 'known'>,
+    Pick<WitnessClient, 'formerHolders'> {
+  readonly drbd: Drbd | undefined;
+  readonly files: Files;
+  /** File in the state directory; undefined if nothing is stored. */
+  readonly survivalPath: string | undefined;
+  readonly copies: Pick<CopyTracker, 'whyStale'>;
+}
+
+export interface SurvivalKeeper {
+  load(): Promise<void>;
+  /** Call this when a copy or the ledger has changed, and periodically. */
+  follow(): void;
+  /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
+  proven(): readonly string[];
+  /** Whether the peer may have continued alone although the witness has no record of that. */
+  mayBeOutlived(): boolean;
+}
+
+const NAME = 'picket-survival';
+const FORMAT = 1;
+
+export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
+  const { self, boot, clock, config, membership, known, files, survivalPath: path } = deps;
+  const role = (): SurvivalFacts['role'] => witnessRole(membership().agreement.ledger);
+  const peerId = (): NodeId => config().nodes.find(({ id }) => id !== self.id)?.id ?? self.id;
+  const startedAt = clock.now();
+  let record: Survival | undefined;
+  let stored: Survival | undefined | 'unknown';
+  let isLoaded = false;
+  let isWriting = false;
+  let isQuerying = false;
+
+  function peerState(): SurvivalFacts['peer'] {
+    if (nodeRecord(membership().agreement.ledger, peerId()).standing === 'fenced') return 'gone';
+    const silentFor = membership().peer(peerId())?.silentFor;
+    const limit = (MISSED_KEEPALIVES + 1) * config().heartbeat.keepalive;
+    if ((silentFor ?? clock.now() - startedAt) > limit) return 'gone';
+    return silentFor === undefined ? 'unknown' : 'present';
+  }
+
+  function update(connected: readonly string[]): void {
+    const copies: SurvivalFacts['copies'] = () =>
+      known().map(({ name, replica }) => ({
+        name,
+        replica,
+        isConnected: replica?.connected === true || connected.includes(name),
+        isStale: deps.copies.whyStale(name) !== undefined,
+      }));
+    const next = isWitnessedPair(config())
+      ? nextSurvival(record, { role: role(), boot, peer: peerState(), copies })
+      : undefined;
+    record = next !== undefined && known().length > 0 ? next : undefined;
+    if (!isWriting && path !== undefined && !sameJson(record, stored)) void write(path);
+  }
+
+  async function write(file: string): Promise<void> {
+    isWriting = true;
+    try {
+      while (!sameJson(record, stored)) {
+        const survival = record;
+        await files.writeDurably(file, writeStored(NAME, FORMAT, JSON.stringify({ survival })), 0o600);
+        stored = survival;
+      }
+    } catch (error) {
+      if (stored !== 'unknown')
+        deps.log.warn({ file, error: String(error) }, 'cannot record which DRBD copies are current');
+      stored = 'unknown';
+    }
+    isWriting = false;
+  }
+
+  /** The agent reports no state for a resource without a disk, but its peer can write once they are connected. */
+  async function checkDiskless(): Promise<void> {
+    isQuerying = true;
+    const seen = (await deps.drbd?.query()) ?? [];
+    isQuerying = false;
+    if ('problem' in seen) return;
+    const connected = seen.filter(({ connections }) =>
+      connections.some(({ state }) => state === 'Connected'),
+    );
+    update(connected.map(({ name }) => name));
+  }
+
+  return {
+    async load() {
+      // Without a readable record, an operator decides.
+      const bytes = path === undefined ? undefined : await files.read(path).catch(() => undefined);
+      const found = bytes && readStored(NAME, FORMAT, bytes);
+      if (found?.kind === 'whole') record = (found.value as { readonly survival?: Survival }).survival;
+      stored = record;
+      isLoaded = true;
+    },
+    follow() {
+      if (!isLoaded) return;
+      update([]);
+      if (record === undefined || isQuerying) return;
+      const { current } = record;
+      if (known().some(({ name, replica, mayBeUp }) => mayBeUp && !replica && current.includes(name)))
+        void checkDiskless();
+    },
+    proven() {
+      const view = membership().agreement.activeView;
+      if (view === undefined || record === undefined) return [];
+      const peer = deps.formerHolders(view.epoch).find(({ node }) => node === peerId());
+      return provenCopies(record, { role: role(), boot }, peer?.epoch);
+    },
+    mayBeOutlived: () =>
+      isWitnessedPair(config()) && known().length > 0 && mayBeOutlived(record, role(), boot),
+  };
+}

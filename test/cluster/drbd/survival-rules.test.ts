@@ -1,0 +1,63 @@
+import { expect, test } from 'vitest';
+import {
+  mayBeOutlived,
+  nextSurvival,
+  type ObservedCopy,
+  provenCopies,
+  type Survival,
+} from '#src/cluster/drbd/survival-rules.ts';
+import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+
+const VOTE = { number: 1, proposer: 1, incarnation: { boot: 'peer', count: 1 } };
+const LATER = { ...VOTE, number: 2 };
+const ROLE: WitnessRole = { optional: true, lastVote: VOTE, confirmedIn: ['old'] };
+const CONFIRMED: WitnessRole = { ...ROLE, confirmedIn: ['old', 'new'] };
+const RECORD: Survival = { vote: VOTE, boot: 'old', current: ['r0'] };
+const UP_TO_DATE = {
+  upToDate: true,
+  inconsistent: false,
+  writable: false,
+  connected: false,
+  synchronized: false,
+  peers: 1,
+};
+const CONSISTENT = { ...UP_TO_DATE, upToDate: false };
+const COPY: ObservedCopy = { name: 'r0', replica: UP_TO_DATE, isConnected: false, isStale: false };
+
+test.each<[string, Partial<ObservedCopy>, boolean, boolean]>([
+  ['UpToDate', {}, true, true],
+  ['Consistent', { replica: CONSISTENT }, false, true],
+  ['down', { replica: undefined }, false, true],
+  ['connected', { isConnected: true }, false, false],
+  ['connected without a disk', { replica: undefined, isConnected: true }, false, false],
+  ['Outdated', { replica: { ...CONSISTENT, outdated: true } }, false, false],
+  ['Inconsistent', { replica: { ...CONSISTENT, inconsistent: true } }, false, false],
+  ['stale by the ledger', { isStale: true }, false, false],
+])('whether a copy that is %s is recorded as current, and stays recorded', (_, copy, isAdded, isKept) => {
+  const facts = { role: ROLE, boot: 'old', peer: 'gone', copies: () => [{ ...COPY, ...copy }] } as const;
+  expect(nextSurvival(undefined, facts)?.current.includes('r0')).toBe(isAdded);
+  expect(nextSurvival(RECORD, facts)?.current.includes('r0')).toBe(isKept);
+});
+
+test('the record survives a daemon restart, but not the return of the peer', () => {
+  const facts = { role: ROLE, boot: 'old', copies: () => [COPY] };
+  expect(nextSurvival(RECORD, { ...facts, peer: 'unknown' })).toEqual(RECORD);
+  expect(nextSurvival(RECORD, { ...facts, peer: 'present' })).toBeUndefined();
+});
+
+test('a node that boots alone has not outlived its peer', () => {
+  const record = nextSurvival(undefined, { role: ROLE, boot: 'new', peer: 'gone', copies: () => [COPY] });
+  expect(mayBeOutlived(record, ROLE, 'new')).toBe(true);
+  expect(mayBeOutlived(RECORD, ROLE, 'new')).toBe(false);
+});
+
+test.each<[string, WitnessRole, typeof VOTE | undefined, readonly string[]]>([
+  ['the witness confirms the vote', CONFIRMED, VOTE, ['r0']],
+  ['the peer has had a later vote', CONFIRMED, LATER, []],
+  ['that later vote has been recorded', { ...CONFIRMED, lastVote: LATER }, LATER, []],
+  ['the witness has no record', CONFIRMED, undefined, []],
+  ['the peer may be independent', { optional: true }, VOTE, []],
+  ['the peer was independent until its fence', { ...ROLE, confirmedIn: ['new'] }, VOTE, []],
+])('the proven copies if %s', (_, role, peerVote, expected) => {
+  expect(provenCopies(RECORD, { role, boot: 'new' }, peerVote)).toEqual(expected);
+});

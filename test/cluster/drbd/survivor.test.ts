@@ -1,0 +1,137 @@
+/** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
+import { expect, test } from 'vitest';
+import { useAllData } from '#src/sim/drbd-operator.ts';
+import { CABLE, RECOMMENDED } from '#src/sim/pair/config.ts';
+import { pullCords } from '#src/sim/pair/faults.ts';
+import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { statusOf } from '#test/cluster/support/cluster.ts';
+
+const COMMAND = 'picket drbd use-data --all node2 --confirm-down';
+
+async function started(): Promise<Pair> {
+  const pair = createPair(RECOMMENDED, 1);
+  await pair.start();
+  for (const node of [1, 2]) pair.setBootTime(node, 10_000);
+  return pair;
+}
+
+const places = ({ world }: Pair): string => world.config.services.map(({ id }) => world.where(id)).join(' ');
+const runsAll = (pair: Pair) => pair.until('both guests on node2', () => places(pair) === '2 2', 60_000);
+const shown = ({ world }: Pair, code: string): string =>
+  JSON.stringify(statusOf(world, 2).conditions?.filter((one) => one.code === code));
+
+function setCable({ world }: Pair, mode: 'up' | 'no-carrier'): void {
+  for (const node of [1, 2]) world.apply({ kind: 'interface', node, link: CABLE, mode });
+}
+
+async function loseBoth(pair: Pair): Promise<void> {
+  pair.lan.set('witness', 'down');
+  pullCords(pair, 1);
+  await pair.run(60_000);
+}
+
+async function runCommand(pair: Pair): Promise<void> {
+  expect(shown(pair, 'drbd.undecided')).toContain(COMMAND);
+  pair.world.apply({ kind: 'follow-advice', node: 2, command: COMMAND });
+  await runsAll(pair);
+}
+
+test('the guests start when the witness returns, and the peer later resyncs', async () => {
+  const pair = await started();
+  await loseBoth(pair);
+  expect(pair.world.host(2).losses).toBe(1);
+  pair.lan.set('witness', 'forwarding');
+  await runsAll(pair);
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.until('readiness', () => statusOf(pair.world, 2).readiness?.state === 'ready', 120_000);
+});
+
+test.each([
+  ['the witness', loseBoth],
+  [
+    'this node',
+    async (pair: Pair) => {
+      pullCords(pair, 1);
+      pair.world.apply({ kind: 'reset', node: 2 });
+    },
+  ],
+])('a disk that detached just before the peer failed with %s is not used', async (_, fail) => {
+  const pair = await started();
+  const [device] = pair.world.drbd.devices;
+  if (device === undefined) throw new Error('no device');
+  // No daemon is notified, and the metadata still shows a complete copy.
+  device.sides[1].missing = true;
+  await pair.run(200);
+  expect(device.sides[1].data).toBeLessThan(device.written);
+  await fail(pair);
+  device.sides[1].missing = false;
+  pair.lan.set('witness', 'forwarding');
+  await pair.run(90_000);
+  expect(pair.world.where('service:guest1')).toEqual([]);
+  await runCommand(pair);
+});
+
+test('an Outdated copy is used on command, and the peer keeps its data until the next decision', async () => {
+  const pair = await started();
+  const { world } = pair;
+  setCable(pair, 'no-carrier');
+  await pair.run(15_000);
+  await loseBoth(pair);
+  const newer = world.drbd.devices[0]?.sides[0];
+  const data = newer?.data;
+  expect(shown(pair, 'drbd.undecided')).toContain('everything that node1 has written alone would be lost');
+  await runCommand(pair);
+  await pair.run(40_000);
+
+  setCable(pair, 'up');
+  pair.lan.set('witness', 'forwarding');
+  world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(60_000);
+  expect(shown(pair, 'drbd.split-brain')).toContain('guest1');
+  expect(newer).toMatchObject({ data, role: 'Secondary' });
+  world.apply({ kind: 'resolve-split-brain', node: 2 });
+  await pair.until('readiness', () => statusOf(world, 2).readiness?.state === 'ready', 120_000);
+  expect(world.host(2).losses).toBe(1);
+});
+
+test('a peer that returns with the witness starts nothing while the survivor is cut off', async () => {
+  const pair = await started();
+  setCable(pair, 'no-carrier');
+  await pair.run(15_000);
+  await loseBoth(pair);
+  await runCommand(pair);
+  for (const port of ['host2', 'bmc2'] as const) pair.lan.set(port, 'down');
+  pair.lan.set('witness', 'forwarding');
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(120_000);
+  expect(places(pair)).toBe('2 2');
+});
+
+test.each(['down', 'forwarding'] as const)(
+  'after a blackout of two independent nodes, the command works with the port of the witness %s',
+  async (state) => {
+    const pair = await started();
+    pair.lan.set('witness', 'down');
+    await pair.run(30_000);
+    pullCords(pair, 1);
+    pair.world.apply({ kind: 'reset', node: 2 });
+    pair.lan.set('witness', state);
+    await pair.run(70_000);
+    expect(places(pair)).toBe(' ');
+    await runCommand(pair);
+  },
+);
+
+test('the witness is not waived without a confirmation, or for a peer that has power', async () => {
+  const pair = await started();
+  pair.lan.set('witness', 'down');
+  pair.setBootTime(1, 3_600_000);
+  pair.world.apply({ kind: 'reset', node: 1 });
+  await pair.run(60_000);
+  for (const confirmDown of [false, true]) {
+    useAllData(pair.world, 2, confirmDown);
+    await pair.run(20_000);
+    expect(shown(pair, 'quorum.lost')).toContain('quorum');
+    expect(places(pair)).toBe(' ');
+  }
+});
