@@ -98,8 +98,9 @@ export function createSimWitness(parts: SimWitnessParts): SimWitness {
     reachedBy(node, life, datagrams) {
       if (address === undefined) return datagrams;
       return {
-        async open(local, receive, failed) {
-          if (local.host !== '0.0.0.0' && local.host !== '::') return datagrams.open(local, receive, failed);
+        async open(local, receive, ...handlers) {
+          if (local.host !== '0.0.0.0' && local.host !== '::')
+            return datagrams.open(local, receive, ...handlers);
           let closed = false;
           const comeBack = (packet: Uint8Array): void => {
             if (!reach.includes(node)) return;
