@@ -186,6 +186,11 @@ leave() {
     say "not removed: picketd is running outside systemd on this host. Stop it with SIGTERM first"
     return 1
   fi
+  # The feeder holds this lock. Without the run directory, its lease would end.
+  if [ -e /run/picket/watchdog-lease ] && ! flock --nonblock /run/picket/watchdog-lease true; then
+    say "not removed: the watchdog is still armed, and would reset this host. Start picketd first, or install a version that works"
+    return 1
+  fi
   ! has_systemd || systemctl --quiet disable --now picket picket-witness 2>/dev/null || :
   ! has_systemd || systemctl --quiet disable --now picket-backup.timer 2>/dev/null || :
   ! has_systemd || systemctl --quiet disable picket-rebuild@.service 2>/dev/null || :

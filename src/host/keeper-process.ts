@@ -47,7 +47,7 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
   const reset = openSharedFile(`${runDirectory}/watchdog-reset`);
   let last: { readonly revision: number; readonly settings: unknown } | undefined;
 
-  /** After a downgrade, the settings are no longer updated. See cluster/quorum/watchdog-note.ts. */
+  /** A daemon with an earlier version does not update the settings. See cluster/quorum/watchdog-note.ts. */
   function isDowngraded(): boolean {
     const note = openSharedFile(`${runDirectory}/watchdog.json`, { isReadOnly: true });
     try {
@@ -76,7 +76,7 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
       return deadline <= 0 || isOverdue ? undefined : deadline - origin;
     },
     extend(end, resetAt) {
-      if (isDowngraded()) return writeTime(own, 0);
+      if (isDowngraded()) return;
       if (readTime(reset) > 0) writeTime(reset, resetAt + origin);
       if (readTime(feeder) > 0) writeTime(feeder, end + origin);
     },

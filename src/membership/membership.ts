@@ -17,6 +17,7 @@ import { sameIncarnation } from './epoch.ts';
 import { createHeartbeatExchange, type HeartbeatExchange } from './heartbeats.ts';
 import type { Hold } from './holds.ts';
 import { createLeaseGrants, type LeaseGrants } from './lease-grants.ts';
+import { nodeRecord } from './ledger.ts';
 import type { LinkTiming } from './link-timing.ts';
 import type { MembershipDeps } from './membership-types.ts';
 import { createMissingDaemons, type MissingDaemons } from './missing-daemons.ts';
@@ -69,7 +70,11 @@ export class Membership {
     const peers = config.votes.nodes.map((node) => node.id).filter((id) => id !== self.id);
     this.#detector = new Detector(self, peers, config.links.length, config);
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
-    this.#missingDaemons = createMissingDaemons(config, this.#now);
+    this.#missingDaemons = createMissingDaemons(config, this.#now, (id) => {
+      const { incarnation } = nodeRecord(this.agreement.ledger, id);
+      const wasRunning = incarnation && delegate.resumes?.() && delegate.grantsLease?.({ id, incarnation });
+      return wasRunning ? incarnation.boot : undefined;
+    });
     this.#verdicts = createVerdicts({
       ...config,
       detector: this.#detector,

@@ -25,8 +25,11 @@ interface Signs {
 export function createMissingDaemons(
   { deadtime, initdead }: Readonly<Record<'deadtime' | 'initdead', Millis>>,
   now: () => Millis,
+  /** The peer's boot, if the previous daemon knew a moment ago that it was running. */
+  inheritedBoot: (peer: NodeId) => string | undefined,
 ): MissingDaemons {
   const peers = new Map<NodeId, Signs>();
+  const began = now();
 
   function current(peer: NodeId): Signs | undefined {
     const signs = peers.get(peer);
@@ -46,8 +49,8 @@ export function createMissingDaemons(
       });
     },
     portClosed(peer) {
-      const signs = current(peer);
-      if (signs !== undefined) missing(peer, signs.boot);
+      const boot = current(peer)?.boot ?? (now() - began < deadtime ? inheritedBoot(peer) : undefined);
+      if (boot !== undefined) missing(peer, boot);
     },
     keeperHeard: missing,
     includes(peer, boot) {

@@ -90,7 +90,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
     name: 'watchdog-always-fires',
     what: 'The software reset comes after the other nodes have stopped waiting for the watchdog.',
     rules: ['S1', 'S2', 'S7'],
-    patches: [{ file: 'cluster/quorum/software-reset.ts', find: '+ 2 * timeout;', replace: '+ 4 * timeout;' }],
+    patches: [{ file: 'cluster/quorum/software-reset.ts', find: 'return 2 * (', replace: 'return 4 * (' }],
     seeds: 0,
     scenario: 'watchdog-never-fires',
   },

@@ -152,6 +152,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
         standby: directives.standbyText,
         startsBlocked: () => directives.startsBlocked(false),
         isGuest: (service) => canMoveExternally(service, deps.agents),
+        isDisconnected: (service, id) => prerequisites.unready(id, service).copy?.fault === 'disconnected',
         lostNetwork(service, from, to) {
           const lost = lostByMove(health.networks(from, service), health.networks(to, service));
           return lost && `${nodeName(to)}: ${faultText(lost)}`;

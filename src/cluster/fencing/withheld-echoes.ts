@@ -3,7 +3,7 @@
  * Also reports to the coordinator how long ago this node last acknowledged one of them.
  */
 
-import { lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { isSpared, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { includesMember, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -26,8 +26,7 @@ export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boo
 export function grantsLease(ledger: Ledger, { id, incarnation }: Member): boolean {
   const { standing, incarnation: recorded } = nodeRecord(ledger, id);
   if (recorded?.boot !== incarnation.boot) return false;
-  if (standing === 'lost') return lastFenceOf(ledger, id)?.record.spared === true;
-  return standing === 'member' || standing === 'held';
+  return standing === 'member' || standing === 'held' || isSpared(ledger, id);
 }
 
 /** Replies only to the coordinator of the locally active view, because the reply is valid only in that view. */

@@ -93,6 +93,11 @@ const FENCE = 'fence:';
 /** The number of fences kept in the ledger. */
 export const FENCE_HISTORY = 100;
 
+/** See FenceRecord.spared. */
+export function isSpared(ledger: Ledger, node: NodeId): boolean {
+  return nodeRecord(ledger, node).standing === 'lost' && lastFenceOf(ledger, node)?.record.spared === true;
+}
+
 export function fenceKey(id: string): string {
   return `${FENCE}${id}`;
 }

@@ -45,6 +45,8 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<Qu
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
   readonly unsettledVoters: () => readonly NodeId[];
+  /** See KeeperFacts. */
+  readonly awaitsFence: () => boolean;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;
@@ -206,10 +208,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
         }),
       keeperSettings: (...terms) =>
-        keeperSettings(
-          { config, membership, boot: deps.boot, self: deps.self.id, votes: watch.votes(), keys },
-          ...terms,
-        ),
+        keeperSettings({ ...deps, self: deps.self.id, votes: watch.votes(), keys }, ...terms),
       owns: () => runsAnything() || (guardsDisks() && deps.local.prerequisites.mayBeUp()),
       refused() {
         const isIdle = guardsDisks() && noQuorum.forbidsStart() !== undefined && !runsAnything();

@@ -1,11 +1,14 @@
 /**
  * Decides how a node that cannot write its ledger and its peers depend on each other. That node is in no view and has no
- * vote, but the peers that it acknowledges keep their services, and it keeps its own.
+ * vote, but the peers that it acknowledges keep their services, and it keeps its own. A node without a daemon likewise
+ * depends on its peers.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { isSpared } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
-import { configuredRules } from '#src/cluster/ledger/watchdog-terms.ts';
+import { configuredRules, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
+import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
@@ -41,6 +44,13 @@ export function whyPeerDepends(deps: Deps & Pick<NodeContext, 'nodeName'>): stri
   const staying = heardPeers(deps).filter(
     ({ heartbeat }) => heartbeat?.state === 'member' && !heartbeat.toLeave,
   );
+  const spared = config.nodes.find(({ id }) => {
+    const terms = isSpared(agreement.ledger, id) ? currentTerms(agreement.ledger, id) : undefined;
+    const voters = [id, ...staying.map((peer) => peer.id)];
+    return terms?.strict && !judgeQuorum(votesIn(config, agreement.ledger, terms.boot), voters).quorate;
+  });
+  if (spared !== undefined)
+    return `${spared.name} has no daemon, and its watchdog would reset it without this node; start Picket there, or fence it`;
   const votes = votesOf(config);
   const dependent = staying.find(({ id, heartbeat }) => {
     const canWrite = heartbeat?.unwritable !== true;

@@ -10,6 +10,8 @@ import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperSettings } from './lease-keeper.ts';
 
 export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
+  /** Whether DRBD is waiting for the daemon. The guests would stay frozen without one, and block the peer. */
+  readonly awaitsFence: () => boolean;
   readonly votes: Votes;
   readonly keys: KeeperSettings['keys'];
 }
@@ -25,6 +27,7 @@ export function keeperSettings(
   const { self: node, boot, votes, keys } = facts;
   const { members = [] } = facts.membership().agreement.disk.state.view ?? {};
   if (!members.some(({ id, incarnation }) => id === node && incarnation.boot === boot)) return undefined;
+  if (facts.awaitsFence()) return undefined;
   const { keepalive, deadtime } = facts.config().heartbeat;
   return {
     node,

@@ -10,11 +10,13 @@ export interface StrandedGuestsDeps extends Omit<DryRunDeps, 'services' | 'migra
   readonly isGuest: (service: ServiceConfig) => boolean;
   /** Why starts would be blocked even after the fence. */
   readonly startsBlocked: () => string | undefined;
+  /** Whether the node's copy of the guest's disk is disconnected. */
+  readonly isDisconnected: (service: ServiceConfig, node: NodeId) => boolean;
   /** Why the guest would lose a network by moving between these nodes. */
   readonly lostNetwork: (service: ServiceConfig, from: NodeId, to: NodeId) => string | undefined;
 }
 
-/** Describes the first such guest, if there is one. */
+/** Describes the first such guest, if there is one, unless another guest needs the takeover. */
 export function strandedGuest(deps: StrandedGuestsDeps, lost: NodeId): string | undefined {
   const { services, startsBlocked } = deps;
   const guests = services.index.on(lost).filter((service) => {
@@ -30,8 +32,10 @@ export function strandedGuest(deps: StrandedGuestsDeps, lost: NodeId): string | 
   });
   after.ownerGone(lost, '');
   settle();
-  for (const guest of guests) {
-    const owner = after.entry(guest.id)?.owner ?? 0;
+  const placed = guests.map((guest) => ({ guest, owner: after.entry(guest.id)?.owner ?? 0 }));
+  // A copy that is usable although it is disconnected was never outdated, so the guest's I/O is suspended.
+  if (placed.some(({ guest, owner }) => deps.isDisconnected(guest, owner))) return undefined;
+  for (const { guest, owner } of placed) {
     const why = deps.members.has(owner) ? deps.lostNetwork(guest, lost, owner) : whyUnplaced(guest.id);
     if (why !== undefined) return `no other node can take over ${guest.id} (${why})`;
   }

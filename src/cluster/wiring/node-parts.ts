@@ -163,7 +163,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
-      awaitsFence: () => drbd.waits().length > 0,
+      awaitsFence,
       servesNothing: () => servesNothing(config(), local, watches.networks()),
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
@@ -231,6 +231,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     unsettledVoters: configManager.localConfig.unsettledVoters,
     local,
     runDirectory,
+    awaitsFence,
     watchdogTestPath: node.watchdogTestPath,
     powerOf: (peer): Power['is'] | undefined => watches.powerUp.reading(peer),
     mayBeOutlived: (): boolean => drbd.mayBeOutlived(),
@@ -354,6 +355,10 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
 
   function resumes(): boolean {
     return watches.lifeSign.since() !== undefined;
+  }
+
+  function awaitsFence(): boolean {
+    return drbd.waits().length > 0;
   }
 
   function isUnanswered(peer: Member): boolean {

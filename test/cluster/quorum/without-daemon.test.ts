@@ -109,6 +109,13 @@ describe.each([
     await pair.recoversWithoutReboot();
   });
 
+  test('keeps waiting after a restart of its own daemon', async () => {
+    const pair = await sparing();
+    pair.world.host(1).restartDaemon();
+    await pair.run(130_000);
+    await pair.recoversWithoutReboot();
+  });
+
   test('fences the host as soon as it can take over', async () => {
     const pair = await sparing();
     await pair.standby(false);
@@ -151,14 +158,39 @@ test('a hung daemon is spared too', async () => {
   await pair.recoversWithoutReboot();
 });
 
-test('a spared host survives a restart of the daemon that spares it', async () => {
+test('a node does not leave while a spared host needs its grants', async () => {
   const pair = await started();
   await pair.standby();
   pair.kill(2);
   await pair.run(30_000);
-  pair.world.host(1).restartDaemon();
-  await pair.run(90_000);
+  const refusal = pair.world.host(1).leave();
+  await pair.run(30_000);
+  expect(await refusal).toContain('node2 has no daemon');
   await pair.recoversWithoutReboot();
+});
+
+test('a host is no longer spared once a guest that could fail over is suspended', async () => {
+  const pair = await started();
+  pair.world.apply({ kind: 'operator', node: 1, verb: 'migrate', service: 'service:guest1', target: 2 });
+  pair.world.apply({ kind: 'operator', node: 1, verb: 'freeze', service: 'service:guest2' });
+  await pair.run(20_000);
+  pair.kill(2);
+  await pair.run(30_000);
+  expect(pair.servers()).toEqual([2, 2]);
+  setCable(pair, 'no-carrier');
+  await pair.run(40_000);
+  expect(pair.servers()[0]).toBe(1);
+});
+
+test('a host whose daemon dies while DRBD waits for a fence does not block the cluster', async () => {
+  const pair = await started();
+  for (const node of [1, 2]) pair.setBootTime(node, 60_000);
+  pullCords(pair, 1);
+  await pair.run(14_000);
+  pair.kill(2);
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(120_000);
+  expect(pair.servers()).not.toContain(undefined);
 });
 
 test.each(['its BMC', 'its power'])('a spared host without %s is fenced by timeout', async (lacks) => {
