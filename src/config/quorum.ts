@@ -5,7 +5,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { type Attributes, readAttributes } from './attributes.ts';
 import { readChildren } from './children.ts';
 import { CMAN, NO_QUORUM_POLICIES } from './grammar/links.ts';
-import type { NodeConfig, QuorumConfig, WitnessConfig } from './model.ts';
+import type { ClusterConfig, NodeConfig, QuorumConfig, WitnessConfig } from './model.ts';
 import type { Problems } from './problems.ts';
 
 export interface QuorumSurroundings {
@@ -73,6 +73,17 @@ export function readQuorum(
     noQuorumPolicy,
     witness,
   };
+}
+
+/**
+ * Whether the nodes cannot tie, so that counting the witness would only raise the quorum, as from 2 of 3 to 3 of 4.
+ * Versions up to 0.2.0 count it. Each of their quorums contains a majority of the nodes, so both rules can coexist.
+ */
+export function hasSpareWitness({ nodes, quorum }: ClusterConfig): boolean {
+  const votes = nodes.reduce((sum, node) => sum + node.votes, 0);
+  return (
+    quorum.witness?.votes === 1 && nodes.length > 2 && votes % 2 === 1 && quorum.expectedVotes <= votes + 1
+  );
 }
 
 /** With two nodes the default is freeze, because the node that lost quorum may be the only one left. */

@@ -7,6 +7,8 @@ export interface Votes {
   readonly twoNode: boolean;
   /** Votes of the witness; absent without one. */
   readonly witness?: number;
+  /** See hasSpareWitness. */
+  readonly isWitnessSpare?: true;
   /** The nodes whose votes another daemon may count differently, because a change of cluster.xml is unfinished. */
   readonly unsettled?: readonly NodeId[];
 }
@@ -31,20 +33,12 @@ export function judgeQuorum(votes: Votes, members: readonly NodeId[], witnessed 
     return { quorate: present > 0, reason: `two-node rule, ${members.length} of 2 nodes`, isContested: true };
   }
   // A daemon that does not count an unsettled node can have a majority with the witness.
-  const isSpare = hasSpareWitness(votes) && !members.some((id) => votes.unsettled?.includes(id));
+  const isSpare = votes.isWitnessSpare === true && !members.some((id) => votes.unsettled?.includes(id));
   const witness = isSpare ? 0 : (votes.witness ?? 0);
   const expected = Math.max(isSpare ? 0 : votes.expectedVotes, sum(votes.nodes) + witness);
   const counted = present + (witnessed ? witness : 0);
   const suffix = witness === 0 ? '' : witnessed ? ', including the witness' : ', without the witness';
   return { quorate: counted * 2 > expected, reason: `${counted} of ${expected} votes${suffix}` };
-}
-
-/**
- * Whether the nodes cannot tie, so that counting the witness would only raise the quorum, as from 2 of 3 to 3 of 4.
- * Versions up to 0.2.0 count it. Each of their quorums contains a majority of the nodes, so both rules can coexist.
- */
-export function hasSpareWitness({ nodes, witness, expectedVotes }: Votes): boolean {
-  return witness === 1 && nodes.length > 2 && sum(nodes) % 2 === 1 && expectedVotes <= sum(nodes) + witness;
 }
 
 function sum(nodes: Votes['nodes']): number {

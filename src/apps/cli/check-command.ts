@@ -2,19 +2,18 @@
 import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigNodeCheck } from '#src/api/types/commands.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import { type KeyProblem, loadKey } from '#src/config/key-file.ts';
 import { loadShown } from '#src/config/load-shown.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
 import { createProblems, sortProblems } from '#src/config/problems.ts';
+import { hasSpareWitness } from '#src/config/quorum.ts';
 import { countProblems, formatProblems } from '#src/config/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { exposure, secretAttributes, secretParts } from '#src/config/secrets/secrets.ts';
 import { createLocator } from '#src/config/xml/positions.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Files } from '#src/host/ports.ts';
-import { hasSpareWitness } from '#src/membership/quorum.ts';
 import { type HostFindings, problemsHere } from './check-host.ts';
 import { findConfig } from './given-file.ts';
 import { CliError } from './run.ts';
@@ -151,7 +150,7 @@ function quorumText(config: ClusterConfig): readonly string[] {
   const { quorum, nodes, heartbeat } = config;
   const { witness, expectedVotes, noQuorumGrace, noQuorumPolicy, twoNode } = quorum;
   const lines: string[] = [];
-  if (hasSpareWitness(votesOf(config))) {
+  if (hasSpareWitness(config)) {
     const votes = `${expectedVotes / 2} of ${expectedVotes - 1} votes are required`;
     lines.push(`quorum: ${votes}; the witness is not counted, because the nodes cannot tie`);
   } else if (witness !== undefined) {

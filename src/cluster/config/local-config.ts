@@ -14,11 +14,10 @@ import {
 } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { hasSpareWitness } from '#src/config/quorum.ts';
 import { MASK } from '#src/config/secrets/secrets.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
-import { hasSpareWitness } from '#src/membership/quorum.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { type ConfigFile, cannotUnmaskYet, createConfigFile, nameFor } from './file.ts';
@@ -191,7 +190,7 @@ export function createLocalConfig(deps: LocalConfigDeps): LocalConfig {
     follow,
     behind,
     unsettledVoters() {
-      if (!hasSpareWitness(votesOf(running))) return [];
+      if (!hasSpareWitness(running)) return [];
       const next = file.configuration?.config;
       const pending = next !== undefined && next.version > current.config.version ? [next] : [];
       return unsettledVoters(running, [current.config, ...pending]);

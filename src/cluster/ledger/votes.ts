@@ -1,15 +1,18 @@
 /** The part of cluster.xml that determines quorum. */
 import type { ClusterConfig } from '#src/config/model.ts';
+import { hasSpareWitness } from '#src/config/quorum.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-export function votesOf({ nodes, quorum }: ClusterConfig): Votes {
+export function votesOf(config: ClusterConfig): Votes {
+  const { nodes, quorum } = config;
   return {
     nodes: nodes.map(({ id, votes }) => ({ id, votes })),
     expectedVotes: quorum.expectedVotes,
     twoNode: quorum.twoNode,
     ...(quorum.witness && { witness: quorum.witness.votes }),
+    ...(hasSpareWitness(config) && { isWitnessSpare: true }),
   };
 }
 

@@ -8,12 +8,13 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { hasSpareWitness } from '#src/config/quorum.ts';
 import type { Power } from '#src/fencing/power-state.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
-import { hasSpareWitness, judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
+import { judgeQuorum, type QuorumVerdict, type Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import { createWitnessClient, type Wish, type WitnessClient } from '#src/membership/witness-client.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -215,7 +216,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       silent = isSilent;
       const { text, summary = text } = condition('witness.unreachable', {
         address: place,
-        isSpare: hasSpareWitness(votes()),
+        isSpare: hasSpareWitness(deps.config()),
       });
       const message = silent ? summary : `the witness (${place}) is responding again`;
       deps.emit({ name: silent ? 'witness.silent' : 'witness.back', message });
@@ -302,7 +303,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     warnings() {
       const cause = client?.state.diskFault;
       if (twoNode || (!silent && cause === undefined)) return [];
-      const facts = { address: place, isSuspended: votes().twoNode, isSpare: hasSpareWitness(votes()) };
+      const facts = { address: place, isSuspended: votes().twoNode, isSpare: hasSpareWitness(deps.config()) };
       return [
         cause === undefined
           ? condition('witness.unreachable', facts)
