@@ -326,10 +326,11 @@ export const WAITS = {
     meaning:
       'DRBD resources wait until their peer reconnects or has outdated its copy, or until a node is fenced.',
     render: (
-      facts: Named<'node' | 'cause' | 'end'> & Nodes & { resources: readonly string[]; isFrozen: boolean },
+      facts: Named<'node' | 'cause' | 'end'> &
+        Nodes & { resources: readonly string[]; isFrozen: boolean; remedies?: readonly Advice[] },
     ) => ({
       summary: `DRBD ${firstOf(facts.resources, 5)} ${facts.resources.length === 1 ? 'is' : 'are'} ${facts.isFrozen ? 'suspended' : 'on hold'} on ${facts.node}: ${facts.cause}`,
-      ends: [facts.end],
+      ends: [facts.end, ...(facts.remedies ?? []).map(manual)],
     }),
   },
   'drbd.undecided': {

@@ -437,7 +437,15 @@ export function createWorldFrom(
   const hasWitness = (node: number): boolean => reachesWitness(node) && witness.canStore();
   const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
   const isEvacuated = (node: number): boolean => requests.lastEvacuation(node) >= now();
-  const history = createPairHistory({ config, hosts, network, now, hasWitness, reachesWitness, isEvacuated });
+  const history = createPairHistory({
+    config,
+    hosts,
+    network,
+    now,
+    hasWitness,
+    reachesWitness,
+    isLeaving: (node) => isEvacuated(node) && !requests.isInStandby(node),
+  });
   const takeover = judgesTakeover
     ? createTakeover({ config, host, drbd, history, now, isInStandby: requests.isInStandby })
     : undefined;

@@ -7,7 +7,7 @@
  * The safety rules and guarantees in ARCHITECTURE.md. `order` is the ordering of dependent services, `memory` is the
  * limit of `overcommit`, `readiness` is the accuracy of the failover readiness, and `status` that of the conditions.
  */
-export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'order' | 'memory' | 'readiness' | 'status';
+export type Rule = 'S1' | 'S2' | 'S3' | 'S4' | 'S5' | 'S6' | 'S7' | 'S8' | 'S9' | 'L1' | 'L2' | 'L3' | 'L4' | 'order' | 'memory' | 'readiness' | 'status';
 
 export interface Patch {
   /** Path relative to src. */
@@ -30,6 +30,8 @@ export interface Sabotage {
   readonly nodes?: number;
   /** A scenario in test/scenarios that detects it, for cases where a random search would take too long. */
   readonly scenario?: string;
+  /** Likewise, a sequence on the reference pair, as for `npm run sim -- --replay`. */
+  readonly sequence?: string;
 }
 
 /** Applies the patches of a sabotage to a file. Throws unless each patch matches exactly once. */

@@ -3,10 +3,13 @@
  * with hook.ts preloaded. The last line of output is a Trial as JSON.
  */
 import { readFileSync } from 'node:fs';
+import { runSequence } from '#src/sim/pair/sequences/run.ts';
+import { parseSequence } from '#src/sim/pair/sequences/sequence.ts';
 import { randomSimulation } from '#src/sim/scenario/random.ts';
 import { checkReadiness } from '#src/sim/scenario/readiness-check.ts';
 import { type Broken, runScenario, runSimulation } from '#src/sim/scenario/run.ts';
 import { parseScenario } from '#src/sim/scenario/text.ts';
+import { initXml } from '../sim/init-config.ts';
 import { findSabotage } from './list.ts';
 import type { Trial } from './result.ts';
 import type { Rule } from './sabotage.ts';
@@ -64,6 +67,11 @@ async function attempt(): Promise<Trial> {
   if (sabotage.scenario !== undefined) {
     const broken = await tryScenario(sabotage.scenario);
     if (broken !== undefined) return trial(broken, sabotage.scenario);
+  }
+  if (sabotage.sequence !== undefined) {
+    const broken = expected((await runSequence(parseSequence(sabotage.sequence), initXml)).violation);
+    simulations++;
+    if (broken !== undefined) return trial(broken, sabotage.sequence);
   }
   const most = Math.min(sabotage.seeds, Number(process.env['PICKET_MOST'] ?? Infinity));
   const seeds = Array.from({ length: most }, (_, index) => index + 1);

@@ -1,7 +1,9 @@
 /** The controller's record of a call of DRBD's fence-peer handler: its state, waiting handlers, and status texts. */
 
 import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/commands.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { confirmDown, picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';
@@ -180,9 +182,18 @@ export function drbdWaits(
       isFrozen: call.frozen,
       cause: causeOf(call),
       end: endOf(call),
+      remedies: remediesOf(call, self, peerOf(call)),
       since: call.since,
     });
   });
+}
+
+function remediesOf({ decision }: DrbdCall, self: string, peer: string): readonly Advice[] {
+  if (decision?.remedy === undefined) return [];
+  if (decision.remedy === 'confirm-peer')
+    return [advise`if you have verified that ${peer} is off, run: ${confirmDown(peer)}`];
+  const fence = { ...picket('fence', self), on: peer };
+  return [advise`to restart the services of ${self} from the copies on ${peer}, run there: ${fence}`];
 }
 
 function endOf({ state, decision }: DrbdCall): string {

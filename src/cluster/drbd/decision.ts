@@ -72,6 +72,8 @@ export type DrbdDecision = {
   readonly why: string;
   /** Event that ends the wait. */
   readonly ends: string;
+  /** What an operator can do if that event does not occur. */
+  readonly remedy?: 'fence-this-node' | 'confirm-peer';
 };
 
 export function decideDrbd(facts: DrbdFacts): DrbdDecision {
@@ -83,7 +85,13 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
   if (facts.connected) return decision('connected', reconnected, '');
   if (!hasAllData(drbd) && !(facts.chosen && isComplete(drbd))) {
     const disks = drbd.disks.length === 0 ? 'no disk' : `a disk that is ${drbd.disks.join(', ')}`;
-    return decision('refuse', `this node has ${disks} and needs the data of ${peer.name}`, reconnected);
+    const refusal = decision(
+      'refuse',
+      `this node has ${disks} and needs the data of ${peer.name}`,
+      reconnected,
+    );
+    // A service whose I/O is suspended can neither migrate nor stop.
+    return isFrozen(drbd) && peer.heard ? { ...refusal, remedy: 'fence-this-node' } : refusal;
   }
   if (isFrozen(drbd) && facts.overtaken !== undefined) {
     const why = `${peer.name} may have newer data, because ${facts.overtaken}`;
@@ -173,13 +181,13 @@ function aboutOutsider(
   // A node that sends heartbeats is alive, regardless of what its fence device reports.
   if (peer.heard) return decision('wait', `${peer.name} ${past} but is sending heartbeats`, ends);
   if (peer.power?.off !== undefined) return decision('fenced', `${peer.name} is off: ${peer.power.off}`, '');
-  const manualRemedy = `; if you have verified that it is off, run: picket confirm-down ${peer.name}`;
   if (peer.renewal !== undefined) {
     const { lastError } = peer.renewal;
     const why = `${peer.name} has been powered on since it was fenced`;
     const fenced = `${reconnected}, or ${peer.name} is fenced again`;
     if (lastError === '') return decision('wait', why, fenced);
-    return decision('wait', `${why}, and fencing it again has failed (${lastError})`, fenced + manualRemedy);
+    const failure = `${why}, and fencing it again has failed (${lastError})`;
+    return { ...decision('wait', failure, fenced), remedy: 'confirm-peer' };
   }
   // A Primary gives the link time to recover. A promotion would fail before that.
   if (peer.isRenewable && (drbd.role !== 'Primary' || (isFrozen(drbd) && graceOver)))
@@ -190,11 +198,8 @@ function aboutOutsider(
     );
   if (peer.power === undefined)
     return decision('look', `${peer.name} ${past}; reading its power state`, ends);
-  return decision(
-    'look',
-    `${peer.name} ${past} and may be powered on`,
-    peer.standing === 'left' ? ends + manualRemedy : ends,
-  );
+  const unproven = decision('look', `${peer.name} ${past} and may be powered on`, ends);
+  return peer.standing === 'left' ? { ...unproven, remedy: 'confirm-peer' } : unproven;
 }
 
 function decision(kind: DrbdDecision['kind'], why: string, ends: string): DrbdDecision {

@@ -34,7 +34,7 @@ export interface PairHistoryDeps {
   readonly now: () => Millis;
   readonly hasWitness: (node: number) => boolean;
   readonly reachesWitness: (node: number) => boolean;
-  readonly isEvacuated: (node: number) => boolean;
+  readonly isLeaving: (node: number) => boolean;
 }
 
 /** The time for detecting a change and agreeing on it, or for a fence by timeout. */
@@ -100,7 +100,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       if (!isManaged(host)) unmanagedAt.set(id, now());
       if (!hasPeer && !hasWitness(id)) isolatedAt.set(id, now());
       const hasVoteAlone = works(host) && hasWitness(id) && !(isLinked && works(peer));
-      const mayAgree = withoutVote > config.heartbeat.keepalive || (areTogether && deps.isEvacuated(peer.id));
+      const mayAgree = withoutVote > config.heartbeat.keepalive || (areTogether && deps.isLeaving(peer.id));
       if (hasVoteAlone || mayAgree) possible.add(id);
       if (certain.get(id) !== losses || (hasPeer && withoutVote === 0)) certain.delete(id);
       const survives = duration(`survivor ${id}`, hasVoteAlone && !peer.answers && !possible.has(peer.id));

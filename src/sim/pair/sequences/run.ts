@@ -17,12 +17,12 @@ import { NODES, type Wiring } from '../config.ts';
 import { createPair } from '../pair.ts';
 import { BOOT_MS, EVENTS, type EventName, type PairEvent, type Site } from './events.ts';
 import { hasFenceDevice, judgeOutage } from './outages.ts';
-import { applyRemedy, findRemedy } from './remedy.ts';
+import { applyRemedy, findRemedy, warnsOfLoss } from './remedy.ts';
 import { labelOf, SETUPS, type Sequence, type SequenceStep } from './sequence.ts';
 
 /** Status must reflect a change within this time. */
 const DETECTION_MS: Millis = 60_000;
-/** This allows for the five minutes for which a node waits for a peer that may be booting, and then for a fence. */
+/** This allows for the six minutes for which a node waits for a peer that may be booting, and then for a fence. */
 const RECOVERY_MS: Millis = 420_000;
 const FAILOVER_MS: Millis = 60_000;
 const REMEDY_MS: Millis = 150_000;
@@ -138,14 +138,17 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
     world.exempt(exemption);
     if (node === undefined) continue;
     const outage = `dead end: ${device.name} is down (${exemption})`;
-    const step = findRemedy(site, node, device);
-    if (step === undefined) throw violation(`${outage}, and node${node} prints no command that starts it`);
+    const remedy = findRemedy(site, node, device);
+    if (remedy === undefined) throw violation(`${outage}, and node${node} prints no command that starts it`);
     isHelped = true;
-    applyRemedy(site, node, device, step);
+    const { step, text } = remedy;
+    if (exemption === 'stale-copy' && step.command.includes('use-data') && !warnsOfLoss(text, device, node))
+      throw violation(`${outage}, and node${node} does not report which writes would be lost`);
+    applyRemedy(site, remedy);
     if (await waitFor(site, REMEDY_MS, works)) continue;
     // A standby is the operator's own decision, so lifting it takes a command of its own.
     const online = findRemedy(site, node, device);
-    if (online?.command[1] === 'online') applyRemedy(site, node, device, online);
+    if (online?.step.command[1] === 'online') applyRemedy(site, online);
     if (!(await waitFor(site, FAILOVER_MS, works)))
       throw violation(`${outage}, even after "${commandLine(step)}" on node${node}`);
   }
