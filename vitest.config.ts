@@ -38,7 +38,7 @@ const CLUSTERS = ['test/{daemon,demo,integration}/**/*.test.ts'];
 const SIMULATION = [
   // The two exceptions use real sockets and processes.
   'test/{cluster,whatif}/**/!(notifier|states).test.ts',
-  'test/sim/{blackout,determinism,one-fault,sabotage-runs,scenarios,seeds,self-fencing,witness-speed}.test.ts',
+  'test/sim/{blackout,determinism,one-fault,sabotage-runs,scenarios,seeds,sequences,self-fencing,witness-speed}.test.ts',
   'test/resources/rules/service-machine-walk.test.ts',
   'test/storage/crashes.test.ts',
 ];

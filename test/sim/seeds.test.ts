@@ -61,6 +61,34 @@ describe('random scenarios', () => {
     expect(summary.faults['stop-failed']).toBeGreaterThan(summary.seeds / 4);
   });
 
+  test('violate no rule in sequences on the pair that picket init configures', {
+    timeout: DEADLINE_MS,
+  }, async () => {
+    const ended = await sim(
+      '--sequences',
+      '--seeds',
+      thorough ? '220' : '70',
+      '--from',
+      FIRST,
+      '--jobs',
+      '2',
+    );
+    expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
+    const { faults } = summaryOf(ended);
+    expect(faults['remedy']).toBeGreaterThan(0);
+    expect(faults['loss-when-ready']).toBeGreaterThan(10);
+  });
+
+  test('are sequences for odd seeds, with a command that replays them', {
+    timeout: DEADLINE_MS,
+  }, async () => {
+    const { stdout } = await sim('--seeds', '2', '--trace');
+    expect(stdout).toContain('# Seed 2.');
+    const replayed = await sim('--replay', /--replay '(.*)'/.exec(stdout)?.[1] ?? '');
+    expect(replayed.code, replayed.stderr).toBe(0);
+    expect(stdout).toContain(replayed.stdout.trimEnd().split('\n').slice(0, -1).join('\n  '));
+  });
+
   test('violate no rule with fast failover, and cause early fences', { timeout: DEADLINE_MS }, async () => {
     const ended = await sim('--fast-failover', '--seeds', '10', '--from', '1001', '--jobs', '2');
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
@@ -112,6 +140,7 @@ describe('npm run sim', () => {
     [['--jobs', '1.5'], '--jobs must be a whole number, not "1.5"'],
     [['--readiness', '--jobs', '2'], '--jobs cannot be combined with --readiness'],
     [['--calm', '--nodes', '3'], '--nodes cannot be combined with --calm'],
+    [['--replay', 'recommended 1 flood'], 'unknown event "flood"'],
     [['--sed', '1'], "Unknown option '--sed'"],
   ])('with %j reports the valid arguments', async (args, message) => {
     const { code, stderr } = await sim(...args);

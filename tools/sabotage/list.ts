@@ -13,6 +13,7 @@ import { ORDERS } from './orders.ts';
 import { READINESS } from './readiness.ts';
 import { REPORTS } from './reports.ts';
 import type { Sabotage } from './sabotage.ts';
+import { SEQUENCES } from './sequences.ts';
 import { STATUS } from './status.ts';
 import { STRAYS } from './strays.ts';
 import { WAITING } from './waiting.ts';
@@ -38,6 +39,7 @@ export const SABOTAGES: readonly Sabotage[] = [
   ...HARM,
   ...READINESS,
   ...STATUS,
+  ...SEQUENCES,
 ];
 
 /** Throws if no sabotage has this name. */

@@ -1,0 +1,61 @@
+/** Sequences on the reference pair: their text, and the exemptions that known situations need. */
+import { describe, expect, test } from 'vitest';
+import { randomSequence } from '#src/sim/pair/sequences/random.ts';
+import { runSequence } from '#src/sim/pair/sequences/run.ts';
+import { parseSequence, printSequence } from '#src/sim/pair/sequences/sequence.ts';
+import { shrinkSequence } from '#src/sim/pair/sequences/shrink.ts';
+import { initXml } from '../../tools/sim/init-config.ts';
+
+const SAMPLE = Array.from({ length: 300 }, (_, seed) => randomSequence(seed));
+
+test('most random sequences use the recommended setup', () => {
+  expect(SAMPLE.filter(({ setup }) => setup === 'recommended').length).toBeGreaterThan(200);
+});
+
+describe('the text of a sequence', () => {
+  test('reproduces it', () => {
+    expect(SAMPLE.map((sequence) => parseSequence(printSequence(sequence)))).toEqual(SAMPLE);
+  });
+
+  test.each([
+    ['cable', 'must begin with a setup and a seed'],
+    ['best 1', 'unknown setup "best"'],
+    ['pdu 1 flood', 'unknown event "flood"'],
+    ['pdu 1 cords', 'cords requires a node'],
+    ['pdu 1 cable:1', 'cable takes no node'],
+    ['pdu 1 reset:1/5', 'reset takes no duration'],
+    ['pdu 1 cords:3', '"cords:3" is not a step'],
+  ])('is rejected if it is "%s"', (text, message) => {
+    expect(() => parseSequence(text)).toThrow(message);
+  });
+});
+
+test('shrinking keeps the necessary steps at their times', async () => {
+  const small = await shrinkSequence(
+    parseSequence('pdu 1 cable +5 lan:1 +2 cords:2/9 +1 switch'),
+    async (one) => /cable.*cords/.test(printSequence(one)),
+  );
+  expect(printSequence(small)).toBe('pdu 1 cable +7 cords:2/9');
+});
+
+test.each([
+  ['recommended 1 feeder:1', []],
+  ['recommended 1 daemons/40', []],
+  ['recommended 1 cable +30 daemon:2', []],
+  ['recommended 1 daemon:2', ['lost-daemon']],
+  ['recommended 1 witness/60 cords:1', ['isolated-host']],
+  ['recommended 1 cable +15 cords:1', ['stale-copy', 'split-brain']],
+  ['recommended 1 witness +40 cords:1', ['unproven-fence']],
+  ['recommended 1 standby:1 +30 cords:2', ['standby']],
+  ['recommended 1 load data-disk:1 +0.2 cable', ['diskless-guest', 'requested-fence']],
+])('"%s" needs the exemptions %j', { timeout: 600_000 }, async (text, exemptions) => {
+  const { violation, counts } = await runSequence(parseSequence(text), initXml);
+  expect({ violation, exemptions: counts.exemptions }).toEqual({ violation: undefined, exemptions });
+});
+
+test('L3 detects a reset from which no peer benefits', { timeout: 600_000 }, async () => {
+  const { violation } = await runSequence(parseSequence('recommended 1 daemons/40'), (wiring) =>
+    initXml(wiring).replace(' lease="8s"', ''),
+  );
+  expect(violation?.detail).toContain('although no peer can be taking over');
+});
