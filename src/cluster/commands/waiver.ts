@@ -23,7 +23,7 @@ interface WaiverDeps extends NodeContext {
 export interface Waiver {
   /** Whether this node is alone without quorum, and only a confirmation can give it quorum. */
   isNeeded(): boolean;
-  /** Call this in a view, after the confirmation has been checked. Resolves when there is quorum, or after a deadtime. */
+  /** Call this in a view, after the confirmation has been checked. Resolves when there is quorum, or after a timeout. */
   apply(): Promise<void>;
 }
 
@@ -62,7 +62,8 @@ export function createWaiver(deps: WaiverDeps): Waiver {
     },
     async apply() {
       if (mayWaive()) await waive();
-      const deadline = clock.now() + config().heartbeat.deadtime;
+      // A working witness reserves its vote for the peer for two deadtimes.
+      const deadline = clock.now() + 3 * config().heartbeat.deadtime;
       while (!quorum.mayAct() && clock.now() < deadline) await deps.nextChange();
     },
   };

@@ -127,13 +127,16 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     return advise`if ${names} will not return, power ${peers.length === 1 ? 'it' : 'them'} off and use the copies on ${self.name}: ${step}`;
   }
 
-  /** Whether the peer's fence device responds. Undefined if that is not known yet. */
+  /** Whether the peer's fence device can prove that it is off. Undefined if that is not known yet. */
   function canFence(peer: NodeConfig): boolean | undefined {
     if (deviceMethods(peer).length === 0) return false;
     const reading = deps.power().reading(peer.id);
-    if (reading !== undefined) return reading !== 'unknown';
     const { standing, byTime } = nodeRecord(ledger(), peer.id);
-    if (membership().agreement.activeView === undefined) return undefined;
+    const hasView = membership().agreement.activeView !== undefined;
+    // A node that has left is never powered off.
+    if (hasView && standing === 'left') return reading === 'off';
+    if (reading !== undefined) return reading !== 'unknown';
+    if (!hasView) return undefined;
     if (awaitsFence(ledger(), peer.id))
       return (lastFenceOf(ledger(), peer.id)?.record.attempts ?? 0) > 0 ? false : undefined;
     // A recorded proof is sufficient even if the device no longer responds.
