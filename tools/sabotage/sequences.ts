@@ -45,7 +45,7 @@ export const SEQUENCES: readonly Sabotage[] = [
     sequence: 'recommended 1 cable +15 cords:1',
   },
   {
-    name: 'ready-without-fencing',
+    name: 'pair-ready-without-fencing',
     what: 'Status reports "Failover ready" although no fence device responds.',
     rules: ['L4'],
     patches: [
