@@ -400,9 +400,11 @@ export const WARNINGS = {
       cause,
       fault,
       isHeld,
+      blockingPeer: peer,
     }: Named<'service' | 'node' | 'resource' | 'cause'> & {
       fault: 'diskless' | 'disconnected' | 'resyncing' | 'missing';
       isHeld?: true;
+      blockingPeer?: string | undefined;
     }) {
       const adjust = run(node, 'drbdadm', 'adjust', resource);
       const remedies = {
@@ -412,6 +414,11 @@ export const WARNINGS = {
         ],
         disconnected: [
           advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
+          ...(peer === undefined
+            ? []
+            : [
+                advise`if the link cannot be repaired, power off ${peer}, after which status shows how to use the copy on ${node}: ${{ ...picket('fence', peer, '--off'), on: node }}`,
+              ]),
         ],
         resyncing: [],
         missing: [

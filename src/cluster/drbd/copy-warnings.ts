@@ -57,6 +57,17 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
     return owner !== id && (view()?.members.length ?? 0) > 1;
   }
 
+  /** The peer of a pair in which neither copy can start the service. A copy can be chosen only once that peer is off. */
+  function blockingPeer({ id, service }: ReturnType<typeof find>[number]): string | undefined {
+    const { nodes } = config();
+    const isBlocked = nodes.every((node) => {
+      const unready = prerequisiteRecordOf(ledger(), node.id)?.services[service];
+      return unready?.copy !== undefined && unready.start !== undefined;
+    });
+    const isWaiting = isBlocked && nodes.length === 2 && serviceEntry(ledger(), service)?.state === 'stopped';
+    return isWaiting ? nodes.find((node) => node.id !== id)?.name : undefined;
+  }
+
   return {
     follow() {
       const first = { at: clock.now(), since: Math.round(clock.wall()) };
@@ -68,7 +79,14 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
         const first = faults.get(key);
         if (first === undefined || clock.now() - first.at < SETTLE_MS || !isShown(found)) return [];
         const node = nameOfNode(config().nodes, id);
-        return [condition('drbd.copy-unusable', { ...facts, node, since: first.since })];
+        return [
+          condition('drbd.copy-unusable', {
+            ...facts,
+            node,
+            blockingPeer: blockingPeer(found),
+            since: first.since,
+          }),
+        ];
       }),
   };
 }

@@ -50,7 +50,7 @@ export interface PowerUp extends Monitor {
   reading(node: NodeId): Power['is'] | undefined;
   /** How much longer the node may take to boot. It may have begun with this daemon, or when it was last seen off. */
   bootTimeLeft(node: NodeId): Millis;
-  /** Whether status reports that the node is being powered on or may be booting. */
+  /** Whether the node is being powered on or may be booting, and has not already failed to boot once. */
   isExpected(node: NodeId): boolean;
 }
 
@@ -262,6 +262,13 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     return readings.get(id)?.is === 'on' && (mayAct() || (!hasView() && mayFollowBlackout(ledger(), self)));
   }
 
+  /** Whether the node was reset because it had not joined within its boot time. */
+  function hasFailedToBoot(id: NodeId): boolean {
+    const { mayBeBooting, method, alreadyOff } = lastFenceOf(ledger(), id)?.record ?? {};
+    const wasFenced = nodeRecord(ledger(), id).standing === 'fenced' && method !== 'self' && !alreadyOff;
+    return wasReset.has(id) || (wasFenced && mayBeBooting === true && clock.now() - startedAt >= bootTime());
+  }
+
   function waitFor({ id, name }: NodeConfig): readonly Condition[] {
     const requestedAt = inProgress.get(id);
     if (requestedAt !== undefined)
@@ -289,7 +296,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     reading: (id) => readings.get(id)?.is,
     booting: () => new Set([...inProgress.keys(), ...results.keys()].filter(isBooting)),
     bootTimeLeft,
-    isExpected: (id) => isBooting(id) || (isFoundOn(id) && bootTimeLeft(id) > 0),
+    isExpected: (id) => !hasFailedToBoot(id) && (isBooting(id) || (isFoundOn(id) && bootTimeLeft(id) > 0)),
     waits: () => missing().flatMap(waitFor),
     stop,
   };
