@@ -48,6 +48,7 @@ test.each([
   ['recommended 1 witness +40 cords:1', ['unproven-fence']],
   ['recommended 1 blackout mainboard:1', ['unproven-copy', 'requested-fence']],
   ['recommended 1 blackout cable', ['unproven-copy', 'disconnected-copies', 'requested-fence']],
+  ['recommended 1 standby:1/120 +30 cords:2 +50 restart:1', ['unproven-fence']],
   ['recommended 1 standby:1 +30 cords:2', ['standby']],
   ['recommended 1 load data-disk:1 +0.2 cable', ['diskless-guest', 'requested-fence']],
 ])('"%s" needs the exemptions %j', { timeout: 600_000 }, async (text, exemptions) => {

@@ -14,7 +14,6 @@ import {
   validConfirmations,
 } from '#src/cluster/ledger/down-confirmations.ts';
 import { fenceKey, lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
-import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
 import { REPLACE_WITNESS, START_WITNESS } from '#src/conditions/remedies.ts';
@@ -131,7 +130,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
   /** DRBD needs a newer proof if the fence is being repeated, or if a lone node has inherited it from its previous daemon. */
   function needsNewProof({ id }: NodeConfig): boolean {
     if (repeatedFence(deps.membership().agreement.ledger, id) !== undefined) return true;
-    return votesOf(deps.config()).twoNode && deps.fenceTimes.of(id) === -Infinity;
+    return deps.config().nodes.length === 2 && deps.fenceTimes.of(id) === -Infinity;
   }
 
   function aliveObjection(node: NodeConfig): CommandResult | undefined {

@@ -188,10 +188,13 @@ export function drbdWaits(
   });
 }
 
+export function confirmPeer(peer: string): Advice {
+  return advise`if you have verified that ${peer} is off, run: ${confirmDown(peer)}`;
+}
+
 function remediesOf({ decision }: DrbdCall, self: string, peer: string): readonly Advice[] {
   if (decision?.remedy === undefined) return [];
-  if (decision.remedy === 'confirm-peer')
-    return [advise`if you have verified that ${peer} is off, run: ${confirmDown(peer)}`];
+  if (decision.remedy === 'confirm-peer') return [confirmPeer(peer)];
   const fence = { ...picket('fence', self), on: peer };
   return [advise`to restart the services of ${self} from the copies on ${peer}, run there: ${fence}`];
 }

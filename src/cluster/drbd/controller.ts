@@ -33,6 +33,7 @@ import { createDrbdStatusCache } from './kernel-status.ts';
 import { createLivePeer, type LivePeerDeps } from './live-peer.ts';
 import { createMigrationAborter, type MigrationAborterDeps } from './migration-abort.ts';
 import { createMissedCalls } from './missed-calls.ts';
+import { missingProofWaits } from './missing-proof.ts';
 import { createDrbdNotes, type DrbdNote } from './notes.ts';
 import { type OffNowDeps, whyOff } from './off-now.ts';
 import { recordOnlyCopy } from './only-copy.ts';
@@ -219,6 +220,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     return off;
   }
 
+  function needsProof(resource: string, peer: NodeConfig): boolean {
+    const reported = notes.reportedByThisDaemon(proofKey(resource, peer.id));
+    return !copies.isAhead(resource) && currentProof(resource, peer, reported) === undefined;
+  }
+
   function began(target: NodeConfig, why?: string): void {
     const resources = calls
       .all()
@@ -327,7 +333,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     discardIncoming: migrations.discard,
     cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
-    waits: () => drbdWaits(calls.all(), deps.self.name, calls.nameOf),
+    waits: () => [
+      ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),
+      ...missingProofWaits({ ...deps, known, needsProof }),
+    ],
     warnings: () => [
       ...calls.all().flatMap((call) => warningsOfCall(call, deps.self.name)),
       ...copies.warnings(),

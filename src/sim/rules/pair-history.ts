@@ -113,6 +113,8 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     sample,
     left(node) {
       const peer = peerOf(node);
+      // DRBD can connect and disconnect unobserved once the daemon has exited.
+      for (const known of [acquainted, survivors]) known.delete(node);
       if (!areLinked() || !works(peer)) return;
       certain.set(peer.id, peer.losses);
       departed = peerOf(peer.id).daemon;

@@ -34,14 +34,16 @@ export function judgeOutage(site: Site, device: Device): Outage {
 function obstacleOn(site: Site, device: Device, node: number): Exemption | undefined {
   const { drbd, history, host, config, isEvacuated } = site.world;
   const peer = host(3 - node);
-  const { data, disk } = drbd.side(device, node);
+  const { data, disk, stayedUp } = drbd.side(device, node);
   if (data < device.written || disk === 'Outdated') return 'stale-copy';
   const isWitnessProof = history.hasWitness(node) && !history.mayBeIndependent(peer.id);
   if (!history.areLinked() || !isManaged(peer) || !canStore(peer)) {
     if (config.quorum.witness === undefined) {
       if (!history.hasMetPeer(node)) return 'lone-start';
     } else if (!history.hasWitness(node) && !history.mustBeIndependent(node)) return 'no-quorum';
-    const fencesItself = config.watchdog !== undefined && isWitnessProof;
+    // A restarted daemon cannot rule out that the peer has connected to a running copy since it was fenced.
+    const isUnobserved = stayedUp && !history.hasMetPeer(node);
+    const fencesItself = config.watchdog !== undefined && isWitnessProof && !isUnobserved;
     if (!fencesItself && !hasFenceDevice(site, peer.id)) return 'unproven-fence';
   }
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';

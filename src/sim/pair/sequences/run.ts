@@ -148,9 +148,13 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
     applyRemedy(site, remedy);
     if (await waitFor(site, REMEDY_MS, works)) continue;
     // A standby is the operator's own decision, so lifting it takes a command of its own.
-    const online = findRemedy(site, node, device);
-    if (online?.step.command[1] === 'online') applyRemedy(site, online);
-    if (!(await waitFor(site, FAILOVER_MS, works)))
+    const second = findRemedy(site, node, device);
+    if (second !== undefined && [step, second.step].some(({ command }) => command[1] === 'online')) {
+      world.exempt('standby');
+      applyRemedy(site, second);
+    }
+    // A start that has failed is retried after a delay.
+    if (!(await waitFor(site, RECOVERY_MS, works)))
       throw violation(`${outage}, even after "${commandLine(step)}" on node${node}`);
   }
   return isHelped;
