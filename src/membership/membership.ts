@@ -395,6 +395,7 @@ export class Membership {
 
   /** See MissingDaemons.includes. */
   readonly lacksDaemon: MissingDaemons['includes'] = (id, boot) => this.#missingDaemons.includes(id, boot);
+  readonly keeperBoot: MissingDaemons['keeperBoot'] = (id) => this.#missingDaemons.keeperBoot(id);
 
   /** See StallCheck. */
   get stallCheck(): Pick<StallCheck, 'confirmed' | 'since' | 'last'> {

@@ -11,6 +11,8 @@ export interface MissingDaemons {
   heard(heartbeat: Pick<Heartbeat, 'sender' | 'incarnation'>): void;
   portClosed(peer: NodeId): void;
   keeperHeard(peer: NodeId, boot: string): void;
+  /** The boot whose keeper is sending requests, if any. A keeper does so only after that boot has been in a view. */
+  keeperBoot(peer: NodeId): string | undefined;
   /** Whether that boot is still running, and its daemon is down or has only just returned. */
   includes(peer: NodeId, boot: string | undefined): boolean;
 }
@@ -29,6 +31,7 @@ export function createMissingDaemons(
   inheritedBoot: (peer: NodeId) => string | undefined,
 ): MissingDaemons {
   const peers = new Map<NodeId, Signs>();
+  const keepers = new Map<NodeId, string>();
   const began = now();
 
   function current(peer: NodeId): Signs | undefined {
@@ -52,7 +55,11 @@ export function createMissingDaemons(
       const boot = current(peer)?.boot ?? (now() - began < deadtime ? inheritedBoot(peer) : undefined);
       if (boot !== undefined) missing(peer, boot);
     },
-    keeperHeard: missing,
+    keeperHeard(peer, boot) {
+      keepers.set(peer, boot);
+      missing(peer, boot);
+    },
+    keeperBoot: (peer) => (current(peer)?.boot === keepers.get(peer) ? keepers.get(peer) : undefined),
     includes(peer, boot) {
       const signs = current(peer);
       // A daemon that has returned gets as long to rejoin as at startup.

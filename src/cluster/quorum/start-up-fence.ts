@@ -2,6 +2,7 @@
 import { hasHandedOver, isWitnessedPair, mayRunIndependently } from '#src/cluster/ledger/witness-role.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export interface StartUpFenceFacts {
@@ -12,6 +13,8 @@ export interface StartUpFenceFacts {
   readonly holders: readonly NodeId[];
   /** Whether a fence could hit working services. */
   readonly mayBeServing: (node: NodeId) => boolean;
+  /** See MissingDaemons. */
+  readonly keeperBoot: (node: NodeId) => string | undefined;
 }
 
 export function allowsStartUpFence({
@@ -20,6 +23,7 @@ export function allowsStartUpFence({
   self,
   holders,
   mayBeServing,
+  keeperBoot,
 }: StartUpFenceFacts): boolean {
   const { nodes, quorum, services } = config;
   const peers = nodes.flatMap(({ id }) => (id === self ? [] : id));
@@ -29,6 +33,12 @@ export function allowsStartUpFence({
   if (!isWitnessedPair(config) || quorum.witness?.optional !== true) return true;
   // A sole survivor keeps its services without the vote, and this node could not start them from its older copies.
   const hasRunAlone = isPeerIndependent || (holders.length > 0 && !holders.includes(self));
-  if (!hasRunAlone || !peers.some(mayBeServing)) return true;
+  // The witness has no record of a peer that has waived it, but the peer's keeper reveals a view without this node.
+  const hasUnknownView = peers.some((id) => {
+    const boot = keeperBoot(id);
+    return boot !== undefined && boot !== nodeRecord(ledger, id).incarnation?.boot;
+  });
+  const isServingAlone = hasUnknownView || (hasRunAlone && peers.some(mayBeServing));
+  if (!isServingAlone) return true;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');
 }

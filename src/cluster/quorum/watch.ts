@@ -161,6 +161,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       self: self.id,
       holders: client?.state.holders ?? [],
       mayBeServing,
+      keeperBoot: deps.membership().keeperBoot,
     });
   }
 

@@ -107,6 +107,25 @@ test('a peer that returns with the witness starts nothing while the survivor is 
   expect(places(pair)).toBe('2 2');
 });
 
+test('a former survivor that returns with the witness starts nothing beside a peer without a daemon', async () => {
+  const pair = await started();
+  const { world } = pair;
+  pullCords(pair, 2);
+  await pair.run(40_000);
+  world.apply({ kind: 'power-on', node: 2 });
+  await loseBoth(pair);
+  await runCommand(pair);
+  world.apply({ kind: 'kill-daemon', node: 2, restart: false });
+  pair.lan.set('witness', 'forwarding');
+  world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(60_000);
+  expect(places(pair)).toBe('2 2');
+  world.apply({ kind: 'start-daemon', node: 2 });
+  await pair.run(30_000);
+  expect(shown(pair, 'drbd.split-brain')).toContain('guest1');
+  expect(places(pair)).toBe('2 2');
+});
+
 test.each(['down', 'forwarding'] as const)(
   'after a blackout of two independent nodes, the command works with the port of the witness %s',
   async (state) => {
