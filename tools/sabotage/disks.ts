@@ -70,8 +70,8 @@ export const DISKS: readonly Sabotage[] = [
       },
       {
         file: 'cluster/drbd/decision.ts',
-        find: 'if (!hasAllData(drbd) && !(facts.chosen && isConsistent(drbd))) {',
-        replace: 'if (!isConsistent(drbd)) {',
+        find: 'if (!hasAllData(drbd) && !(facts.chosen && isComplete(drbd))) {',
+        replace: 'if (!isComplete(drbd)) {',
       },
       TRUST_AFTER_BOOT,
     ],
