@@ -400,25 +400,24 @@ export const WARNINGS = {
       cause,
       fault,
       isHeld,
-      blockingPeer: peer,
+      blockedPeer: peer,
     }: Named<'service' | 'node' | 'resource' | 'cause'> & {
       fault: 'diskless' | 'disconnected' | 'resyncing' | 'missing';
       isHeld?: true;
-      blockingPeer?: string | undefined;
+      blockedPeer?: string | undefined;
     }) {
       const adjust = run(node, 'drbdadm', 'adjust', resource);
+      const lastResort = (off: string, on: string) =>
+        advise`if that is not possible, power off ${off}, after which status shows how to use the copy on ${on}: ${{ ...picket('fence', off, '--off'), on }}`;
       const remedies = {
         diskless: [
           advise`repair the disk of ${node}, then run there: ${whenRepaired('the disk works again', adjust)}`,
           advise`replace the disk, then run: ${whenRepaired('the disk is replaced', picket('node', 'rebuild', node))}`,
+          ...(peer === undefined ? [] : [lastResort(node, peer)]),
         ],
         disconnected: [
           advise`check the replication link and the firewalls, then run on both nodes: ${adjust}`,
-          ...(peer === undefined
-            ? []
-            : [
-                advise`if the link cannot be repaired, power off ${peer}, after which status shows how to use the copy on ${node}: ${{ ...picket('fence', peer, '--off'), on: node }}`,
-              ]),
+          ...(peer === undefined ? [] : [lastResort(peer, node)]),
         ],
         resyncing: [],
         missing: [

@@ -21,7 +21,7 @@ export const EXEMPTIONS = {
   'no-quorum': 'L1: a command was needed, because a host had lost both its peer and the witness',
   'lone-start': 'L1: a command was needed, because a daemon had started alone, and there is no witness',
   'diskless-guest': "L1: a command was needed, because a guest had lost both its disk and the peer's",
-  'disconnected-copies':
+  'uncompared-copies':
     'L1: two commands were needed, because DRBD could not compare the copies of two members',
   standby: 'L1: a command was needed, because the remaining host was in standby',
   'requested-fence': 'L2: an operator requested the fence',

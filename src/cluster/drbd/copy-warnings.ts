@@ -57,14 +57,19 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
     return owner !== id && (view()?.members.length ?? 0) > 1;
   }
 
-  /** The peer of a pair in which neither copy can start the service. A copy can be chosen only once that peer is off. */
-  function blockingPeer({ id, service }: ReturnType<typeof find>[number]): string | undefined {
+  /** The peer of a pair in which neither copy can start the service. A copy can be chosen only once the other node is off. */
+  function blockedPeer({ id, service, fault }: ReturnType<typeof find>[number]): string | undefined {
     const { nodes } = config();
     const isBlocked = nodes.every((node) => {
       const unready = prerequisiteRecordOf(ledger(), node.id)?.services[service];
-      return unready?.copy !== undefined && unready.start !== undefined;
+      const hasNoDisks = fault === 'diskless' && node.id !== id && unready?.copy?.fault === 'diskless';
+      return unready?.start !== undefined && !hasNoDisks;
     });
-    const isWaiting = isBlocked && nodes.length === 2 && serviceEntry(ledger(), service)?.state === 'stopped';
+    const isWaiting =
+      isBlocked &&
+      nodes.length === 2 &&
+      view()?.members.length === 2 &&
+      serviceEntry(ledger(), service)?.state === 'stopped';
     return isWaiting ? nodes.find((node) => node.id !== id)?.name : undefined;
   }
 
@@ -83,7 +88,7 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
           condition('drbd.copy-unusable', {
             ...facts,
             node,
-            blockingPeer: blockingPeer(found),
+            blockedPeer: blockedPeer(found),
             since: first.since,
           }),
         ];

@@ -30,7 +30,7 @@ export function findRemedy(site: Site, node: number, device: Device): Remedy | u
     [`fence ${peer}`, `confirm-down ${peer}`],
   ].map((commands) => commands.slice(hasFenceDevice(site, 3 - node) ? 0 : 1));
   const isUsable = drbd.side(device, node).disk === 'UpToDate';
-  return [choices, isUsable ? proofs : [], isUsable ? `online ${name}` : `fence ${peer} --off`]
+  return [choices, isUsable ? proofs : [], isUsable ? `online ${name}` : [], `fence ${peer} --off`]
     .flat()
     .flatMap((command) => printed.filter(({ step }) => commandLine(step) === `picket ${command}`))[0];
 }

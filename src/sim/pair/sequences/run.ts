@@ -138,7 +138,7 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
     world.exempt(exemption);
     if (node === undefined) continue;
     const outage = `dead end: ${device.name} is down (${exemption})`;
-    await removeDisconnectedPeer(site, node, device);
+    await removeUncomparedPeer(site, node, device);
     const remedy = findRemedy(site, node, device);
     if (remedy === undefined) throw violation(`${outage}, and node${node} prints no command that starts it`);
     isHelped = true;
@@ -161,10 +161,10 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
 }
 
 /** No copy can be chosen while its peer is a member, so status first offers to power off that peer. */
-async function removeDisconnectedPeer(site: Site, node: number, device: Device): Promise<void> {
+async function removeUncomparedPeer(site: Site, node: number, device: Device): Promise<void> {
   const remedy = findRemedy(site, node, device);
   if (remedy?.step.command.includes('--off') !== true) return;
-  site.world.exempt('disconnected-copies');
+  site.world.exempt('uncompared-copies');
   applyRemedy(site, remedy);
   await waitFor(site, REMEDY_MS, () => findRemedy(site, node, device)?.step.command[1] === 'drbd');
 }
