@@ -38,6 +38,9 @@ defineRowTests<VirtualPair>(
       guest: 'migrates',
       async inject(pair, host) {
         await pair.shell(host, `picket standby ${host}`);
+        await statusWhen(pair.lab, host, 'the drain', ({ services }) =>
+          services.every(({ state, owner }) => state === 'started' && owner !== host),
+        );
         await breakDaemons(pair, [peerOf(host)]);
         await statusWhen(pair.lab, host, 'the decision not to fence', ({ conditions = [] }) =>
           conditions.some(({ code }) => code === 'fence.spared'),
