@@ -36,6 +36,7 @@ export const EXEMPTIONS = {
   'isolated-host': 'L3: a host reached no majority, and stopped its services or was reset',
   'unfed-watchdog': 'L3: the watchdog reset a host whose daemon was missing or stalled',
   'lost-feeder': 'L3: the watchdog reset a host that had lost both its feeder and its daemon',
+  'suspended-guests': 'L3: the watchdog reset a host that had suspended I/O and no daemon to resume it',
   'stop-after-false-off': 'L3: a service was stopped after a false report of off',
   'reported-limit': 'L4: pulled power cords needed a command, as status had reported in advance',
 } as const;

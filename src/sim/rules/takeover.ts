@@ -37,6 +37,8 @@ const FENCE_MS: Millis = 10_000;
 
 export function createTakeover({ config, host, drbd, history, now, isInStandby }: TakeoverDeps): Takeover {
   const replaceableAt = new Map<number, Millis>();
+  /** When each host last had suspended I/O and no daemon. */
+  const abandonedAt = new Map<number, Millis>();
   let blockedAt = -Infinity;
   let unlinkedAt = -Infinity;
   const usedOn = (node: number): DrbdWorld['devices'] => drbd.devices.filter((one) => drbd.isUsed(one, node));
@@ -61,7 +63,11 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
 
   return {
     sample() {
-      for (const { id } of config.nodes) if (isReplaceable(id)) replaceableAt.set(id, now());
+      for (const { id } of config.nodes) {
+        if (isReplaceable(id)) replaceableAt.set(id, now());
+        if (!isManaged(host(id)) && drbd.devices.some((one) => drbd.side(one, id).frozen))
+          abandonedAt.set(id, now());
+      }
       if (!history.areLinked()) unlinkedAt = now();
       if (drbd.devices.some(({ sides }) => sides.some(({ frozen }) => frozen))) blockedAt = now();
     },
@@ -70,6 +76,8 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
       const since = now() - RESET_MS;
       if (!host(node).answers) return 'justified';
       if (Math.min(host(node).lastFeederLoss, history.lastUnmanaged(node)) >= since) return 'lost-feeder';
+      // Only the daemon can resume these guests, and their lease would prevent a takeover indefinitely.
+      if ((abandonedAt.get(node) ?? -Infinity) >= since) return 'suspended-guests';
       if (history.mustBeIndependent(node)) return 'needless';
       if (history.lastIsolated(node) >= since) return 'isolated-host';
       // A peer that fences this host by timeout withholds its lease, which it can begin only while it has a daemon.
