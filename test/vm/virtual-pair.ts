@@ -24,7 +24,7 @@ export interface VirtualPair extends Pair {
 export type Setup = 'pair' | 'witness';
 
 /** With the default timings, the emulated daemon takes a third of its host's CPU, and is declared dead while a guest boots. */
-const TIMING = 'keepalive="2s" deadtime="30s"';
+const TIMING = 'keepalive="2s" deadtime="30s" restart_hold="120s"';
 
 /** The options after `--` boot the kernel directly instead of the image, and omit the devices that the guest does not use. */
 function guestCreate(name: string): string {
@@ -73,7 +73,7 @@ export async function createVirtualPair(
     // By default, init sets up self-fencing only on physical hosts.
     if (recommended)
       await initCluster(lab, TIMING, `--witness ${lab.address(WITNESS, 'lan0')} --watchdog-fallback`);
-    else await initCluster(lab, `${TIMING} restart_hold="120s"`);
+    else await initCluster(lab, TIMING);
     step('picket init');
     await asOperator(lab, `picket disk init ${DEVICE} --yes`);
     step('picket disk init');
