@@ -4,6 +4,7 @@
  * faults come from test/lab. Requires root. A guard process removes the lab even if its creator dies.
  */
 import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -148,11 +149,12 @@ export async function createVmLab({ password, files, witness, ...hardware }: VmL
 export async function attachVmLab(directory: string, password: string): Promise<VmLab> {
   const prefix = await readFile(`${directory}/prefix`, 'utf8').catch(() => undefined);
   if (prefix === undefined) throw new Error(`${directory} is not the directory of a running lab`);
+  const machines = [...NODES, WITNESS].filter((name) => existsSync(`${directory}/nodes/${name}`));
   return assemble({
     directory,
     prefix,
     password,
-    places: placesOf(directory, prefix, NODES),
+    places: placesOf(directory, prefix, machines),
     destroy: async () => {},
   });
 }
