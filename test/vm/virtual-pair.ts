@@ -90,13 +90,15 @@ export async function createVirtualPair(
 }
 
 /** Upgrades both nodes to the current checkout, unless they already run it. Their guests keep running. */
-async function upgrade(lab: VmLab): Promise<void> {
+async function upgrade(lab: VmLab, setup: Setup): Promise<void> {
   const installed = `${lab.directory}/picket`;
   if ((await run(['diff', '-rq', '--exclude=.cache', PICKET_HOME, installed])).code === 0) return;
   await installPicket(installed);
+  // A host caches the shared installation until it drops its caches.
+  const restart = 'sync; echo 3 >/proc/sys/vm/drop_caches; systemctl restart';
+  if (setup === 'witness') await shell(lab, WITNESS, `${restart} picket-witness`);
   for (const host of HOSTS) {
-    // The host caches the shared installation until it drops its caches.
-    await shell(lab, host, 'sync; echo 3 >/proc/sys/vm/drop_caches; systemctl restart picket');
+    await shell(lab, host, `${restart} picket`);
     await together(lab);
   }
 }
@@ -111,6 +113,6 @@ export async function obtainVirtualPair(setup: Setup): Promise<VirtualPair> {
       `this test needs other hosts than those in ${directory}; start them with: npm run lab ${setup}`,
     );
   for (const host of HOSTS) await lab.reach(host);
-  await upgrade(lab);
+  await upgrade(lab, setup);
   return pairOf(lab);
 }

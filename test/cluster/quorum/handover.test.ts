@@ -101,7 +101,7 @@ test.each([1, 2])('the guests resume if node %i is unplugged as soon as it has l
 
 test.each([
   ['has left', stopPicket],
-  ['was fenced', ({ world }: Pair, node: number) => world.apply({ kind: 'reset', node })],
+  ['was fenced', async ({ world }: Pair, node: number) => world.apply({ kind: 'reset', node })],
 ])('a node that %s does not fence a peer that runs everything behind a partition', async (_, remove) => {
   const pair = createPair(RECOMMENDED, 1);
   const client = await pair.start();
