@@ -20,6 +20,7 @@ const ABILITIES: readonly (Ability | undefined)[] = [
   'watchdog-drill',
   'hands-over',
   'grants-leases',
+  'allows-waiver',
 ];
 
 export const OWN_ABILITIES: readonly Ability[] = [
@@ -38,6 +39,7 @@ export const OWN_ABILITIES: readonly Ability[] = [
   'watchdog-drill',
   'hands-over',
   'grants-leases',
+  'allows-waiver',
 ];
 
 export function writeAbilities(abilities: readonly Ability[]): number[] {

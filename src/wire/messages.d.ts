@@ -1145,7 +1145,10 @@ export namespace picket {
         HANDS_OVER = 15,
 
         /** GRANTS_LEASES value */
-        GRANTS_LEASES = 16
+        GRANTS_LEASES = 16,
+
+        /** ALLOWS_WAIVER value */
+        ALLOWS_WAIVER = 17
     }
 
     /**

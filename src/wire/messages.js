@@ -3022,6 +3022,7 @@ export const picket = $root.picket = (() => {
      * @property {number} WATCHDOG_DRILL=14 WATCHDOG_DRILL value
      * @property {number} HANDS_OVER=15 HANDS_OVER value
      * @property {number} GRANTS_LEASES=16 GRANTS_LEASES value
+     * @property {number} ALLOWS_WAIVER=17 ALLOWS_WAIVER value
      */
     picket.Ability = (function() {
         const valuesById = $Object.create(null), values = $Object.create(valuesById);
@@ -3041,6 +3042,7 @@ export const picket = $root.picket = (() => {
         values[valuesById[14] = "WATCHDOG_DRILL"] = 14;
         values[valuesById[15] = "HANDS_OVER"] = 15;
         values[valuesById[16] = "GRANTS_LEASES"] = 16;
+        values[valuesById[17] = "ALLOWS_WAIVER"] = 17;
         return values;
     })();
 

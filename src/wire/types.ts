@@ -100,7 +100,8 @@ export type Ability =
   | 'contains-itself'
   | 'watchdog-drill'
   | 'hands-over'
-  | 'grants-leases';
+  | 'grants-leases'
+  | 'allows-waiver';
 
 /** Whether the interface that holds a link's address has a carrier. */
 export type Carrier = 'unknown' | 'up' | 'down';

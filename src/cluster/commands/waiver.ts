@@ -30,20 +30,20 @@ export interface Waiver {
 export function createWaiver(deps: WaiverDeps): Waiver {
   const { config, membership, quorum, clock } = deps;
 
-  /** A peer that has not agreed to an optional witness would rely on a timeout even after the witness has returned. */
+  /** A peer that does not allow for a waiver would rely on a timeout even after the witness has returned. */
   function mayWaive(): boolean {
-    const { agreed } = witnessRole(membership().agreement.ledger);
+    const { waivable } = witnessRole(membership().agreement.ledger);
     // A witness with a faulty disk still renews the vote of a running peer.
     const recently = clock.now() - config().heartbeat.deadtime;
     if (config().nodes.some(({ id }) => id !== deps.self && (quorum.lastGrantTo(id) ?? -Infinity) > recently))
       return false;
-    return quorum.lacksWitness() && config().quorum.witness?.optional === true && agreed === true;
+    return quorum.lacksWitness() && config().quorum.witness?.optional === true && waivable === true;
   }
 
   async function waive(): Promise<void> {
     const { agreement } = membership();
     const view = agreement.activeView;
-    const role: WitnessRole = { optional: true, agreed: true, independent: [deps.boot] };
+    const role: WitnessRole = { optional: true, agreed: true, waivable: true, independent: [deps.boot] };
     if (view?.members.length !== 1 || !(await agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]))))
       return;
     const message =

@@ -28,6 +28,8 @@ export interface WitnessRole {
   readonly optional?: true;
   /** Both nodes have stored `optional`. Only then may one of them become independent. */
   readonly agreed?: true;
+  /** Both nodes also allow for a waiver. Versions up to 0.2.0 do not, and drop this field. */
+  readonly waivable?: true;
   /** The boots in which the nodes are independent. */
   readonly independent?: readonly string[];
   /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */

@@ -72,6 +72,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       epoch: view.epoch,
       boots,
       isOptional: isAccepted,
+      isWaivable: hasAbility(seen, 'allows-waiver'),
       witness: witnessState(seen),
       remaining,
     });

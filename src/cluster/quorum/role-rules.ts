@@ -8,6 +8,7 @@ export interface TogetherFacts {
   readonly boots: readonly string[];
   /** Whether cluster.xml makes the witness optional, and both daemons know the rules for that. */
   readonly isOptional: boolean;
+  readonly isWaivable: boolean;
   /** `voted`: the view has the vote, and both nodes use the witness. `unusable`: one of them cannot get its vote. */
   readonly witness: 'voted' | 'unusable' | 'unknown';
   /** The boot of the node that remains, if its peer is about to leave. */
@@ -33,13 +34,22 @@ export interface AloneFacts {
 const BOOTS_KEPT = 8;
 
 /** The record without any permission. It lies between two different values, because each node stores a change separately. */
-export function neutralRole({ agreed }: WitnessRole, isOptional: boolean): WitnessRole {
-  return { optional: true, ...(agreed && isOptional && { agreed }) };
+export function neutralRole({ agreed, waivable }: WitnessRole, isOptional: boolean): WitnessRole {
+  return { optional: true, ...(agreed && isOptional && { agreed, ...(waivable && { waivable }) }) };
 }
 
 /** For a view with both nodes. */
-export function roleTogether({ epoch, boots, isOptional, witness, remaining }: TogetherFacts): WitnessRole {
-  const role: WitnessRole = isOptional ? { optional: true, agreed: true } : {};
+export function roleTogether({
+  epoch,
+  boots,
+  isOptional,
+  isWaivable,
+  witness,
+  remaining,
+}: TogetherFacts): WitnessRole {
+  const role: WitnessRole = isOptional
+    ? { optional: true, agreed: true, ...(isWaivable && { waivable: true }) }
+    : {};
   if (isOptional && witness === 'unusable') return { ...role, independent: boots };
   if (isOptional && remaining !== undefined) return { ...role, independent: [remaining] };
   return witness === 'voted' ? { ...role, lastVote: epoch, confirmedIn: boots } : role;
@@ -50,7 +60,7 @@ export function roleAlone(
   current: WitnessRole,
   { boot, isOptional, peerVote, mayBeOutlived, peer }: AloneFacts,
 ): WitnessRole {
-  const { optional, agreed, lastVote, confirmedIn = [] } = current;
+  const { optional, agreed, waivable, lastVote, confirmedIn = [] } = current;
   const isDown = peer.standing === 'fenced' || peer.standing === 'left';
   const kept = current.independent ?? [];
   const becomesIndependent = isOptional && agreed && isDown && !kept.includes(boot);
@@ -58,6 +68,7 @@ export function roleAlone(
   const role: WitnessRole = {
     ...(optional && { optional }),
     ...(agreed && { agreed }),
+    ...(waivable && { waivable }),
     ...(independent.length > 0 && { independent }),
   };
   if (peerVote === undefined) return role;

@@ -1,5 +1,6 @@
 /** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Membership } from '#src/membership/membership.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { CABLE, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords } from '#src/sim/pair/faults.ts';
@@ -94,6 +95,23 @@ test('an Outdated copy is used on command, and the peer keeps its data until the
   expect(world.host(2).losses).toBe(1);
 });
 
+test('the witness is not waived if the peer has a version that would rely on a timeout', async () => {
+  const { peer } = Membership.prototype;
+  const older = vi.spyOn(Membership.prototype, 'peer').mockImplementation(function (this: Membership, id) {
+    const found = peer.call(this, id);
+    return found?.heartbeat
+      ? { ...found, heartbeat: { ...found.heartbeat, abilities: ['optional-witness'] } }
+      : found;
+  });
+  onTestFinished(() => older.mockRestore());
+  const pair = await started();
+  await loseBoth(pair);
+  expect(shown(pair, 'drbd.undecided')).toBe('[]');
+  void pair.world.host(2).daemon?.drbd.useAllData({ node: 'node2', who: 'operator', confirmDown: true });
+  await pair.run(30_000);
+  expect(places(pair)).toBe(' ');
+});
+
 test('a peer that returns with the witness starts nothing while the survivor is cut off', async () => {
   const pair = await started();
   setCable(pair, 'no-carrier');
@@ -107,7 +125,7 @@ test('a peer that returns with the witness starts nothing while the survivor is 
   expect(places(pair)).toBe('2 2');
 });
 
-test('a former survivor that returns with the witness starts nothing beside a peer without a daemon', async () => {
+test('a former survivor that returns with the witness starts nothing next to a peer without a daemon', async () => {
   const pair = await started();
   const { world } = pair;
   pullCords(pair, 2);

@@ -49,7 +49,7 @@ function obstacleOn(site: Site, device: Device, node: number): Exemption | undef
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
   const remote = drbd.side(device, peer.id);
   if (remote.frozen && remote.disk === 'Inconsistent') return 'diskless-guest';
-  // DRBD 8.4 makes any copy UpToDate beside a diskless peer, so that state proves nothing after a boot.
+  // DRBD 8.4 makes any copy UpToDate next to a diskless peer, so that state proves nothing after a boot.
   if (remote.dead && host(node).losses > 0) return 'unproven-copy';
   return isEvacuated(node) && disk === 'UpToDate' ? 'standby' : undefined;
 }
