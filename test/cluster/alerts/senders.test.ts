@@ -32,7 +32,7 @@ test('a node that reboots while its peer crashes reports the outage and its reme
   expect(sent(pair)).toEqual(['node2 began critical']);
   expect(pair.alerts[0]?.title).toContain('waiting for node1 to join');
   expect(pair.alerts[0]?.problems.flatMap(({ remedies }) => remedies).join()).toContain(
-    'picket confirm-down node1',
+    'picket drbd use-data --all node2 --confirm-down',
   );
   expect(pair.alerts[0]?.problems[0]?.remedies[0]).not.toContain('confirm-down');
 });
