@@ -13,6 +13,7 @@ const NOTE: WatchdogNote = {
   strict: true,
   heard: true,
   hasResetTimer: true,
+  hasKeeper: true,
 };
 
 test.each([
