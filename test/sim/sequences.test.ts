@@ -42,6 +42,7 @@ test.each([
   ['recommended 1 feeder:1', []],
   ['recommended 1 daemons/40', []],
   ['recommended 1 cable +30 daemon:2', []],
+  ['recommended 1143 switch/10.4 +37.4 crash:1 +4.8 daemon:2', []],
   ['recommended 1 daemon:2', ['lost-daemon']],
   ['recommended 1 witness/60 cords:1', ['isolated-host']],
   ['recommended 1 cable +15 cords:1', ['stale-copy', 'split-brain']],

@@ -4,6 +4,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
+import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
 import {
@@ -143,6 +144,9 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       deps.membership.lacksDaemon(id, nodeRecord(ledger, id).incarnation?.boot);
     if (!fences.lost().every(lacksDaemon) || deps.storageAwaitsFence() || shutdown.current() !== undefined)
       return undefined;
+    const dependent = disklessDependent({ config: config(), ledger, view: deps.view }, node);
+    if (dependent !== undefined)
+      return `${dependent} has no local disk, and is using the copy on ${nodeName(node)}`;
     return strandedGuest(
       {
         services,

@@ -92,6 +92,8 @@ export interface DrbdController
   readonly yielded: CallHandlers['drbd-yield'];
   /** The calls that wait for a fence. */
   waits(): readonly Condition[];
+  /** Whether the service has suspended I/O that only a daemon can resume. */
+  isSuspended(service: string): boolean;
   /** The wait for an operator to choose the local copies. */
   undecided(): readonly Condition[];
   warnings(): readonly Condition[];
@@ -333,6 +335,11 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     discardIncoming: migrations.discard,
     cutOff: deps.cutOff,
     yielded: (request) => claiming.yielded(request),
+    isSuspended: (service) =>
+      calls
+        .all()
+        .filter(({ frozen, state }) => frozen && state !== 'answered' && state !== 'over')
+        .some(({ note }) => known().some((one) => one.service === service && one.name === note.resource)),
     waits: () => [
       ...drbdWaits(calls.all(), deps.self.name, calls.nameOf),
       ...missingProofWaits({ ...deps, known, needsProof }),

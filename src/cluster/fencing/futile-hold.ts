@@ -9,7 +9,7 @@ import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
-import { canTakeOver, type RankFacts } from './host-rank.ts';
+import { canTakeOver, disklessDependent, type RankFacts } from './host-rank.ts';
 
 /** Whether every service is stopped on this node, or has lost all of its networks. */
 export function servesNothing(
@@ -30,7 +30,8 @@ export function servesNothing(
 export function canReplace(facts: RankFacts, held: NodeId): boolean {
   const { config, ledger, view } = facts;
   const services = servicesOn(held, config, ledger).filter(({ instanceOf }) => instanceOf === undefined);
-  if (services.length === 0 || view === undefined) return false;
+  if (services.length === 0 || view === undefined || disklessDependent(facts, held) !== undefined)
+    return false;
   return view.members.some(({ id, incarnation }) => {
     const networks = services.flatMap((one) =>
       networksOf(healthRecord(ledger, id), incarnation.boot, one.id),

@@ -37,6 +37,17 @@ export function whyUnhealthy(
   return network ?? findings.find((finding) => finding?.known === true)?.words;
 }
 
+/** A service on another member that has lost its local disk, and therefore depends on the node's copy. */
+export function disklessDependent({ config, ledger, view }: RankFacts, node: NodeId): string | undefined {
+  return (view?.members ?? [])
+    .filter(({ id }) => id !== node)
+    .flatMap(({ id }) => {
+      const copies = prerequisiteRecordOf(ledger, id)?.services;
+      return servicesOn(id, config, ledger).filter((one) => copies?.[one.id]?.copy?.fault === 'diskless');
+    })
+    .find((service) => mayRunOn(service, config, node))?.id;
+}
+
 /** Whether `node` could fence `owner`, and then run all of its services. */
 export function canTakeOver(facts: RankFacts, node: NodeId, owner: NodeId): boolean {
   const { config, ledger } = facts;

@@ -34,7 +34,7 @@ export interface SelfFenceTimeoutsDeps extends Pick<NodeContext, 'clock' | 'conf
   readonly ledger: Ledger;
   /** See QuorumController. */
   readonly isBoundByTerms: (node: NodeId) => boolean;
-  readonly fences: Pick<FenceController, 'lost' | 'isSpared' | 'fencedByTimeout' | 'awaitingTimeout'>;
+  readonly fences: Pick<FenceController, 'lost' | 'job' | 'isSpared' | 'fencedByTimeout' | 'awaitingTimeout'>;
   /**
    * The time since the member last acknowledged a heartbeat from the node. Undefined if the member does not report it.
    */
@@ -125,6 +125,8 @@ export function createSelfFenceTimeouts(deps: SelfFenceTimeoutsDeps): SelfFenceT
       const isHeard = span < deadtime;
       if (own >= deadtime) heardSince = undefined;
       else heardSince ??= clock.now();
+      // The node cannot be admitted while a command to its fence device may still take effect.
+      if (heardSince !== undefined && fences.job(node)?.state.what === 'settling') heardSince += keepalive;
       const isOverdue = clock.now() - (heardSince ?? began) > DEADTIMES_TO_RETURN * deadtime;
       const next = nextState(recorded, isHeard, isOverdue);
       if (next !== recorded) {

@@ -45,8 +45,8 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<Qu
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
   readonly unsettledVoters: () => readonly NodeId[];
-  /** See KeeperFacts. */
-  readonly awaitsFence: () => boolean;
+  /** See DrbdController. */
+  readonly isSuspended: (service: string) => boolean;
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;

@@ -5,13 +5,15 @@ import type { Millis } from '#src/host/ports.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperSettings } from './lease-keeper.ts';
 
 export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
-  /** Whether DRBD is waiting for the daemon. The guests would stay frozen without one, and block the peer. */
-  readonly awaitsFence: () => boolean;
+  readonly local: Pick<LocalServices, 'localState'>;
+  /** See DrbdController. */
+  readonly isSuspended: (service: string) => boolean;
   readonly votes: Votes;
   readonly keys: KeeperSettings['keys'];
 }
@@ -27,7 +29,9 @@ export function keeperSettings(
   const { self: node, boot, votes, keys } = facts;
   const { members = [] } = facts.membership().agreement.disk.state.view ?? {};
   if (!members.some(({ id, incarnation }) => id === node && incarnation.boot === boot)) return undefined;
-  if (facts.awaitsFence()) return undefined;
+  // If no service works, a reset harms none, whereas the lease would keep the peer from taking over.
+  const active = facts.config().services.filter(({ id }) => facts.local.localState(id) !== 'stopped');
+  if (active.length > 0 && active.every(({ id }) => facts.isSuspended(id))) return undefined;
   const { keepalive, deadtime } = facts.config().heartbeat;
   return {
     node,

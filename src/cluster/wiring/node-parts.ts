@@ -163,7 +163,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       handle: (from, request) => rpc.handle(from, request),
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
-      awaitsFence,
+      awaitsFence: (): boolean => drbd.waits().length > 0,
       servesNothing: () => servesNothing(config(), local, watches.networks()),
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
@@ -231,7 +231,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     unsettledVoters: configManager.localConfig.unsettledVoters,
     local,
     runDirectory,
-    awaitsFence,
+    isSuspended: (service): boolean => drbd.isSuspended(service),
     watchdogTestPath: node.watchdogTestPath,
     powerOf: (peer): Power['is'] | undefined => watches.powerUp.reading(peer),
     mayBeOutlived: (): boolean => drbd.mayBeOutlived(),
@@ -355,10 +355,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
 
   function resumes(): boolean {
     return watches.lifeSign.since() !== undefined;
-  }
-
-  function awaitsFence(): boolean {
-    return drbd.waits().length > 0;
   }
 
   function isUnanswered(peer: Member): boolean {

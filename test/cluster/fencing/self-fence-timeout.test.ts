@@ -69,6 +69,7 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinit
     ledger,
     isBoundByTerms: () => true,
     fences: {
+      job: () => undefined,
       isSpared: () => false,
       lost: () => (waited.fencedAt === undefined ? [3] : []),
       async fencedByTimeout() {

@@ -1,7 +1,7 @@
 /** A host without a daemon keeps its guests, unless its peer can take them over, or may be doing so. */
 import { describe, expect, test } from 'vitest';
 import { AS_IN_THE_GUIDE, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords, setCable, stopPicket } from '#src/sim/pair/faults.ts';
+import { pullCords, setCable, setDataDisk, stopPicket } from '#src/sim/pair/faults.ts';
 import { createPair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
 
@@ -148,6 +148,28 @@ describe.each([
     await pair.run(60_000);
     await pair.recoversWithoutReboot();
   });
+});
+
+test('a host without guests is spared while it has the only disk', async () => {
+  const pair = await started();
+  await pair.standby();
+  setDataDisk(pair, 2, true);
+  await pair.run(10_000);
+  pair.kill(1);
+  await pair.run(30_000);
+  expect([pair.losses(), pair.servers()]).toEqual([
+    [0, 0],
+    [2, 2],
+  ]);
+});
+
+test('a daemon that returns during a failing fence rejoins without a reset', async () => {
+  const pair = await started();
+  pair.lan.set('bmc1', 'down');
+  await pair.run(25_000);
+  pair.kill(1);
+  await pair.run(15_400);
+  await pair.recoversWithoutReboot();
 });
 
 test('a hung daemon is spared too', async () => {
