@@ -6,7 +6,7 @@
  */
 
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -347,7 +347,8 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
   const mayBeHeld = (one: NodeId): boolean =>
     nodeRecord(base, one).standing !== 'lost' &&
     (context.held(one) || context.isHeldUnwritable?.(one) === true);
-  if (input.startUp || !mayBeHeld(id)) return true;
+  if (!mayBeHeld(id)) return true;
+  if (input.startUp) return !holdsAtStartUp(input, context, base);
   if (context.held(id)) return false;
   // Only a member or a fence can complete an operation. A migrating guest would otherwise stay paused on its target.
   const isBusy = context.config.services.some((service) => {
@@ -357,6 +358,20 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
   if (isBusy && nodeRecord(base, id).standing !== 'held') return true;
   // A hold blocks starts, so a hold without a time limit would prevent the failover of another node.
   return !lostNodes(input, context, base).every(mayBeHeld);
+}
+
+/** Whether all missing nodes are alive but cannot write, and no service needs the start that their hold would block. */
+function holdsAtStartUp(input: Merge, context: MergeContext, base: Ledger): boolean {
+  const missing = lostNodes(input, context, base);
+  const isUnwritable = (id: NodeId): boolean =>
+    ['member', 'held'].includes(nodeRecord(base, id).standing) && context.isHeldUnwritable?.(id) === true;
+  const reports = input.acceptances.flatMap(({ services }) => services);
+  const needsNoStart = ({ id }: ServiceConfig): boolean => {
+    const { state, owner = 0 } = serviceEntry(base, id) ?? {};
+    if (state !== 'started') return state === 'disabled';
+    return missing.includes(owner) || reports.some((one) => one.service === id && one.state === 'running');
+  };
+  return missing.every(isUnwritable) && context.config.services.every(needsNoStart);
 }
 
 function whyHeld(id: NodeId, { held }: MergeContext): Pick<NodeRecord, 'why' | 'unwritable'> {
