@@ -1,8 +1,11 @@
 /** Decides what a call of DRBD's fence-peer handler needs next, in view of the other open calls. */
+import { canTakeOver } from '#src/cluster/fencing/host-rank.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { type DrbdCall, noteFences } from './call.ts';
+import type { DrbdClaiming } from './claim-requests.ts';
 import type { CopyTracker } from './copy-tracker.ts';
 import { type DrbdDecision, type DrbdFacts, decideDrbd, hasAllData } from './decision.ts';
 import { type DrbdFactsDeps, drbdFacts, isLiveMember } from './facts.ts';
@@ -13,7 +16,9 @@ import { connectionTo } from './peer.ts';
 import { whyNotResume } from './resume.ts';
 
 export interface CallDeciderDeps extends DrbdFactsDeps {
+  readonly self: { readonly id: NodeId };
   readonly calls: OpenCalls;
+  readonly claiming: DrbdClaiming;
   readonly livePeer: LivePeer;
   readonly copies: CopyTracker;
   readonly known: () => readonly { readonly name: string; readonly service: string }[];
@@ -38,13 +43,24 @@ export function createCallDecider(
       call.liveSince = isLiveMember(deps, peer.id) ? (call.liveSince ?? clock.now()) : undefined;
       const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
       const overtaken = copies.whyOvertaken(call.note.resource);
-      return decideDrbd({ ...drbdFacts(deps, { ...call, peer, copy }, drbd), overtaken });
+      const isReplaceable = call.liveSince !== undefined && canReplaceThisNode(peer);
+      return decideDrbd({ ...drbdFacts(deps, { ...call, peer, copy }, drbd), overtaken, isReplaceable });
     }
     const { resource } = call.note;
     const isBack =
       drbd !== undefined && !('problem' in drbd) && connectionTo(drbd, call.note)?.state === 'Connected';
     if (isBack) return { kind: 'connected', why: `${resource} is connected again`, ends: '' };
     return { kind: 'refuse', why: peer.problem, ends: `${resource} is connected again` };
+  }
+
+  /** A call for a resource that has its data may still outdate a copy that the peer would need. */
+  function canReplaceThisNode(peer: NodeConfig): boolean {
+    const lacksData = ({ note, state, decision }: DrbdCall): boolean =>
+      state === 'over' || (decision?.remedy === 'fence-this-node' && deps.isConfigured(note.resource));
+    if (!calls.all().every(lacksData) || !deps.claiming.mayYield()) return false;
+    const { agreement } = membership();
+    const facts = { config: config(), ledger: committedLedger(agreement), view: agreement.activeView };
+    return canTakeOver(facts, peer.id, deps.self.id);
   }
 
   /**

@@ -5,7 +5,6 @@ import type { Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { answer, type DrbdCall, forgetPeerCopy, step } from './call.ts';
 import { type CallDeciderDeps, createCallDecider } from './call-decider.ts';
-import type { DrbdClaiming } from './claim-requests.ts';
 import { type DrbdDecision, isFrozen } from './decision.ts';
 import { drbdProof, POWER_FRESH_MS, proofKey } from './facts.ts';
 import type { DrbdStatusCache } from './kernel-status.ts';
@@ -19,7 +18,6 @@ export interface CallRunnerDeps
   readonly drbd: Drbd | undefined;
   readonly notes: DrbdNotes;
   readonly kernelStatus: DrbdStatusCache;
-  readonly claiming: DrbdClaiming;
   /** Whether a fence device reports that the node is on. Unlike `hasPower`, this ignores replies to ping. */
   readonly readsOn: (node: NodeConfig) => Promise<boolean>;
   /** Resolves at the next ledger change, or after `longest` ms. */
@@ -124,7 +122,9 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
     }
   }
 
-  function negotiate(call: DrbdCall, { kind }: DrbdDecision, drbd: DrbdResource): void {
+  function negotiate(call: DrbdCall, { kind, remedy }: DrbdDecision, drbd: DrbdResource): void {
+    // The peer has the only current copy, and must not outdate it.
+    if (remedy === 'fence-this-node') return;
     const peer = calls.peerOf(call.note);
     if (NEGOTIATING.has(kind) && !('problem' in peer))
       livePeer.negotiate(call, peer, drbd.role === 'Primary');

@@ -23,6 +23,8 @@ export interface DrbdFacts {
   readonly chosen: boolean;
   /** See CopyTracker.whyOvertaken. */
   readonly overtaken?: string | undefined;
+  /** Whether the peer is a live member that could fence this node, and then run all of its services. */
+  readonly isReplaceable?: boolean;
   /** Whether the connection to the peer is established. */
   readonly connected: boolean;
   /** Quorum of this node's active view; undefined if there is none, or if it is unconfirmed after a stall. */
@@ -90,8 +92,13 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
       `this node has ${disks} and needs the data of ${peer.name}`,
       reconnected,
     );
+    if (!isFrozen(drbd) || !peer.heard) return refusal;
     // A service whose I/O is suspended can neither migrate nor stop.
-    return isFrozen(drbd) && peer.heard ? { ...refusal, remedy: 'fence-this-node' } : refusal;
+    const remedy = 'fence-this-node';
+    if (!facts.isReplaceable || !facts.graceOver || drbd.connections.length > 1)
+      return { ...refusal, remedy };
+    const why = `${refusal.why}, so ${peer.name} fences it and takes over`;
+    return { ...decision('yield', why, `${reconnected}, or this node is fenced`), remedy };
   }
   if (isFrozen(drbd) && facts.overtaken !== undefined) {
     const why = `${peer.name} may have newer data, because ${facts.overtaken}`;
