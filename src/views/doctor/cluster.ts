@@ -14,7 +14,7 @@ import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { detailedReadinessNote } from '../status/readiness.ts';
+import { readinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
 import {
   asStep,
@@ -245,7 +245,7 @@ function fallback(area: Area, node: string): Step {
 }
 
 function withReadiness(well: HealthyArea, status: StatusDocument): HealthyArea {
-  const note = status.readiness?.state === 'ready' ? detailedReadinessNote(status) : undefined;
+  const note = status.readiness?.state === 'ready' ? readinessNote(status) : undefined;
   return note === undefined ? well : { ...well, text: `${well.text}. ${note}` };
 }
 

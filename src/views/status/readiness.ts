@@ -12,22 +12,23 @@ import { trialsSummary, trialText } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 
 /** The readiness as one line, if it is not a problem. */
-export function readinessNote({ readiness, services }: StatusDocument): string | undefined {
+export function readinessNote(status: StatusDocument): string | undefined {
+  const { readiness, services } = status;
   const isFine = readiness?.state === 'ready' || readiness?.state === 'checking';
   if (!isFine) return undefined;
   const untested = services
     .flatMap(({ trials = [] }) => trials)
     .flatMap(({ guest, omitted = [] }) => omitted.map((part) => `${part} of ${guest}`));
   const reservation = untested.length === 0 ? '' : `. Not tested: ${firstOf([...new Set(untested)], 3)}`;
-  return `${readinessSummary(readiness)}${reservation}`;
+  const exposed = readiness.state === 'ready' ? exposedNodes(status) : [];
+  const limit =
+    exposed.length === 0 ? '' : `. A total power loss of ${exposed.join(' or ')} requires an operator`;
+  return `${readinessSummary(readiness)}${reservation}${limit}`;
 }
 
-/** The readiness with its limit, for views that show details. A BMC is assumed to respond after its host has failed. */
-export function detailedReadinessNote(status: StatusDocument): string | undefined {
-  const note = readinessNote(status);
-  const exposed = powerLosses(status).flatMap(({ node, survives }) => (survives === 'no' ? node : []));
-  if (status.readiness?.state !== 'ready' || exposed.length === 0) return note;
-  return `${note}. A total power loss of ${exposed.join(' or ')} requires an operator`;
+/** The members that cannot be fenced without power. The readiness assumes that a BMC responds after its host has failed. */
+function exposedNodes(status: StatusDocument): readonly string[] {
+  return powerLosses(status).flatMap(({ node, survives }) => (survives === 'no' ? node : []));
 }
 
 /** The outcome of a total power loss of each member that can be fenced. Empty if the daemon does not report it. */

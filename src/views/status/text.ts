@@ -25,7 +25,6 @@ import { healthyLockspacesLine, lockspaceRows } from './lockspaces.ts';
 import { healthyNodesLine, nodeRows, nodeSentences } from './nodes.ts';
 import { failures, problemSections } from './problems.ts';
 import {
-  detailedReadinessNote,
   readinessDetails,
   readinessImpact,
   readinessNote,
@@ -175,7 +174,7 @@ function header(status: StatusDocument, style: OutputStyle): readonly string[] {
 }
 
 function readinessLines(status: StatusDocument, { palette, width, all }: OutputStyle): readonly string[] {
-  const note = all === true ? detailedReadinessNote(status) : readinessNote(status);
+  const note = readinessNote(status);
   if (note !== undefined)
     return wrap(oneLine(note), width).map(status.readiness?.state === 'ready' ? palette.good : palette.dim);
   const outcomes = [

@@ -3,7 +3,7 @@
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
-import { detailedReadinessNote, trialLines } from '#src/views/status/readiness.ts';
+import { readinessNote, trialLines } from '#src/views/status/readiness.ts';
 import type { Cell, ReadinessView } from './model.ts';
 
 const STATES: Readonly<Record<Readiness['state'], Cell>> = {
@@ -23,9 +23,7 @@ export function readinessOf(status: StatusDocument): ReadinessView | undefined {
       text: 'No service can fail over until quorum returns',
       nodes: [],
     };
-  const text = [detailedReadinessNote(status) ?? readinessSummary(readiness), ...trialLines(status)].join(
-    '. ',
-  );
+  const text = [readinessNote(status) ?? readinessSummary(readiness), ...trialLines(status)].join('. ');
   return {
     tone: STATES[readiness.state].tone,
     title: STATES[readiness.state].text,
