@@ -14,13 +14,13 @@ export const EXEMPTIONS = {
   'canceled-operation': 'L1: an operator canceled a rolling reboot or a shutdown',
   'withdrawn-node': 'L1: an operator fenced a node whose file system had withdrawn',
   'no-usable-host': 'L1: no host with a daemon, a system disk and a LAN had a complete copy',
-  'unreachable-guest': 'L1: a guest kept running on a host without a LAN, and could not move',
+  'unreachable-guest':
+    'L1: an operator powered off a host whose guest had no LAN or no disk, and could not move',
   'stale-copy': 'L1: a command was needed, because the remaining copy was outdated',
   'unproven-copy': 'L1: a command was needed, because nothing proved that a copy was current',
   'unproven-fence': 'L1: a command was needed, because nothing proved that a silent host was off',
   'no-quorum': 'L1: a command was needed, because a host had lost both its peer and the witness',
   'lone-start': 'L1: a command was needed, because a daemon had started alone, and there is no witness',
-  'diskless-guest': "L1: a command was needed, because a guest had lost both its disk and the peer's",
   'uncompared-copies':
     'L1: two commands were needed, because DRBD could not compare the copies of two members',
   standby: 'L1: a command was needed, because the remaining host was in standby',
@@ -36,7 +36,8 @@ export const EXEMPTIONS = {
   'isolated-host': 'L3: a host reached no majority, and stopped its services or was reset',
   'unfed-watchdog': 'L3: the watchdog reset a host whose daemon was missing or stalled',
   'lost-feeder': 'L3: the watchdog reset a host that had lost both its feeder and its daemon',
-  'suspended-guests': 'L3: the watchdog reset a host that had suspended I/O and no daemon to resume it',
+  'suspended-guests':
+    'L3: the watchdog reset a host whose guests were all suspended, with no daemon to resume them',
   'stop-after-false-off': 'L3: a service was stopped after a false report of off',
   'reported-limit': 'L4: pulled power cords needed a command, as status had reported in advance',
 } as const;

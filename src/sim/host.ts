@@ -68,8 +68,7 @@ export interface SimHost extends Powered {
   setWatchdogLatency(ms: Millis): void;
   setWatchdogResets(working: WorkingResets): void;
   killFeeder(): void;
-  /** When the watchdog's feeder was last killed, or -Infinity. */
-  readonly lastFeederLoss: Millis;
+  hasLostFeeder(): boolean;
 }
 
 export interface HostDeps extends WorldParts {
@@ -136,7 +135,6 @@ export function createHost(deps: HostDeps): SimHost {
   let bootId = '';
   let wallAtStart = EPOCH_MS;
   let lastLife = -Infinity;
-  let lastFeederLoss = -Infinity;
   let lastStill = -Infinity;
   let daemonGate: StallGate | undefined;
   let life: Life | undefined;
@@ -232,13 +230,8 @@ export function createHost(deps: HostDeps): SimHost {
     bmcTimer: bmc.timer,
     setWatchdogLatency: watchdog.setLatency,
     setWatchdogResets: watchdog.setResets,
-    killFeeder() {
-      lastFeederLoss = timeline.now;
-      watchdog.killFeeder();
-    },
-    get lastFeederLoss() {
-      return lastFeederLoss;
-    },
+    killFeeder: watchdog.killFeeder,
+    hasLostFeeder: watchdog.hasLostFeeder,
     get powered() {
       return powered;
     },

@@ -433,7 +433,9 @@ export function createWorldFrom(
     },
   });
   const storageFaults = new Map<number, Millis>();
-  const reachesWitness = (node: number): boolean => witness.isReachable(node) && network.isReliable;
+  // The switch of the reference pair determines exactly which unplugged cable cuts off the witness.
+  const reachesWitness = (node: number): boolean =>
+    witness.isReachable(node) && (judgesTakeover || network.isReliable);
   const hasWitness = (node: number): boolean => reachesWitness(node) && witness.canStore();
   const hasQuorum = (node: number): boolean => views.hasQuorum(node, reachesWitness(node));
   const isEvacuated = (node: number): boolean => requests.lastEvacuation(node) >= now();

@@ -37,9 +37,10 @@ const FENCE_MS: Millis = 10_000;
 
 export function createTakeover({ config, host, drbd, history, now, isInStandby }: TakeoverDeps): Takeover {
   const replaceableAt = new Map<number, Millis>();
-  /** When each host last had suspended I/O and no daemon. */
+  /** When each host last had only suspended guests and no daemon. */
   const abandonedAt = new Map<number, Millis>();
-  let blockedAt = -Infinity;
+  /** When each host's fence would last have resumed a guest on its peer, or ended only suspended guests. */
+  const blockingAt = new Map<number, Millis>();
   let unlinkedAt = -Infinity;
   const usedOn = (node: number): DrbdWorld['devices'] => drbd.devices.filter((one) => drbd.isUsed(one, node));
 
@@ -58,24 +59,27 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
     if ((replaceableAt.get(target) ?? -Infinity) >= since)
       return history.lastUnmanaged(target) >= since ? 'lost-daemon' : 'justified';
     if (unlinkedAt >= since) return 'unreachable-host';
-    return blockedAt >= since ? 'blocked-writes' : 'needless';
+    return (blockingAt.get(target) ?? -Infinity) >= since ? 'blocked-writes' : 'needless';
   }
 
   return {
     sample() {
       for (const { id } of config.nodes) {
         if (isReplaceable(id)) replaceableAt.set(id, now());
-        if (!isManaged(host(id)) && drbd.devices.some((one) => drbd.side(one, id).frozen))
-          abandonedAt.set(id, now());
+        const own = usedOn(id).map((one) => drbd.side(one, id));
+        const isSuspended = own.length > 0 && own.every(({ frozen }) => frozen);
+        if (isSuspended && !isManaged(host(id))) abandonedAt.set(id, now());
+        const remote = drbd.devices.map((one) => drbd.side(one, 3 - id));
+        if (isSuspended || remote.some(({ frozen, disk }) => frozen && disk === 'UpToDate'))
+          blockingAt.set(id, now());
       }
       if (!history.areLinked()) unlinkedAt = now();
-      if (drbd.devices.some(({ sides }) => sides.some(({ frozen }) => frozen))) blockedAt = now();
     },
     ofFence: (target) => ofFence(target, now() - FENCE_MS),
     ofSelfFence(node) {
       const since = now() - RESET_MS;
       if (!host(node).answers) return 'justified';
-      if (Math.min(host(node).lastFeederLoss, history.lastUnmanaged(node)) >= since) return 'lost-feeder';
+      if (host(node).hasLostFeeder() && history.lastUnmanaged(node) >= since) return 'lost-feeder';
       // Only the daemon can resume these guests, and their lease would prevent a takeover indefinitely.
       if ((abandonedAt.get(node) ?? -Infinity) >= since) return 'suspended-guests';
       if (history.mustBeIndependent(node)) return 'needless';

@@ -2,7 +2,6 @@
 import type { Exemption } from '#src/sim/counts.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import { canStore, isManaged } from '#src/sim/rules/pair-history.ts';
-import { isServing } from '#src/sim/rules/serving.ts';
 import { NODES } from '../config.ts';
 import type { Site } from './events.ts';
 
@@ -11,6 +10,8 @@ export interface Outage {
   readonly exemption: Exemption | undefined;
   /** The node whose status must offer a command that starts the guest. */
   readonly remedyOn?: number;
+  /** The host that still runs the guest, and that the operator must power off first. */
+  readonly cutOff?: number;
 }
 
 export function judgeOutage(site: Site, device: Device): Outage {
@@ -23,12 +24,23 @@ export function judgeOutage(site: Site, device: Device): Outage {
   const [best] = usable;
   if (best === undefined) return { exemption: 'no-usable-host' };
   const obstacles = usable.map((node) => obstacleOn(site, device, node));
+  const cutOff = NODES.find((id) => id !== best && isCutOff(site, device, id));
+  if (cutOff !== undefined && obstacles[0] !== 'standby') {
+    // A host whose daemon responds is not fenced by timeout.
+    const responds = world.history.areLinked() && isManaged(world.host(cutOff));
+    const canMigrate = canStore(world.host(cutOff)) && !copy(cutOff).frozen;
+    if (obstacles[0] !== undefined || (responds && !canMigrate && !hasFenceDevice(site, cutOff)))
+      return { exemption: 'unreachable-guest', cutOff };
+  }
   if (obstacles.includes(undefined)) return { exemption: undefined };
-  const isRunning = device.services.some(
-    (id) => isServing(world, id) && world.where(id).some((node) => world.host(node).answers),
-  );
-  if (isRunning && obstacles[0] !== 'standby') return { exemption: 'unreachable-guest' };
   return { exemption: obstacles[0], remedyOn: best };
+}
+
+/** Whether the node runs the guest without its LAN, or without access to any copy. */
+function isCutOff({ world, lan }: Site, device: Device, node: number): boolean {
+  if (!world.host(node).answers || !world.drbd.isUsed(device, node)) return false;
+  const { frozen, disk } = world.drbd.side(device, node);
+  return frozen ? disk === 'Inconsistent' : !lan.forwards(`host${node}`);
 }
 
 function obstacleOn(site: Site, device: Device, node: number): Exemption | undefined {
@@ -48,7 +60,6 @@ function obstacleOn(site: Site, device: Device, node: number): Exemption | undef
   }
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
   const remote = drbd.side(device, peer.id);
-  if (remote.frozen && remote.disk === 'Inconsistent') return 'diskless-guest';
   // DRBD 8.4 makes any copy UpToDate next to a diskless peer, so that state proves nothing after a boot.
   if (remote.dead && host(node).losses > 0) return 'unproven-copy';
   return isEvacuated(node) && disk === 'UpToDate' ? 'standby' : undefined;

@@ -3,8 +3,6 @@
  * remain, every guest must then work again, automatically or after one command (L1). If status reports "Failover ready",
  * the pair must also survive the loss of a host (L4). Finally, everything is repaired.
  */
-import type { StatusDocument } from '#src/api/types/status.ts';
-import { hasCode } from '#src/conditions/catalog.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
@@ -132,10 +130,16 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
   for (const device of world.drbd.devices) {
     const works = (): boolean => !unserved(site, client).includes(device);
     if (works() || (isHelped && (await waitFor(site, AFTERMATH_MS, works)))) continue;
-    const { exemption, remedyOn: node } = judgeOutage(site, device);
+    const { exemption, remedyOn: node, cutOff } = judgeOutage(site, device);
     if (exemption === undefined)
       throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
     world.exempt(exemption);
+    if (cutOff !== undefined) {
+      begin(site, { event: 'cords', node: cutOff });
+      await site.run(AFTERMATH_MS);
+      await checkRecovery(site, client);
+      return true;
+    }
     if (node === undefined) continue;
     const outage = `dead end: ${device.name} is down (${exemption})`;
     await removeUncomparedPeer(site, node, device);
@@ -190,7 +194,7 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
   if (
     loss.event === 'cords' &&
     !hasFenceDevice(site, loss.node) &&
-    reportsPowerLimit(status, loss.node) &&
+    status.nodes[loss.node - 1]?.fencing?.powerLoss?.survives !== 'yes' &&
     unserved(site, client).length > 0
   ) {
     world.exempt('reported-limit');
@@ -205,12 +209,6 @@ async function checkReadiness(site: Site, client: Client): Promise<boolean> {
     throw withStatus(site, 'L4', `surprise: ${result}, although status reported "Failover ready"`);
   }
   return true;
-}
-
-/** Whether status states that a total power loss of the node may require an operator. */
-function reportsPowerLimit({ nodes, conditions = [] }: StatusDocument, node: number): boolean {
-  const lacksWitness = conditions.some((one) => hasCode(one, 'witness.unreachable', 'witness.cannot-store'));
-  return lacksWitness || nodes[node - 1]?.fencing?.powerLoss?.survives !== 'yes';
 }
 
 async function repair(site: Site): Promise<void> {
