@@ -13,6 +13,7 @@ import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.
 import { type Finding, lineOf, sorted } from '#src/views/doctor/finding.ts';
 import { nodeFindings } from '#src/views/doctor/nodes.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
+import { readinessNote } from '#src/views/status/readiness.ts';
 import { healthy, NOW, node, service, wounded } from '#test/api/sample-status.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
@@ -78,6 +79,8 @@ test.each([
   const lines = survives === 'yes' ? healthyClusterAreas(status) : notes;
   expect(lines).toContainEqual(expect.objectContaining({ text: expect.stringMatching(text) }));
   expect(notes).toHaveLength(survives === 'yes' ? 0 : 1);
+  const headline = readinessNote({ ...status, readiness: { state: 'ready', nodes: [] } });
+  expect(headline?.endsWith('requires an operator')).toBe(survives === 'no');
 });
 
 test.each([

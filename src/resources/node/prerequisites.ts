@@ -123,9 +123,12 @@ export function createPrerequisiteKeeper(deps: PrerequisiteDeps): PrerequisiteKe
     prerequisite.timer = clock.after(Math.min(wait, CHECK_INTERVAL_MS), () => void reconcile(prerequisite));
   }
 
-  /** The source releases its storage only after the ledger has recorded the end of the migration. */
+  /**
+   * The source releases its storage only after the ledger has recorded the end of the migration. Storage that is down, as
+   * after a reboot, is not part of the migration that the ledger still shows.
+   */
   function isMigrating({ service, unready }: Prerequisite): boolean {
-    return deps.migrates(service) || unready.handover === true;
+    return (deps.migrates(service) && unready.down !== true) || unready.handover === true;
   }
 
   async function reconcileOnce(prerequisite: Prerequisite): Promise<void> {

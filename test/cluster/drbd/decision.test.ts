@@ -51,6 +51,13 @@ const ROWS: readonly Row[] = [
   ['the link is back, and the peer was fenced', { connected: true, peer: PROVEN }, 'connected', 'again'],
   ['one volume is not up to date', { drbd: ONE_BAD }, 'refuse', 'UpToDate, Consistent'],
   ['one volume is not up to date, peer fenced', { drbd: ONE_BAD, peer: PROVEN }, 'refuse', 'needs the data'],
+  ['no data, and the peer can take over', { drbd: ONE_BAD, isReplaceable: true }, 'yield', 'takes over'],
+  [
+    'no data, and the link may recover',
+    { drbd: ONE_BAD, isReplaceable: true, graceOver: false },
+    'refuse',
+    'needs the data',
+  ],
   ['no disk at all', { drbd: { ...FROZEN, disks: [] }, peer: PROVEN }, 'refuse', 'no disk'],
   ['an overtaken Primary', { overtaken: 'it took over' }, 'wait', 'node2 may have newer data'],
   ['an overtaken Primary, peer fenced', { overtaken: 'it took over', peer: PROVEN }, 'wait', 'newer data'],
