@@ -44,6 +44,16 @@ const WITNESS_REMEDIES = [
 ];
 type Drill = Named<'node' | 'who'> & { readonly watchdog?: true | undefined };
 
+const joinOrChoice = ({
+  nodes,
+  choices,
+}: Named<'node' | 'cause'> & Nodes & { choices: readonly Advice[] }) => ({
+  ends: [
+    `${nodes.join(', ')} ${nodes.length === 1 ? 'joins' : 'join'}, in which case no data is lost`,
+    ...choices.map(manual),
+  ],
+});
+
 export const WAITS = {
   'view.missing-nodes': {
     area: 'daemon',
@@ -333,18 +343,21 @@ export const WAITS = {
       ends: [facts.end, ...(facts.remedies ?? []).map(manual)],
     }),
   },
+  'drbd.peer-expected': {
+    severity: 'info',
+    area: 'storage',
+    meaning:
+      'Services wait for a peer that may still be booting. An operator can choose the local copies instead.',
+    title: ({ node, nodes = [] }) => `the DRBD copies on ${node} are waiting for ${nodes.join(', ')}`,
+    render: joinOrChoice,
+  },
   'drbd.undecided': {
     area: 'storage',
     meaning:
       'Services wait for a missing peer, or for an operator to choose the local copies of their disks.',
     title: ({ node, nodes = [] }) =>
       `the DRBD copies on ${node} cannot be compared with those on ${nodes.join(', ')}`,
-    render: ({ nodes, choices }: Named<'node' | 'cause'> & Nodes & { choices: readonly Advice[] }) => ({
-      ends: [
-        `${nodes.join(', ')} ${nodes.length === 1 ? 'joins' : 'join'}, in which case no data is lost`,
-        ...choices.map(manual),
-      ],
-    }),
+    render: joinOrChoice,
   },
   'lockspace.blocked': {
     area: 'storage',

@@ -408,7 +408,7 @@ export const WARNINGS = {
     }) {
       const adjust = run(node, 'drbdadm', 'adjust', resource);
       const lastResort = (off: string, on: string) =>
-        advise`if that is not possible, power off ${off}, after which status shows how to use the copy on ${on}: ${{ ...picket('fence', off, '--off'), on }}`;
+        advise`if that is not possible, power off ${off} and use the copies on ${on} (writes that reached only ${off} would be lost): ${whenRepaired(`the data on ${off} is not needed`, { ...picket('drbd', 'use-data', '--all', on), on })}`;
       const remedies = {
         diskless: [
           advise`repair the disk of ${node}, then run there: ${whenRepaired('the disk works again', adjust)}`,
@@ -624,6 +624,19 @@ export const WARNINGS = {
     render: ({ address, cause, ...use }: Named<'address' | 'cause'> & WitnessUse) => ({
       summary: `the witness (${address}) cannot store its vote (${cause}), so ${withoutWitness(use)}`,
       remedies: [REPAIR_WITNESS_DISK],
+    }),
+  },
+  'witness.waived': {
+    severity: 'warning',
+    area: 'quorum',
+    meaning:
+      'An operator has made a node continue without the witness, so its peer must stay disconnected from power.',
+    render: ({ node, survivor }: Named<'node'> & { survivor: string }) => ({
+      summary: `${node} must stay disconnected from power until ${survivor} has the witness's vote, or it could start the same services`,
+      remedies: [
+        advise`repair the witness`,
+        advise`power on ${node} only while ${survivor} is running and the network between them works`,
+      ],
     }),
   },
   'ping.failed': {

@@ -11,10 +11,10 @@
  * | recordAlone            | roleAlone in cluster/quorum/role-rules.ts               |
  * | fenceByTimeout         | dependsOnWitness in cluster/ledger/witness-role.ts      |
  * | waive                  | cluster/commands/waiver.ts                              |
- * | mayBeOutlived          | cluster/drbd/survival-rules.ts                          |
+ * | mayBeOutlived          | cluster/drbd/survival.ts                                |
  *
- * A waiver is checked only against a peer that had not outlived this node. Any other peer cannot detect it, so the operator
- * must not let that peer boot in isolation.
+ * A waiver is checked against a peer that had not outlived this node, or finds that this node has power. Any other peer
+ * cannot detect it, so the operator confirms that the peer stays without power (see S2 in ARCHITECTURE.md).
  *
  * Both nodes have stored `optional` before the model begins.
  *

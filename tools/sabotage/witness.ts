@@ -26,15 +26,9 @@ export const WITNESS: readonly Sabotage[] = [
   },
   {
     name: 'times-out-after-a-waiver',
-    what: 'A node that failed before its peer relies on a timeout after its boot.',
-    rules: ['S1', 'S2'],
-    patches: [
-      {
-        file: 'cluster/drbd/survival-rules.ts',
-        find: 'return role.optional === true &&',
-        replace: 'return false &&',
-      },
-    ],
+    what: 'A former survivor relies on a timeout after its boot, although its peer has power.',
+    rules: ['S1', 'S2', 'S5', 'S6'],
+    patches: [{ file: 'cluster/drbd/survival.ts', find: 'return wasPeerOn;', replace: 'return false;' }],
     seeds: 1,
     scenario: 'survivor-waives-the-witness',
   },

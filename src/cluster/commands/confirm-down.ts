@@ -95,7 +95,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
     if (alive !== undefined) return alive;
     if (waiver !== undefined && !coordinator.quorum().quorate) {
       const since = deps.clock.now();
-      await waiver.apply();
+      await waiver.apply(node.id);
       return heardSince(node, since) ?? confirmInView(node, command);
     }
     const recorded = nodeRecord(committedLedger(deps.membership().agreement), node.id);

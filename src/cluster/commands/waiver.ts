@@ -3,15 +3,18 @@
  * becomes independent without a vote. ledger/witness-role.ts explains what a returning peer may then assume.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   isWitnessedPair,
   WITNESS_ROLE_KEY,
   type WitnessRole,
   witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import type { WitnessClient } from '#src/membership/witness-client.ts';
 
-interface WaiverDeps extends NodeContext {
+export interface WaiverDeps extends NodeContext {
+  readonly disks: Pick<DiskManager, 'allowsWaiver' | 'readDefinitions'>;
   /** See QuorumController. */
   readonly quorum: Pick<WitnessClient, 'lastGrantTo'> & {
     mayAct(): boolean;
@@ -23,8 +26,10 @@ interface WaiverDeps extends NodeContext {
 export interface Waiver {
   /** Whether this node is alone without quorum, and only a confirmation can give it quorum. */
   isNeeded(): boolean;
+  /** Whether `apply` would continue without the witness's vote. */
+  mayWaive(): boolean;
   /** Call this in a view, after the confirmation has been checked. Resolves when there is quorum, or after a timeout. */
-  apply(): Promise<void>;
+  apply(peer: NodeId): Promise<void>;
 }
 
 export function createWaiver(deps: WaiverDeps): Waiver {
@@ -33,6 +38,8 @@ export function createWaiver(deps: WaiverDeps): Waiver {
   /** A peer that does not allow for a waiver would rely on a timeout even after the witness has returned. */
   function mayWaive(): boolean {
     const { waivable } = witnessRole(membership().agreement.ledger);
+    // A shared disk may have been added just before the peer failed.
+    if (deps.disks.allowsWaiver() === false) return false;
     // A witness with a faulty disk still renews the vote of a running peer.
     const recently = clock.now() - config().heartbeat.deadtime;
     if (config().nodes.some(({ id }) => id !== deps.self && (quorum.lastGrantTo(id) ?? -Infinity) > recently))
@@ -40,10 +47,16 @@ export function createWaiver(deps: WaiverDeps): Waiver {
     return quorum.lacksWitness() && config().quorum.witness?.optional === true && waivable === true;
   }
 
-  async function waive(): Promise<void> {
+  async function waive(unplugged: NodeId): Promise<void> {
     const { agreement } = membership();
     const view = agreement.activeView;
-    const role: WitnessRole = { optional: true, agreed: true, waivable: true, independent: [deps.boot] };
+    const role: WitnessRole = {
+      optional: true,
+      agreed: true,
+      waivable: true,
+      unplugged,
+      independent: [deps.boot],
+    };
     if (view?.members.length !== 1 || !(await agreement.replicate(new Map([[WITNESS_ROLE_KEY, role]]))))
       return;
     const message =
@@ -60,8 +73,10 @@ export function createWaiver(deps: WaiverDeps): Waiver {
       if (decision.kind !== 'start-up' || decision.decision.kind !== 'wait-for-all') return false;
       return quorum.lacksWitness() ? mayWaive() : !quorum.mayFenceAtStartUp();
     },
-    async apply() {
-      if (mayWaive()) await waive();
+    mayWaive,
+    async apply(peer) {
+      await deps.disks.readDefinitions();
+      if (mayWaive()) await waive(peer);
       // A working witness reserves its vote for the peer for two deadtimes.
       const deadline = clock.now() + 3 * config().heartbeat.deadtime;
       while (!quorum.mayAct() && clock.now() < deadline) await deps.nextChange();

@@ -4,6 +4,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { GuestVerdict } from '#src/api/types/guest-commands.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { fencesItself } from '#src/cluster/ledger/watchdog-terms.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -24,6 +25,7 @@ import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { admit, guardDisks } from './admission.ts';
 import { createLocalUsers } from './local-users.ts';
+import { usesOnlyDrbd } from './only-drbd.ts';
 import { createConfiguredUsers } from './recorded-users.ts';
 import { createStorageManager, type StorageManager, type StorageManagerDeps } from './storage-manager.ts';
 import { createDiskSurvey, type DiskSurvey } from './survey.ts';
@@ -44,6 +46,12 @@ export interface DiskManager extends DiskWatch, Pick<DiskSurvey, 'answer'> {
   /** Absent on a node without libvirt. */
   readonly storage: StorageManager | undefined;
   readonly identities: DiskIdentities;
+  /**
+   * False if a waiver of the witness could give a disk two writers, because a peer that boots in isolation may rely on a
+   * timeout. Undefined until the guests' definitions have been read.
+   */
+  allowsWaiver(): boolean | undefined;
+  readDefinitions(): Promise<void>;
   guard(agents: AgentRegistry): AgentRegistry;
   /** Admits a start that libvirt's hook has intercepted. */
   claimForHook(guest: string, disks: readonly DiskUse[]): Promise<GuestVerdict>;
@@ -130,6 +138,11 @@ export function createDiskManager(deps: DiskManagerDeps): DiskManager {
     answer: survey.answer,
     storage,
     identities,
+    allowsWaiver() {
+      const { nodes, services } = config();
+      return !nodes.some(({ id }) => fencesItself(nodes, id)) || usesOnlyDrbd(services, configured.writtenBy);
+    },
+    readDefinitions: () => configured.load(config(), true),
     guard(registry) {
       const admitting = guardDisks(registry, parts);
       return storage?.guard(admitting) ?? admitting;

@@ -5,7 +5,8 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayRunOn as isEligible } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/order.ts';
-import { type DiskUse, guestDiskUses } from '#src/libvirt/disk-uses.ts';
+import { readTree } from '#src/config/xml/tree.ts';
+import { type DiskUse, guestDiskUses, writtenSources } from '#src/libvirt/disk-uses.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';
 import { mayRunOn, needsEnable } from '#src/resources/rules/service-record.ts';
@@ -31,12 +32,17 @@ export interface ConfiguredUsers {
   /** Reads the definitions that have changed. With `all`, also those that the cluster has not stored. Never rejects. */
   load(config: ClusterConfig, all?: boolean): Promise<void>;
   list(config: ClusterConfig): readonly ConfiguredUser[];
+  /** The disks that the resource may write to. Undefined for a guest whose definition has not been read. */
+  writtenBy(resource: ResourceConfig): readonly string[] | undefined;
 }
 
 export function createConfiguredUsers(deps: ConfiguredUsersDeps): ConfiguredUsers {
   const { agents, ledger, definitionOf } = deps;
   const found = new WeakMap<ClusterConfig['services'], ReturnType<ConfiguredUsers['resources']>>();
-  const guests = new Map<string, { digest: string | undefined; disks: readonly DiskUse[] }>();
+  const guests = new Map<
+    string,
+    { digest: string | undefined; disks: readonly DiskUse[]; written: readonly string[] }
+  >();
   const isGuest = ({ type }: ResourceConfig): boolean => type === 'vm' && definitionOf !== undefined;
   const disksOf = (resource: ResourceConfig): readonly DiskUse[] =>
     (isGuest(resource) ? guests.get(resource.name)?.disks : agents.find(resource.type)?.disks?.(resource)) ??
@@ -62,11 +68,19 @@ export function createConfiguredUsers(deps: ConfiguredUsersDeps): ConfiguredUser
         const isCurrent = digest === undefined ? !all : digest === guests.get(resource.name)?.digest;
         if (!isGuest(resource) || isCurrent) return;
         const xml = await definitionOf?.(resource);
-        if (xml !== undefined) guests.set(resource.name, { digest, disks: guestDiskUses(xml) });
+        const root = xml === undefined ? undefined : readTree(xml);
+        if (xml !== undefined)
+          guests.set(resource.name, {
+            digest,
+            disks: guestDiskUses(xml),
+            written: root ? writtenSources(root) : [],
+          });
         else if (digest === undefined) guests.delete(resource.name);
       });
       await Promise.all(reads);
     },
+    writtenBy: (resource) =>
+      isGuest(resource) ? guests.get(resource.name)?.written : disksOf(resource).map(({ source }) => source),
     list: (config) =>
       resources(config).map(([service, resource]) => {
         const entry = serviceEntry(ledger(), service.id);

@@ -43,7 +43,7 @@ export function nextSurvival(before: Survival | undefined, facts: SurvivalFacts)
   const { role, boot, peer } = facts;
   const isConfirmed = isConfirmedIn(role, boot);
   if (role.lastVote === undefined || (isConfirmed && peer === 'present')) return undefined;
-  const kept = applies(before, role) ? before : undefined;
+  const kept = hasOutlivedPeer(before, role) ? before : undefined;
   const isSurvivor = isConfirmed && peer === 'gone';
   const record = isSurvivor ? { vote: role.lastVote, boot } : kept;
   if (record === undefined) return undefined;
@@ -60,17 +60,13 @@ export function provenCopies(
   { role, boot }: Pick<SurvivalFacts, 'role' | 'boot'>,
   peerVote: Epoch | undefined,
 ): readonly string[] {
-  const isProven = applies(survival, role) && isConfirmedIn(role, boot) && sameEpoch(survival.vote, peerVote);
+  const isProven =
+    hasOutlivedPeer(survival, role) && isConfirmedIn(role, boot) && sameEpoch(survival.vote, peerVote);
   return isProven ? survival.current : [];
 }
 
-/** Whether this node went down while its peer was running, so that the peer may have waived the witness since. */
-export function mayBeOutlived(survival: Survival | undefined, role: WitnessRole, boot: string): boolean {
-  return role.optional === true && !isConfirmedIn(role, boot) && !applies(survival, role);
-}
-
 /** Independence removes `lastVote`. If the same vote is recorded again afterward, `confirmedIn` starts over. */
-function applies(survival: Survival | undefined, role: WitnessRole): survival is Survival {
+export function hasOutlivedPeer(survival: Survival | undefined, role: WitnessRole): survival is Survival {
   return (
     survival !== undefined && sameEpoch(survival.vote, role.lastVote) && isConfirmedIn(role, survival.boot)
   );

@@ -3,7 +3,8 @@
  * the witness may be reset before it has formed another view.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { isWitnessedPair, witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Drbd, Files } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -12,8 +13,9 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { WitnessClient } from '#src/membership/witness-client.ts';
 import { readStored, writeStored } from '#src/wire/stored.ts';
 import type { CopyTracker, CopyTrackerDeps } from './copy-tracker.ts';
+import type { OffNowDeps } from './off-now.ts';
 import {
-  mayBeOutlived,
+  hasOutlivedPeer,
   nextSurvival,
   provenCopies,
   type Survival,
@@ -23,7 +25,9 @@ import {
 export interface SurvivalDeps
   extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership'>,
     Pick<CopyTrackerDeps, 'self' | 'boot' | 'known'>,
+    Pick<OffNowDeps, 'hasPower'>,
     Pick<WitnessClient, 'formerHolders'> {
+  readonly power: () => Pick<PowerUp, 'booting'>;
   readonly drbd: Drbd | undefined;
   readonly files: Files;
   /** File in the state directory; undefined if nothing is stored. */
@@ -37,8 +41,8 @@ export interface SurvivalKeeper {
   follow(): void;
   /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
   proven(): readonly string[];
-  /** Whether the peer may have continued alone although the witness has no record of that. */
-  mayBeOutlived(): boolean;
+  /** Whether the peer may have continued alone without the witness. Call this before a fence changes its power state. */
+  mayBeOutlived(): Promise<boolean>;
 }
 
 const NAME = 'picket-survival';
@@ -54,6 +58,7 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
   let isLoaded = false;
   let isWriting = false;
   let isQuerying = false;
+  let wasPeerOn = false;
 
   function peerState(): SurvivalFacts['peer'] {
     if (nodeRecord(membership().agreement.ledger, peerId()).standing === 'fenced') return 'gone';
@@ -129,7 +134,13 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
       const peer = deps.formerHolders(view.epoch).find(({ node }) => node === peerId());
       return provenCopies(record, { role: role(), boot }, peer?.epoch);
     },
-    mayBeOutlived: () =>
-      isWitnessedPair(config()) && known().length > 0 && mayBeOutlived(record, role(), boot),
+    async mayBeOutlived() {
+      const peer = config().nodes.find(({ id }) => id !== self.id);
+      if (peer === undefined || !mayBeWaived(role(), boot) || known().length === 0) return false;
+      if (!hasOutlivedPeer(record, role())) return true;
+      // A peer that this node has powered on was found off.
+      if ((await deps.hasPower(peer)) && !deps.power().booting().has(peer.id)) wasPeerOn = true;
+      return wasPeerOn;
+    },
   };
 }

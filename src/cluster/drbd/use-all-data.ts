@@ -17,7 +17,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import type { Step } from '#src/conditions/step.ts';
+import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { findNode, nameOfNode } from '#src/config/node-names.ts';
@@ -36,13 +36,13 @@ import type { UseData } from './use-data.ts';
 export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | 'membership'> {
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
-  readonly copies: Pick<CopyTracker, 'copiesOf' | 'whyStale' | 'isAhead'>;
+  readonly copies: Pick<CopyTracker, 'copiesOf' | 'whyStale' | 'isAhead' | 'warnings'>;
   readonly choice: () => UseData;
   readonly lastInSync: (resource: string) => Millis | undefined;
   readonly quorum: () => QuorumVerdict;
   readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown' | 'confirmWithWaiver'>;
   readonly waiver: () => Waiver;
-  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
+  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected' | 'booting'>;
 }
 
 export interface UseAllData {
@@ -52,8 +52,8 @@ export interface UseAllData {
   waits(): readonly Condition[];
 }
 
-/** How long the devices may take to come up once this node has quorum. */
-const ATTACH_MS: Millis = 60_000;
+/** How long the devices may take to come up once this node has quorum, or to detect the loss of their peer. */
+const SETTLE_MS: Millis = 60_000;
 const POLL_MS: Millis = 250;
 
 export function createUseAllData(deps: UseAllDataDeps): UseAllData {
@@ -115,9 +115,15 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     on: self.name,
   });
 
+  /** What the operator confirms for a waiver. S2 and S6 rely on it. */
+  const premise = (peer: string): string =>
+    `${peer} is disconnected from power, and stays so until ${self.name} has the witness's vote`;
+
   function confirmation(peers: readonly NodeConfig[]): Advice {
     const node = listed(peers.map(({ name }) => name));
     const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
+    if (needsWaiver() && deps.waiver().mayWaive())
+      return advise`if you have verified that ${premise(node)}, use the copies on ${self.name}: ${step}`;
     return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
   }
 
@@ -162,17 +168,18 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const peers = config().nodes.filter(({ id }) => !members.some((member) => member.id === id));
     if (peers.some((peer) => whyAlive(peer) !== undefined)) return [];
     // The choice of a copy that was written alone loses nothing, so there is no reason to wait for the peer.
-    if (peers.some(isExpected) && !resources.every(copies.isAhead)) return [];
+    const isEarly = peers.some(isExpected) && !resources.every(copies.isAhead);
     const devices = lacksQuorum ? [false] : peers.map(canFence);
+    const choices = [
+      ...(devices.includes(false) ? [] : [withFence(peers)]),
+      ...(devices.every((can) => can === true) ? [] : [confirmation(peers)]),
+    ];
     return [
-      condition('drbd.undecided', {
+      condition(isEarly ? 'drbd.peer-expected' : 'drbd.undecided', {
         node: self.name,
         nodes: peers.map(({ name }) => name),
         cause: decidingFacts(resources.map(historyOf)),
-        choices: [
-          ...(devices.includes(false) ? [] : [withFence(peers)]),
-          ...(devices.every((can) => can === true) ? [] : [confirmation(peers)]),
-        ],
+        choices: isEarly ? choices.slice(0, 1) : choices,
         since: Math.round(clock.wall() - (clock.now() - startedAt)),
       }),
     ];
@@ -200,8 +207,41 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
     const peer = config().nodes.find(({ id }) => id !== self.id);
+    if (peer !== undefined && request.confirmDown !== true && uncompared().length > 0)
+      return decideAgainstMember(request, peer);
     const lacksQuorum = peer !== undefined && needsWaiver() && possiblyComplete().length > 0;
     return lacksQuorum ? decideWithoutQuorum(request, peer) : decideForWaiting(request);
+  }
+
+  /** The resources that neither of two members can use. A member is powered off only if status offers that. */
+  function uncompared(): readonly string[] {
+    const isOffer = (step: Step): boolean => commandLine(step) === commandLine(command());
+    const offers = copies.warnings().filter(({ steps }) => steps.some(isOffer));
+    return possiblyComplete().filter((name) => offers.some(({ resource }) => resource === name));
+  }
+
+  async function decideAgainstMember(
+    request: DrbdUseAllDataCommand,
+    peer: NodeConfig,
+  ): Promise<CommandResult> {
+    const resources = uncompared();
+    if (request.dryRun === true) {
+      const facts = decidingFacts(resources.map(historyOf));
+      return result(
+        'SUCCESS',
+        `${peer.name} is running, and will be powered off with all its services. ${facts}`,
+      );
+    }
+    const fenced = await deps.operators().fence({ node: peer.name, action: 'off' });
+    if (fenced.code !== 'SUCCESS') return fenced;
+    const isConnected = (): boolean => deps.known().some(({ replica }) => replica?.connected);
+    await settle(() => whyAlive(peer) === undefined && !isConnected());
+    return undecided().length === 0 ? fenced : decideForWaiting(request);
+  }
+
+  async function settle(isSettled: () => boolean): Promise<void> {
+    const deadline = clock.now() + SETTLE_MS;
+    while (!isSettled() && clock.now() < deadline) await pause(clock, POLL_MS);
   }
 
   async function decideWithoutQuorum(
@@ -216,10 +256,12 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         advise`${self.name} cannot fence ${peer.name} without quorum; ${confirmation([peer])}`,
       );
     const resources = possiblyComplete();
-    const caution = `Until ${self.name} has reached the witness, power on ${peer.name} only while ${self.name} is running and connected to it`;
+    const caution = deps.waiver().mayWaive()
+      ? `. With this command, you confirm that ${premise(peer.name)}. Otherwise both nodes could start the services`
+      : '';
     if (request.dryRun === true) {
       const facts = decidingFacts(resources.map(historyOf));
-      return result('SUCCESS', `${peer.name} will be recorded as off without a check. ${facts}. ${caution}`);
+      return result('SUCCESS', `${peer.name} will be recorded as off without a check. ${facts}${caution}`);
     }
     const confirmed = await deps
       .operators()
@@ -228,13 +270,12 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const stateOf = (resource: string) => deps.known().find(({ name }) => name === resource)?.replica;
     const isSettled = (resource: string): boolean =>
       stateOf(resource) !== undefined && !deps.choice().isChosen(resource);
-    const deadline = clock.now() + ATTACH_MS;
-    while (!resources.every(isSettled) && clock.now() < deadline) await pause(clock, POLL_MS);
+    await settle(() => resources.every(isSettled));
     const unusable = resources.filter((resource) => stateOf(resource)?.inconsistent !== false);
     const rest = unusable.length === 0 ? '' : `; ${self.name} has no complete copy of ${listed(unusable)}`;
     if (unusable.length === resources.length) return result('FAIL', `${confirmed.message}${rest}`);
     const outcome = undecided().length === 0 ? confirmed : await decideForWaiting(request);
-    return { ...outcome, message: `${outcome.message}${rest}. ${caution}` };
+    return { ...outcome, message: `${outcome.message}${rest}${caution}` };
   }
 
   async function decideForWaiting(request: DrbdUseAllDataCommand): Promise<CommandResult> {

@@ -7,9 +7,9 @@
  * - Both nodes become independent while the witness is unreachable. Both have removed `lastVote` before.
  * - A node becomes independent just before its peer leaves. Both have removed `lastVote` before that too.
  * - A sole survivor becomes independent after a vote for a view without its peer. The witness then contradicts the peer's `lastVote`.
- * - An operator confirms that the peer is off, and waives the witness (commands/waiver.ts). After its boot, the peer relies on
- *   `lastVote` only if it had outlived this node (drbd/survival-rules.ts). In that case it learns nothing, so the operator
- *   must not let it boot in isolation before this node has had the vote.
+ * - An operator waives the witness (commands/waiver.ts), and confirms that the peer stays without power until this node has had
+ *   the vote or can reach it. If the peer boots anyway, it relies on `lastVote` only if it had outlived this node and finds
+ *   no sign that this node has power (drbd/survival.ts).
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
  */
@@ -30,6 +30,8 @@ export interface WitnessRole {
   readonly agreed?: true;
   /** Both nodes also allow for a waiver. Versions up to 0.2.0 do not, and drop this field. */
   readonly waivable?: true;
+  /** The node that must stay without power, because neither it nor the witness has a record of a waiver. */
+  readonly unplugged?: NodeId;
   /** The boots in which the nodes are independent. */
   readonly independent?: readonly string[];
   /** The peer cannot have continued alone as long as the witness's last vote for it went to this view. */
@@ -72,6 +74,11 @@ export function mayBeIndependent(ledger: Ledger): boolean {
 export function dependsOnWitness(ledger: Ledger, node: NodeId, former: readonly FormerHolder[]): boolean {
   const { optional, lastVote } = witnessRole(ledger);
   return optional !== true || former.some((one) => one.node === node && sameEpoch(one.epoch, lastVote));
+}
+
+/** Whether the peer may have waived the witness before this boot, and this node has not ruled that out yet. */
+export function mayBeWaived({ waivable, confirmedIn = [] }: WitnessRole, boot: string): boolean {
+  return waivable === true && !confirmedIn.includes(boot);
 }
 
 /** Whether the node left while it was using the witness, so that its peer can be independent only because of that. */

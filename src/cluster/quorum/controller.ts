@@ -18,7 +18,7 @@ import {
   resetAfterGrant,
   resetWithin,
 } from '#src/cluster/ledger/watchdog-terms.ts';
-import { isWitnessedPair } from '#src/cluster/ledger/witness-role.ts';
+import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
@@ -32,7 +32,7 @@ import { hasMajorityWithHeld } from './held-peers.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
-import { type RoleKeeper, startRoleKeeper } from './role-keeper.ts';
+import { type RoleKeeper, type RoleKeeperDeps, startRoleKeeper } from './role-keeper.ts';
 import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
@@ -40,7 +40,10 @@ import { createWatchdogNotes } from './watchdog-note.ts';
 import { supportOf } from './watchdog-policy.ts';
 import { createWatchdogTest } from './watchdog-test.ts';
 
-export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<QuorumWatchDeps, 'powerOf'> {
+export interface QuorumControllerDeps
+  extends Omit<NodeContext, 'self'>,
+    Pick<QuorumWatchDeps, 'watches'>,
+    Pick<RoleKeeperDeps, 'mayBeOutlived' | 'allowsWaiver'> {
   readonly self: Member;
   readonly keys: ClusterKeys;
   /** See Votes.unsettled. */
@@ -50,8 +53,6 @@ export interface QuorumControllerDeps extends Omit<NodeContext, 'self'>, Pick<Qu
   readonly local: LocalServices;
   readonly lockspaces: () => { readonly mayHaveAny: () => boolean };
   readonly runDirectory: string;
-  /** See SurvivalKeeper. */
-  readonly mayBeOutlived?: () => boolean;
   readonly watchdogTestPath?: string | undefined;
 }
 
@@ -288,7 +289,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     votePromised: watch.promised,
     isIndependent,
     isBoundByTerms: ({ epoch }, node) =>
-      deps.mayBeOutlived?.() !== true &&
+      !mayBeWaived(witnessRole(membership().agreement.ledger), deps.self.incarnation.boot) &&
       isBoundByTerms(membership().agreement.ledger, node, watch.formerHolders(epoch)),
     hasTimedOut(node) {
       const { activeView: view, ledger } = membership().agreement;

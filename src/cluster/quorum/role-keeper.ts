@@ -22,7 +22,9 @@ import type { QuorumWatch } from './watch.ts';
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
   readonly view: View;
   /** See SurvivalKeeper. */
-  readonly mayBeOutlived?: () => boolean;
+  readonly mayBeOutlived?: () => Promise<boolean>;
+  /** See DiskManager. */
+  readonly allowsWaiver?: () => boolean | undefined;
   readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
 }
 
@@ -72,14 +74,14 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       epoch: view.epoch,
       boots,
       isOptional: isAccepted,
-      isWaivable: hasAbility(seen, 'allows-waiver'),
+      isWaivable: hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? current.waivable === true),
       witness: witnessState(seen),
       remaining,
     });
     if (sameJson(wanted, current)) return;
     if (wanted.optional || current.optional) {
       if (neutralSince === undefined) {
-        if (!(await store(neutralRole(current, isAccepted)))) return;
+        if (!(await store(neutralRole(current, wanted)))) return;
         neutralSince = clock.now();
       }
       // An independent node has fed its watchdog unconditionally until now, and a timeout counts from the last heartbeat.
@@ -95,13 +97,15 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
 
   async function alone(node: NodeConfig): Promise<void> {
     if (!watch.hasOwnVote()) return;
+    const mayBeOutlived = (await deps.mayBeOutlived?.()) === true;
+    if (!watch.hasOwnVote()) return;
     const current = witnessRole(agreement.ledger);
     const { standing, incarnation } = nodeRecord(agreement.ledger, node.id);
     const survivesFence = node.fence.some((method) => isStorageMethod(node, method));
     const wanted = roleAlone(current, {
       boot: boots[0] ?? '',
       isOptional,
-      mayBeOutlived: deps.mayBeOutlived?.() === true,
+      mayBeOutlived,
       peerVote: watch.formerHolders(view.epoch).find((former) => former.node === node.id)?.epoch,
       peer: { standing, boot: incarnation?.boot, survivesFence },
     });
@@ -112,7 +116,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   async function remove(): Promise<void> {
     if (view.members.length < config().nodes.length || agreement.ledger.get(WITNESS_ROLE_KEY)?.value == null)
       return;
-    if (await store(neutralRole(witnessRole(agreement.ledger), false))) await store(null);
+    if (await store(neutralRole(witnessRole(agreement.ledger), {}))) await store(null);
   }
 
   const loop: Loop = createLoop(clock, async () => {

@@ -34,8 +34,11 @@ export interface AloneFacts {
 const BOOTS_KEPT = 8;
 
 /** The record without any permission. It lies between two different values, because each node stores a change separately. */
-export function neutralRole({ agreed, waivable }: WitnessRole, isOptional: boolean): WitnessRole {
-  return { optional: true, ...(agreed && isOptional && { agreed, ...(waivable && { waivable }) }) };
+export function neutralRole({ agreed, waivable }: WitnessRole, next: WitnessRole): WitnessRole {
+  return {
+    optional: true,
+    ...(agreed && next.agreed && { agreed, ...(waivable && next.waivable && { waivable }) }),
+  };
 }
 
 /** For a view with both nodes. */

@@ -5,11 +5,13 @@
 
 import type { WitnessStatus } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { votesIn } from '#src/cluster/ledger/witness-role.ts';
+import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
+import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
+import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
+import { votesIn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { hasSpareWitness } from '#src/config/quorum.ts';
-import type { Power } from '#src/fencing/power-state.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
@@ -37,8 +39,10 @@ export interface QuorumWatchDeps
   readonly isTakingOver: () => boolean;
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
   readonly hasFeeder: () => boolean;
-  /** See PowerUp.reading. */
-  readonly powerOf?: (node: NodeId) => Power['is'] | undefined;
+  readonly watches?: () => {
+    readonly hosts: Pick<HostWatch, 'answering'>;
+    readonly powerUp: Pick<PowerUp, 'reading' | 'bootTimeLeft'>;
+  };
 }
 
 export interface QuorumWatch {
@@ -151,7 +155,12 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     const peer = deps.membership().peer(node);
     if (isHeard(peer?.state)) return peer?.heartbeat?.contained !== true;
     // Without a watchdog, a silent host may have hung, and only a fence restarts it.
-    return deps.config().watchdog !== undefined && (deps.powerOf?.(node) ?? 'on') === 'on';
+    if (deps.config().watchdog === undefined || deps.watches === undefined) return false;
+    const { hosts, powerUp } = deps.watches();
+    if (deps.membership().keeperBoot(node) !== undefined || hosts.answering().has(node)) return true;
+    // A host that only has power may hang in its boot, so it gets one boot time. After a blackout, the fence waits that long.
+    if (mayFollowBlackout(deps.membership().agreement.ledger, self)) return false;
+    return (powerUp.reading(node) ?? 'on') === 'on' && powerUp.bootTimeLeft(node) > 0;
   }
 
   function mayFenceAtStartUp(): boolean {
@@ -204,6 +213,14 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       return incarnation === undefined ? [] : { id, incarnation };
     });
     return keepsProofs || mayFenceAtStartUp() ? useful({ epoch: next(), members, incarnations }) : undefined;
+  }
+
+  function waiverWarnings(): readonly Condition[] {
+    const { unplugged } = witnessRole(deps.membership().agreement.ledger);
+    if (unplugged === undefined || unplugged === self.id) return [];
+    return [
+      condition('witness.waived', { node: deps.nodeName(unplugged), survivor: deps.nodeName(self.id) }),
+    ];
   }
 
   function promised(): boolean {
@@ -303,9 +320,10 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     },
     warnings() {
       const cause = client?.state.diskFault;
-      if (twoNode || (!silent && cause === undefined)) return [];
+      if (twoNode || (!silent && cause === undefined)) return waiverWarnings();
       const facts = { address: place, isSuspended: votes().twoNode, isSpare: hasSpareWitness(deps.config()) };
       return [
+        ...waiverWarnings(),
         cause === undefined
           ? condition('witness.unreachable', facts)
           : condition('witness.cannot-store', { ...facts, cause }),

@@ -2,7 +2,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
-import { createWaiver } from '#src/cluster/commands/waiver.ts';
+import { createWaiver, type WaiverDeps } from '#src/cluster/commands/waiver.ts';
 import {
   createDrbdController,
   type DrbdController,
@@ -24,6 +24,7 @@ const POWER_READ_TIMEOUT_MS: Millis = 5_000;
 
 export interface DrbdWiring
   extends NodeContext,
+    Pick<WaiverDeps, 'disks'>,
     Pick<DrbdControllerDeps, 'operators' | 'forward' | 'fenceTimes' | 'local'> {
   readonly node: NodeDeps;
   readonly prerequisites: Pick<ServicePrerequisites, 'known' | 'unready'>;

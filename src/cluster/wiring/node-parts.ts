@@ -33,7 +33,6 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { unfedLimit } from '#src/fencing/bmc-watchdog.ts';
-import type { Power } from '#src/fencing/power-state.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
@@ -233,8 +232,9 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     runDirectory,
     isSuspended: (service): boolean => drbd.isSuspended(service),
     watchdogTestPath: node.watchdogTestPath,
-    powerOf: (peer): Power['is'] | undefined => watches.powerUp.reading(peer),
-    mayBeOutlived: (): boolean => drbd.mayBeOutlived(),
+    watches: (): NodeParts['watches'] => watches,
+    allowsWaiver: disks.allowsWaiver,
+    mayBeOutlived: (): Promise<boolean> => drbd.mayBeOutlived(),
   });
   const daemon = createDaemonControl({
     ...shared,
@@ -269,6 +269,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   });
   const drbd = wireDrbd({
     ...shared,
+    disks,
     local,
     prerequisites: local.prerequisites,
     forward,

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import {
-  mayBeOutlived,
+  hasOutlivedPeer,
   nextSurvival,
   type ObservedCopy,
   provenCopies,
@@ -47,8 +47,8 @@ test('the record survives a daemon restart, but not the return of the peer', () 
 
 test('a node that boots alone has not outlived its peer', () => {
   const record = nextSurvival(undefined, { role: ROLE, boot: 'new', peer: 'gone', copies: () => [COPY] });
-  expect(mayBeOutlived(record, ROLE, 'new')).toBe(true);
-  expect(mayBeOutlived(RECORD, ROLE, 'new')).toBe(false);
+  expect(hasOutlivedPeer(record, ROLE)).toBe(false);
+  expect(hasOutlivedPeer(RECORD, ROLE)).toBe(true);
 });
 
 test.each<[string, WitnessRole, typeof VOTE | undefined, readonly string[]]>([

@@ -2,15 +2,15 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Membership } from '#src/membership/membership.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
-import { CABLE, RECOMMENDED } from '#src/sim/pair/config.ts';
+import { CABLE, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords } from '#src/sim/pair/faults.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
 
 const COMMAND = 'picket drbd use-data --all node2 --confirm-down';
 
-async function started(): Promise<Pair> {
-  const pair = createPair(RECOMMENDED, 1);
+async function started(edit = (xml: string) => xml): Promise<Pair> {
+  const pair = createPair(RECOMMENDED, 1, { generate: (wiring) => edit(pairXml(wiring)) });
   await pair.start();
   for (const node of [1, 2]) pair.setBootTime(node, 10_000);
   return pair;
@@ -125,14 +125,94 @@ test('a peer that returns with the witness starts nothing while the survivor is 
   expect(places(pair)).toBe('2 2');
 });
 
-test('a former survivor that returns with the witness starts nothing next to a peer without a daemon', async () => {
+async function waivedAgainstSurvivor(): Promise<Pair> {
   const pair = await started();
-  const { world } = pair;
   pullCords(pair, 2);
   await pair.run(40_000);
-  world.apply({ kind: 'power-on', node: 2 });
+  pair.world.apply({ kind: 'power-on', node: 2 });
   await loseBoth(pair);
+  expect(shown(pair, 'drbd.undecided')).toContain('node1 is disconnected from power, and stays so until');
   await runCommand(pair);
+  return pair;
+}
+
+test('the warning about a waiver outlasts a reboot, and ends with the vote', async () => {
+  const pair = await waivedAgainstSurvivor();
+  pair.world.apply({ kind: 'reset', node: 2 });
+  await pair.run(20_000);
+  expect(shown(pair, 'witness.waived')).toContain('node1 must stay disconnected');
+  pair.lan.set('witness', 'forwarding');
+  await pair.until('the end of the warning', () => shown(pair, 'witness.waived') === '[]', 60_000);
+});
+
+test('a former survivor that boots first after a blackout waits for the chosen copies', async () => {
+  const pair = await waivedAgainstSurvivor();
+  pair.setBootTime(2, 100_000);
+  pair.world.apply({ kind: 'reset', node: 2 });
+  pair.lan.set('witness', 'forwarding');
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(95_000);
+  expect(places(pair)).toBe(' ');
+  await runsAll(pair);
+  expect(shown(pair, 'witness.waived')).toBe('[]');
+});
+
+test('a former survivor starts nothing beside an isolated peer that has power, even after fencing it', async () => {
+  const pair = await waivedAgainstSurvivor();
+  setCable(pair, 'no-carrier');
+  pair.lan.set('host2', 'down');
+  pair.lan.set('witness', 'forwarding');
+  pair.world.apply({ kind: 'power-on', node: 1 });
+  await pair.run(80_000);
+  expect(places(pair)).toBe('2 2');
+  void pair.world.host(1).daemon?.fence({ node: 'node2', action: 'off' });
+  await pair.run(30_000);
+  expect(places(pair)).toBe(' ');
+});
+
+test('a sole survivor restarts its guests after a reboot if the BMC of its peer reports off', async () => {
+  const pair = await started();
+  pair.setBootTime(1, 3_600_000);
+  pair.world.apply({ kind: 'reset', node: 1 });
+  await pair.run(40_000);
+  pair.world.apply({ kind: 'power-off', node: 1 });
+  pair.world.apply({ kind: 'reset', node: 2 });
+  await runsAll(pair);
+});
+
+test('a returning node resets a former survivor that hangs in its boot, and offers its own copies meanwhile', async () => {
+  const pair = await started();
+  pullCords(pair, 2);
+  await pair.run(40_000);
+  pair.setBootTime(1, 3_600_000);
+  pair.world.apply({ kind: 'reset', node: 1 });
+  pair.world.apply({ kind: 'power-on', node: 2 });
+  await pair.run(60_000);
+  expect(shown(pair, 'drbd.peer-expected')).toContain('picket drbd use-data --all node2');
+  pair.setBootTime(1, 10_000);
+  await pair.until('both guests', () => /^\d \d$/.test(places(pair)), 400_000);
+});
+
+test('the witness is not waived if a guest also has a shared disk', async () => {
+  const pair = await started((xml) => xml.replace('</service>', '<sim name="lun" disk="/dev/sdb"/>$&'));
+  await loseBoth(pair);
+  useAllData(pair.world, 2, true);
+  await pair.run(30_000);
+  expect(places(pair)).toBe(' ');
+});
+
+test('after a blackout, a service without DRBD starts once the unplugged peer has timed out', async () => {
+  const pair = await started((xml) =>
+    xml.replace('</rm>', '<service name="mail"><sim name="mail"/></service>$&'),
+  );
+  pullCords(pair, 1);
+  pair.world.apply({ kind: 'reset', node: 2 });
+  await pair.until('mail on node2', () => places(pair) === '  2', 90_000);
+});
+
+test('a former survivor that returns with the witness starts nothing next to a peer without a daemon', async () => {
+  const pair = await waivedAgainstSurvivor();
+  const { world } = pair;
   world.apply({ kind: 'kill-daemon', node: 2, restart: false });
   pair.lan.set('witness', 'forwarding');
   world.apply({ kind: 'power-on', node: 1 });

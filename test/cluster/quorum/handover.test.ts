@@ -102,20 +102,23 @@ test.each([1, 2])('the guests resume if node %i is unplugged as soon as it has l
 test.each([
   ['has left', stopPicket],
   ['was fenced', async ({ world }: Pair, node: number) => world.apply({ kind: 'reset', node })],
-])('a node that %s does not fence a peer that runs everything behind a partition', async (_, remove) => {
-  const pair = createPair(RECOMMENDED, 1);
-  const client = await pair.start();
-  const { world, lan } = pair;
-  pair.setBootTime(1, 60_000);
-  await remove(pair, 1);
-  await pair.run(40_000);
-  world.apply({ kind: 'interface', node: 2, link: CABLE, mode: 'no-carrier' });
-  lan.set('host2', 'down');
-  if (remove === stopPicket) world.apply({ kind: 'start-daemon', node: 1 });
-  await pair.run(450_000);
-  expect(world.host(2).losses).toBe(0);
-  world.apply({ kind: 'interface', node: 2, link: CABLE, mode: 'up' });
-  lan.set('host2', 'forwarding');
-  await pair.until('failover readiness', pair.isReady, 300_000);
-  expect(client.guests()[1]?.boots).toBe(0);
-});
+])(
+  'a node that %s allows a boot time for a peer that runs everything behind a partition',
+  async (_, remove) => {
+    const pair = createPair(RECOMMENDED, 1);
+    const client = await pair.start();
+    const { world, lan } = pair;
+    pair.setBootTime(1, 60_000);
+    await remove(pair, 1);
+    await pair.run(40_000);
+    world.apply({ kind: 'interface', node: 2, link: CABLE, mode: 'no-carrier' });
+    lan.set('host2', 'down');
+    if (remove === stopPicket) world.apply({ kind: 'start-daemon', node: 1 });
+    await pair.run(300_000);
+    expect(world.host(2).losses).toBe(0);
+    world.apply({ kind: 'interface', node: 2, link: CABLE, mode: 'up' });
+    lan.set('host2', 'forwarding');
+    await pair.until('failover readiness', pair.isReady, 300_000);
+    expect(client.guests()[1]?.boots).toBe(0);
+  },
+);
