@@ -3,7 +3,6 @@
  * becomes independent without a vote. ledger/witness-role.ts explains what a returning peer may then assume.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import {
   isWitnessedPair,
   WITNESS_ROLE_KEY,
@@ -14,7 +13,8 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { WitnessClient } from '#src/membership/witness-client.ts';
 
 export interface WaiverDeps extends NodeContext {
-  readonly disks: Pick<DiskManager, 'allowsWaiver' | 'readDefinitions'>;
+  /** See DiskManager. */
+  readonly disks: { allowsWaiver(): boolean | undefined; readDefinitions(): Promise<void> };
   /** See QuorumController. */
   readonly quorum: Pick<WitnessClient, 'lastGrantTo'> & {
     mayAct(): boolean;

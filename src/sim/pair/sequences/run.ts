@@ -142,7 +142,6 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
     }
     if (node === undefined) continue;
     const outage = `dead end: ${device.name} is down (${exemption})`;
-    await removeUncomparedPeer(site, node, device);
     const remedy = findRemedy(site, node, device);
     if (remedy === undefined) throw violation(`${outage}, and node${node} prints no command that starts it`);
     isHelped = true;
@@ -162,15 +161,6 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
       throw violation(`${outage}, even after "${commandLine(step)}" on node${node}`);
   }
   return isHelped;
-}
-
-/** No copy can be chosen while its peer is a member, so status first offers to power off that peer. */
-async function removeUncomparedPeer(site: Site, node: number, device: Device): Promise<void> {
-  const remedy = findRemedy(site, node, device);
-  if (remedy?.step.command.includes('--off') !== true) return;
-  site.world.exempt('uncompared-copies');
-  applyRemedy(site, remedy);
-  await waitFor(site, REMEDY_MS, () => findRemedy(site, node, device)?.step.command[1] === 'drbd');
 }
 
 /** Removes one host if a node reports "Failover ready". Resolves with false if none does. */
