@@ -150,6 +150,11 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
       throw violation(`${outage}, and node${node} does not report which writes would be lost`);
     applyRemedy(site, remedy);
     if (await waitFor(site, REMEDY_MS, works)) continue;
+    // The remedy also completes a departure that the operator had requested.
+    if (site.active.has(`leave:${node}`) && !world.host(node).hasDaemon) {
+      world.exempt('no-usable-host');
+      continue;
+    }
     // A standby is the operator's own decision, so lifting it takes a command of its own.
     const second = findRemedy(site, node, device);
     if (second !== undefined && [step, second.step].some(({ command }) => command[1] === 'online')) {
