@@ -73,10 +73,9 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
     end() {
       const [deadline, resetAt] = [readTime(feeder), readTime(reset)];
       const isOverdue = resetAt > 0 && resetAt <= now() + origin;
-      return deadline <= 0 || isOverdue ? undefined : deadline - origin;
+      return deadline <= 0 || isOverdue || isDowngraded() ? undefined : deadline - origin;
     },
     extend(end, resetAt) {
-      if (isDowngraded()) return;
       if (readTime(reset) > 0) writeTime(reset, resetAt + origin);
       if (readTime(feeder) > 0) writeTime(feeder, end + origin);
     },

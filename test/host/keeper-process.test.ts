@@ -102,9 +102,8 @@ test('a renewal does not schedule a reset that the daemon has canceled', async (
   expect([readTime(feeder) > first, readTime(reset)]).toEqual([true, -1]);
 });
 
-test('nothing is renewed after a downgrade', async () => {
-  const { runDirectory, note, feeder, reset, first } = await fixture();
+test('there is no lease to renew after a downgrade', async () => {
+  const { runDirectory, note } = await fixture();
   await writeFile(note, '{"format":1,"boot":"a","device":"/dev/null","hasFeeder":true}');
-  openKeptLease(runDirectory, clock).extend(3 * HOUR, 4 * HOUR);
-  expect([readTime(feeder), readTime(reset)]).toEqual([first, first]);
+  expect(openKeptLease(runDirectory, clock).end()).toBeUndefined();
 });

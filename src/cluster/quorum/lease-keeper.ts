@@ -58,7 +58,7 @@ export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {
   let renewal: Renewal | undefined;
   for (; !lease.isOver(); await pause(clock, INTERVAL_MS)) {
     const settings = lease.settings() as KeeperSettings | undefined;
-    const end = lease.end();
+    const end = settings && lease.end();
     if (settings === undefined || end === undefined) continue;
     if (end - clock.now() > settings.lease - settings.renewAfter) continue;
     if (renewal?.settings !== settings) {

@@ -48,10 +48,11 @@ export function judgeFeeding(input: FeedingInput): Feeding {
 /**
  * The time until which a feeder process may feed the watchdog, which is in the past if feeding is not allowed. A node
  * that owns nothing may start a service whenever its acknowledgment is fresh, so it then gets no longer than an owner.
+ * The keeper can renew a lease that has only expired, as after a stall of the daemon. -Infinity revokes the lease.
  */
 export function leaseEnd(input: FeedingInput): Millis {
-  const { now, lease, strict, supportedAt } = input;
-  if (!judgeFeeding(input).feed) return -Infinity;
+  const { now, lease, strict, supportedAt, mustStop } = input;
+  if (!judgeFeeding(input).feed) return mustStop ? -Infinity : (supportedAt ?? -Infinity) + lease;
   return (strict && isFresh(now, lease, supportedAt) ? (supportedAt ?? now) : now) + lease;
 }
 

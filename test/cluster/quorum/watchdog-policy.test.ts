@@ -45,7 +45,7 @@ it.each<[string, Partial<FeedingInput>, number]>([
   ['is the same for a node that owns nothing, because it may start a service', { owns: false }, 109_000],
   ['counts from now if such a node may not start one', { owns: false, supportedAt: 80_000 }, 110_000],
   ['counts from now if the policy is not strict', { strict: false }, 110_000],
-  ['has ended without a majority', { supportedAt: 80_000 }, -Infinity],
+  ['has ended without a majority', { supportedAt: 80_000 }, 90_000],
   ['ends immediately if services fail to stop', { mustStop: true }, -Infinity],
 ])("the feeder's lease %s", (_title, change, end) => {
   expect(leaseEnd({ ...WELL, ...change })).toBe(end);
