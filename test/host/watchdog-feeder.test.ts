@@ -7,6 +7,7 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { type Commands, errorMessage, type ProcessId, type Watchdog } from '#src/host/ports.ts';
 import { createWatchdogs } from '#src/host/watchdog.ts';
+import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 
 const clock = createClock();
@@ -32,6 +33,7 @@ async function fixture() {
   });
   const fed = (): Promise<string> => readFile(device, 'latin1');
   return {
+    runDirectory,
     device,
     fed,
     running: () => feeders.filter((feeder) => real.alive(feeder)),
@@ -70,6 +72,20 @@ test('the feeder outlives its daemon, and the next daemon takes it over and disa
   await next.close(true);
   expect(running()).toEqual([]);
   expect(await fed()).toMatch(/V$/);
+});
+
+test('the package can be removed only after the watchdog has been disarmed', async () => {
+  const { open, runDirectory } = await fixture();
+  // The script must not reach the files or the systemd of this host.
+  const functions = (await readFile('packaging/package/functions.sh', 'utf8')).replaceAll(
+    /\/run\/picket|(?=\/(?:run|etc|usr|var)\/)/g,
+    runDirectory,
+  );
+  const remove = () => run(['sh', '-ec', `${functions}\nleave`]);
+  await (await open(false)).close(false);
+  expect(await remove()).toMatchObject({ code: 1, stderr: expect.stringContaining('still armed') });
+  await (await open(true)).close(true);
+  expect(await remove()).toMatchObject({ code: 0, stderr: '' });
 });
 
 test('the feeder writes nothing after the lease has ended, until it is renewed', async () => {
