@@ -33,7 +33,7 @@ import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { strandedGuest } from '#src/cluster/services/stranded-guests.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Cancel } from '#src/host/ports.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
@@ -44,6 +44,8 @@ import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
 
 export interface CoordinatorDeps extends ViewFencesDeps, Pick<NodeContext, 'log'> {
+  /** Unlike `ledger`, this includes the changes since the view was formed. */
+  readonly currentLedger: NodeContext['ledger'];
   readonly doubts: readonly Doubt[];
   readonly agents: AgentRegistry;
   /** Sends a service command to a member. `target` is the destination of a migration. */
@@ -82,12 +84,16 @@ export interface Coordinator extends CoordinatorParts {
   stop(): Promise<void>;
 }
 
+/** A few inputs of the placement are not in the ledger, so a prediction also expires. */
+const PREDICTION_REUSE_MS: Millis = 15_000;
+
 export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const { self, view, config, ledger, clock } = deps;
   const members = new Set(view.members.map((member) => member.id));
   const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
   /** Members whose departure is being recorded. They can no longer cancel it, so no service is placed on them. */
   const gone = new Set<NodeId>();
+  const predictions = new Map<NodeId, { key: readonly unknown[]; why: string | undefined }>();
   let stopped = false;
   let again = evaluateAfterMissedHeartbeats();
 
@@ -144,16 +150,25 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       deps.membership.lacksDaemon(id, nodeRecord(ledger, id).incarnation?.boot);
     if (!fences.lost().every(lacksDaemon) || deps.storageAwaitsFence() || shutdown.current() !== undefined)
       return undefined;
-    const dependent = disklessDependent({ config: config(), ledger, view: deps.view }, node);
+    const current = deps.currentLedger();
+    const dependent = disklessDependent({ config: config(), ledger: current, view: deps.view }, node);
     if (dependent !== undefined)
       return `${dependent} has no local disk, and is using the copy on ${nodeName(node)}`;
+    // The prediction takes about 0.1 s for 300 guests, which is too long to repeat every second.
+    const key = [current, config(), Math.floor(clock.now() / PREDICTION_REUSE_MS)];
+    if (predictions.get(node)?.key.every((part, index) => part === key[index]) !== true)
+      predictions.set(node, { key, why: whyStranded(node) });
+    return predictions.get(node)?.why;
+  }
+
+  function whyStranded(node: NodeId): string | undefined {
     return strandedGuest(
       {
         services,
         clock,
         members,
         nodeName,
-        standby: directives.standbyText,
+        standby: (id) => (deps.toLeave().has(id) ? 'it is waiting to leave' : directives.standbyText(id)),
         startsBlocked: () => directives.startsBlocked(false),
         isGuest: (service) => canMoveExternally(service, deps.agents),
         isDisconnected: (service, id) => prerequisites.unready(id, service).copy?.fault === 'disconnected',

@@ -39,18 +39,22 @@ export function hasMajorityWithHeld(deps: Deps): boolean {
 /** Why a peer would lose its services if this node left. A handover would prevent that, but both nodes must store it. */
 export function whyPeerDepends(deps: Deps & Pick<NodeContext, 'nodeName'>): string | undefined {
   const config = deps.config();
-  const { agreement, usableView } = deps.membership();
-  if (usableView === undefined) return undefined;
+  const { agreement, usableView, lacksDaemon } = deps.membership();
   const staying = heardPeers(deps).filter(
     ({ heartbeat }) => heartbeat?.state === 'member' && !heartbeat.toLeave,
   );
   const spared = config.nodes.find(({ id }) => {
-    const terms = isSpared(agreement.ledger, id) ? currentTerms(agreement.ledger, id) : undefined;
+    // A new view records only a moment later that it spares a lost node.
+    const isAbsent = ['lost', 'held'].includes(nodeRecord(agreement.ledger, id).standing);
+    const mayGrant = usableView === undefined ? isSpared(agreement.ledger, id) : isAbsent;
+    const terms = currentTerms(agreement.ledger, id);
+    if (!mayGrant || terms?.strict !== true || !lacksDaemon(id, terms.boot)) return false;
     const voters = [id, ...staying.map((peer) => peer.id)];
-    return terms?.strict && !judgeQuorum(votesIn(config, agreement.ledger, terms.boot), voters).quorate;
+    return !judgeQuorum(votesIn(config, agreement.ledger, terms.boot), voters).quorate;
   });
   if (spared !== undefined)
     return `${spared.name} has no daemon, and its watchdog would reset it without this node; start Picket there, or fence it`;
+  if (usableView === undefined) return undefined;
   const votes = votesOf(config);
   const dependent = staying.find(({ id, heartbeat }) => {
     const canWrite = heartbeat?.unwritable !== true;

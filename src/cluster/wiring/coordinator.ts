@@ -74,6 +74,7 @@ export function coordinate(
     changed,
     configuration: configCoordinator,
     ledger: agreement.ledger,
+    currentLedger: () => agreement.ledger,
     ledgerBeforeDoubt,
     ledgerBeforeReports: merged.before,
     doubts: merged.doubts,

@@ -161,6 +161,21 @@ test('a host without guests is spared while it has the only disk', async () => {
     [0, 0],
     [2, 2],
   ]);
+  for (const service of ['service:guest1', 'service:guest2'])
+    pair.world.apply({ kind: 'operator', node: 2, verb: 'disable', service });
+  await pair.run(20_000);
+  expect(pair.losses()).toEqual([1, 0]);
+});
+
+test('a node that is waiting to leave does not fence a host for guests that it would then stop', async () => {
+  const pair = await started();
+  pair.kill(2);
+  void pair.world.host(1).leaveWhenPossible();
+  await pair.run(40_000);
+  expect([pair.losses(), pair.servers()[1]]).toEqual([[0, 0], 2]);
+  pair.world.host(2).startDaemon();
+  await pair.run(40_000);
+  expect([pair.world.host(1).daemon, pair.servers()]).toEqual([undefined, [2, 2]]);
 });
 
 test('a daemon that returns during a failing fence rejoins without a reset', async () => {
@@ -180,11 +195,29 @@ test('a hung daemon is spared too', async () => {
   await pair.recoversWithoutReboot();
 });
 
-test('a node does not leave while a spared host needs its grants', async () => {
+test('a daemon that dies just after waking from a hang leaves the lease to the keeper', async () => {
+  const pair = await started();
+  await pair.standby();
+  pair.world.host(2).stopDaemon(30_000);
+  await pair.world.run(30_001);
+  pair.kill(2);
+  await pair.run(20_000);
+  expect(pair.losses()).toEqual([0, 0]);
+});
+
+test.each([
+  { when: 'before the deadtime', after: 2_000 },
+  { when: 'once the host is spared', after: 30_000 },
+  { when: 'after a restart of its own daemon', after: 30_000, restarts: true },
+])('a node does not leave $when if the host needs its grants', async ({ after, restarts }) => {
   const pair = await started();
   await pair.standby();
   pair.kill(2);
-  await pair.run(30_000);
+  await pair.run(after);
+  if (restarts) {
+    pair.world.host(1).restartDaemon();
+    await pair.run(4_000);
+  }
   const refusal = pair.world.host(1).leave();
   await pair.run(30_000);
   expect(await refusal).toContain('node2 has no daemon');

@@ -41,6 +41,7 @@ export function coordinatorOn(
       notReady: () => undefined,
     },
     ledger,
+    currentLedger: () => ledger,
     ledgerBeforeReports: ledger,
     ledgerBeforeDoubt: undefined,
     doubts: [],
