@@ -80,7 +80,7 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const inView = deps.agreement().view?.members.find((other) => other.id === peer.id);
     if (inView === undefined && peer.state === 'late') return undefined;
     if (hasLeft(member) || deps.barred(member) !== undefined || isUnable(peer.id, now)) return undefined;
-    if (peer.heartbeat?.unwritable === true) return undefined;
+    if (cannotStore(peer)) return undefined;
     const isSame = sameIncarnation(inView?.incarnation, member.incarnation);
     const open = sameIncarnation(deps.session(peer.id), member.incarnation);
     if (open && (isSame || peer.heartbeat?.ready === true)) return member;
@@ -93,6 +93,12 @@ export function createAdmission(deps: AdmissionDeps): Admission {
     const timeout = isSame ? deps.deadtime : deps.initdead;
     const since = waitingSince.get(peer.id) ?? now;
     return now - since < timeout ? inView : undefined;
+  }
+
+  /** A node with suspended I/O is offered views until it is lost, which gives its link time to recover. */
+  function cannotStore({ id, heartbeat }: PeerView): boolean {
+    if (heartbeat?.unwritable === true) return true;
+    return heartbeat?.servesNothing === true && nodeRecord(deps.agreement().ledger, id).standing === 'lost';
   }
 
   function isUnable(peer: NodeId, now: Millis): boolean {
@@ -124,7 +130,7 @@ export function createAdmission(deps: AdmissionDeps): Admission {
       const { id, incarnation, state, heartbeat, silentFor = Infinity } = peer;
       if (incarnation === undefined || state !== 'up' || heartbeat?.ready !== true || isUnable(id, now))
         return false;
-      if (heartbeat.unwritable === true || hasLeft({ id, incarnation })) return false;
+      if (cannotStore(peer) || hasLeft({ id, incarnation })) return false;
       if (sameIncarnation(deps.session(id), incarnation)) return true;
       return silentFor < deps.warntime && now - (waitingSince.get(id) ?? -Infinity) < deps.deadtime;
     },

@@ -106,7 +106,10 @@ export class Membership {
           unfedLimit: config.unfedLimit,
           lacksWitness: delegate.lacksWitness?.() === true,
           unwritable: this.asksToBeHeld,
-          servesNothing: this.asksToBeHeld && this.#state === 'member' && delegate.servesNothing?.() === true,
+          servesNothing:
+            this.agreement.disk.isUnwritable &&
+            this.#state === 'member' &&
+            (!this.asksToBeHeld || delegate.servesNothing?.() === true),
           configVersion: this.#configVersion,
           keys: this.#keys.accepted.map(({ fingerprint }) => fingerprint),
           agreement: this.agreement,

@@ -139,7 +139,7 @@ export interface Heartbeat {
   readonly diskFull?: boolean;
   /** Whether the sender asks to be held, because its state disk refuses writes. Absent in older versions. */
   readonly unwritable?: boolean;
-  /** Whether the sender is `unwritable`, and none of its services works. Absent in older versions. */
+  /** Whether the sender cannot write its ledger, and has suspended I/O or no working service. Absent in older versions. */
   readonly servesNothing?: boolean;
   /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
   readonly toLeave?: boolean;

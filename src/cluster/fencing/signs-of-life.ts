@@ -72,7 +72,7 @@ export function signOfLife(id: NodeId, observed: Observation): SignOfLife | unde
     const silent = peer?.silentFor ?? 0;
     const more = `; it can be treated as off after another ${Math.ceil((deadtime - silent) / 1_000)} s without one`;
     const isGone = silent > MISSED_KEEPALIVES * config.heartbeat.keepalive;
-    if (!isGone && peer?.heartbeat?.unwritable === true) return cannotWrite(name);
+    if (!isGone && (peer?.heartbeat?.unwritable || peer?.heartbeat?.servesNothing)) return cannotWrite(name);
     const when = isGone ? `${Math.round(silent / 1_000)} s ago${more}` : 'just now';
     return {
       what: `${name} ${isGone ? 'may be' : 'is'} alive: its last heartbeat arrived ${when}`,

@@ -10,8 +10,8 @@ export interface Outage {
   readonly exemption: Exemption | undefined;
   /** The node whose status must offer a command that starts the guest. */
   readonly remedyOn?: number;
-  /** The host that still runs the guest, and that the operator must power off first. */
-  readonly cutOff?: number;
+  /** The host that the operator must power off first. */
+  readonly powerOff?: number;
 }
 
 export function judgeOutage(site: Site, device: Device): Outage {
@@ -24,16 +24,18 @@ export function judgeOutage(site: Site, device: Device): Outage {
   const [best] = usable;
   if (best === undefined) return { exemption: 'no-usable-host' };
   const obstacles = usable.map((node) => obstacleOn(site, device, node));
-  const cutOff = NODES.find((id) => id !== best && isCutOff(site, device, id));
-  if (cutOff !== undefined && obstacles[0] !== 'standby') {
-    // A host whose daemon responds is not fenced by timeout.
-    const responds = world.history.areLinked() && isManaged(world.host(cutOff));
-    const canMigrate = canStore(world.host(cutOff)) && !copy(cutOff).frozen;
-    if (obstacles[0] !== undefined || (responds && !canMigrate && !hasFenceDevice(site, cutOff)))
-      return { exemption: 'unreachable-guest', cutOff };
-  }
+  const [obstacle] = obstacles;
+  const peer = world.host(3 - best);
+  // A host whose daemon responds is neither fenced by timeout nor confirmed down.
+  const responds = world.history.areLinked() && isManaged(peer);
+  const canFence = hasFenceDevice(site, peer.id) && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
+  if (responds && !canFence && !canStore(peer)) return { exemption: 'unwritable-host', powerOff: peer.id };
+  const isStuck =
+    obstacle === undefined ? responds && !canFence && copy(peer.id).frozen : obstacle !== 'standby';
+  if (isStuck && isCutOff(site, device, peer.id))
+    return { exemption: 'unreachable-guest', powerOff: peer.id };
   if (obstacles.includes(undefined)) return { exemption: undefined };
-  return { exemption: obstacles[0], remedyOn: best };
+  return { exemption: obstacle, remedyOn: best };
 }
 
 /** Whether the node runs the guest without its LAN, or without access to any copy. */

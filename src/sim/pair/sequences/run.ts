@@ -130,12 +130,12 @@ async function checkRecovery(site: Site, client: Client): Promise<boolean> {
   for (const device of world.drbd.devices) {
     const works = (): boolean => !unserved(site, client).includes(device);
     if (works() || (isHelped && (await waitFor(site, AFTERMATH_MS, works)))) continue;
-    const { exemption, remedyOn: node, cutOff } = judgeOutage(site, device);
+    const { exemption, remedyOn: node, powerOff } = judgeOutage(site, device);
     if (exemption === undefined)
       throw violation(`needless wait: ${device.name} is down although a usable host can safely run it`);
     world.exempt(exemption);
-    if (cutOff !== undefined) {
-      begin(site, { event: 'cords', node: cutOff });
+    if (powerOff !== undefined) {
+      begin(site, { event: 'cords', node: powerOff });
       await site.run(AFTERMATH_MS);
       await checkRecovery(site, client);
       return true;
