@@ -255,9 +255,12 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       const members = idsOf(incarnations);
       if (client === undefined || useful({ epoch, members }) === undefined) return;
       const isDecisive = !count(members, false).quorate;
-      // If the proposal failed because the peer has died, the moved vote would contradict `lastVote` (witness-role.ts).
-      const areHolders = members.length > 1 && members.every((id) => client.state.holders.includes(id));
-      if (witness?.optional && areHolders && !isDecisive) return;
+      // If the proposal failed because the peer has died or cannot write, the moved vote would contradict
+      // `lastVote` (witness-role.ts).
+      const { ledger } = deps.membership().agreement;
+      const canWait = (id: NodeId): boolean =>
+        client.state.holders.includes(id) || nodeRecord(ledger, id).unwritable === true;
+      if (witness?.optional && members.length > 1 && members.every(canWait) && !isDecisive) return;
       if (isDecisive) await deps.yieldToPeer();
       const asked = client.ask({ epoch, members, incarnations });
       if (isDecisive) await asked;
