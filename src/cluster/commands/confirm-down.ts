@@ -29,7 +29,7 @@ import type { Waiver } from './waiver.ts';
 export interface NodeCommandsDeps extends NodeContext {
   readonly coordinator: () => Coordinator | undefined;
   readonly hosts: () => Pick<HostWatch, 'ask' | 'answering'>;
-  readonly fenceTimes: Pick<FenceTimes, 'of'>;
+  readonly fenceTimes: Pick<FenceTimes, 'of' | 'confirmed'>;
 }
 
 /** Timeout for reading a node's power state, after which the fence device is treated as unreadable. */
@@ -70,6 +70,8 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
       knew: namedStarts(agreement, node.id),
       heard,
     });
+    // DRBD may have been connected since this daemon started. With more nodes, the view may bring an older fence.
+    if (deps.config().nodes.length === 2) deps.fenceTimes.confirmed(node.id);
     deps.membership().confirmDown(node.id);
     const deadline = deps.clock.now() + deps.config().heartbeat.deadtime;
     while (deps.clock.now() < deadline) {

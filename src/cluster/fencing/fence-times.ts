@@ -8,6 +8,8 @@ import { wasFenced } from './false-fence.ts';
 export interface FenceTimes {
   /** Must be called after each ledger change. */
   follow(): void;
+  /** Dates the node's fence in the first view to this moment, at which an operator has confirmed that it is off. */
+  confirmed(node: NodeId): void;
   /**
    * Undefined unless the node is fenced. Fences that arrive with the first view are dated to this daemon's start. A fence
    * that an earlier daemon stored is dated to -Infinity, because the node may have booted and connected its disks since.
@@ -33,6 +35,7 @@ export function createFenceTimes(
   let knewPast = false;
   const known = new Map<NodeId, { readonly since: Millis; readonly at: Millis }>();
   const first = new Map<NodeId, Millis>();
+  const confirmedAt = new Map<NodeId, Millis>();
   // A peer's heartbeats can ask for this before the first view.
   for (const { id } of nodes()) if (wasFenced(inherited, id)) first.set(id, began);
 
@@ -43,7 +46,8 @@ export function createFenceTimes(
     for (const { id } of nodes()) {
       const { standing, since } = nodeRecord(ledger(), id);
       if (standing !== 'fenced') known.delete(id);
-      else if (known.get(id)?.since !== since) known.set(id, { since, at: isNews ? clock.now() : began });
+      else if (known.get(id)?.since !== since)
+        known.set(id, { since, at: isNews ? clock.now() : (confirmedAt.get(id) ?? began) });
       const at = known.get(id)?.at;
       if (at !== undefined && !first.has(id)) first.set(id, at);
       if (standing === 'member' && activeView?.members.some((member) => member.id === id)) first.delete(id);
@@ -54,6 +58,7 @@ export function createFenceTimes(
 
   return {
     follow,
+    confirmed: (node) => void confirmedAt.set(node, clock.now()),
     firstOf: (node) => first.get(node),
     of(node) {
       const fence = known.get(node);

@@ -25,7 +25,7 @@ import type { FenceTimes } from './fence-times.ts';
 
 export interface RefutationDeps extends Pick<NodeContext, 'config' | 'membership'> {
   readonly self: Member;
-  readonly fenceTimes: Omit<FenceTimes, 'follow'>;
+  readonly fenceTimes: Omit<FenceTimes, 'follow' | 'confirmed'>;
   /** See QuorumController. */
   readonly mayAct: () => boolean;
   readonly containment: Pick<
