@@ -449,7 +449,15 @@ export function createWorldFrom(
     isLeaving: (node) => isEvacuated(node) && !requests.isInStandby(node),
   });
   const takeover = judgesTakeover
-    ? createTakeover({ config, host, drbd, history, now, isInStandby: requests.isInStandby })
+    ? createTakeover({
+        config,
+        host,
+        drbd,
+        history,
+        now,
+        isInStandby: requests.isInStandby,
+        hasLostVote: witness.excludes,
+      })
     : undefined;
   const failedStops = createFailedStops({
     config,

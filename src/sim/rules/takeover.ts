@@ -27,6 +27,7 @@ export interface TakeoverDeps {
   readonly drbd: DrbdWorld;
   readonly history: PairHistory;
   readonly now: () => Millis;
+  readonly hasLostVote: (node: number) => boolean;
   readonly isInStandby: (node: number) => boolean;
 }
 
@@ -35,12 +36,15 @@ const RESET_MS: Millis = 25_000;
 /** The time for a change to be detected and to reach the decision about a fence. */
 const FENCE_MS: Millis = 10_000;
 
-export function createTakeover({ config, host, drbd, history, now, isInStandby }: TakeoverDeps): Takeover {
+export function createTakeover(deps: TakeoverDeps): Takeover {
+  const { config, host, drbd, history, now, isInStandby } = deps;
   const replaceableAt = new Map<number, Millis>();
   /** When each host last had only suspended guests and no daemon. */
   const abandonedAt = new Map<number, Millis>();
   /** When each host's fence would last have resumed a guest on its peer, or ended only suspended guests. */
   const blockingAt = new Map<number, Millis>();
+  /** When each host last lacked its peer's daemon and the witness's vote, and could not form a view to request it. */
+  const votelessAt = new Map<number, Millis>();
   let unlinkedAt = -Infinity;
   const usedOn = (node: number): DrbdWorld['devices'] => drbd.devices.filter((one) => drbd.isUsed(one, node));
 
@@ -66,6 +70,9 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
     sample() {
       for (const { id } of config.nodes) {
         if (isReplaceable(id)) replaceableAt.set(id, now());
+        const hasPeer = history.areLinked() && isManaged(host(3 - id));
+        const works = isManaged(host(id)) && canStore(host(id));
+        if (!hasPeer && !works && deps.hasLostVote(id)) votelessAt.set(id, now());
         const own = usedOn(id).map((one) => drbd.side(one, id));
         const isSuspended = own.length > 0 && own.every(({ frozen }) => frozen);
         if (isSuspended && !isManaged(host(id))) abandonedAt.set(id, now());
@@ -87,7 +94,11 @@ export function createTakeover({ config, host, drbd, history, now, isInStandby }
       // A peer that fences this host by timeout withholds its lease, which it can begin only while it has a daemon.
       const { lastLife } = host(3 - node);
       const wasSurvived = lastLife >= since && (host(node).hasDaemon || lastLife > host(node).lastLife);
-      return wasSurvived ? ofFence(node, since) : 'needless';
+      const justification = wasSurvived ? ofFence(node, since) : 'needless';
+      // A silent peer that holds the vote may be fencing this host by timeout.
+      return justification === 'needless' && (votelessAt.get(node) ?? -Infinity) >= since
+        ? 'voteless-host'
+        : justification;
     },
   };
 }
