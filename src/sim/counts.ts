@@ -35,7 +35,8 @@ export const EXEMPTIONS = {
   'blocked-writes':
     'L2, L3: a host was fenced to resume suspended I/O, although its peer could not take over',
   'isolated-host': 'L3: a host reached no majority, and stopped its services or was reset',
-  'voteless-host': "L3: a held or spared host was reset after losing its peer, which had the witness's vote",
+  'voteless-host':
+    "L3: a held or spared host lost its peer, and could not form a view for the witness's vote",
   'unfed-watchdog': 'L3: the watchdog reset a host whose daemon was missing or stalled',
   'lost-feeder': 'L3: the watchdog reset a host that had lost both its feeder and its daemon',
   'suspended-guests':

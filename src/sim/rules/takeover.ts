@@ -43,7 +43,7 @@ export function createTakeover(deps: TakeoverDeps): Takeover {
   const abandonedAt = new Map<number, Millis>();
   /** When each host's fence would last have resumed a guest on its peer, or ended only suspended guests. */
   const blockingAt = new Map<number, Millis>();
-  /** When each host last lacked its peer's daemon and the witness's vote, and could not form a view to request it. */
+  /** When each host last lacked its peer's daemon, and could not form the view that the witness's vote requires. */
   const votelessAt = new Map<number, Millis>();
   let unlinkedAt = -Infinity;
   const usedOn = (node: number): DrbdWorld['devices'] => drbd.devices.filter((one) => drbd.isUsed(one, node));
@@ -71,8 +71,8 @@ export function createTakeover(deps: TakeoverDeps): Takeover {
       for (const { id } of config.nodes) {
         if (isReplaceable(id)) replaceableAt.set(id, now());
         const hasPeer = history.areLinked() && isManaged(host(3 - id));
-        const works = isManaged(host(id)) && canStore(host(id));
-        if (!hasPeer && !works && deps.hasLostVote(id)) votelessAt.set(id, now());
+        const isVoteless = isManaged(host(id)) ? !canStore(host(id)) : deps.hasLostVote(id);
+        if (!hasPeer && isVoteless) votelessAt.set(id, now());
         const own = usedOn(id).map((one) => drbd.side(one, id));
         const isSuspended = own.length > 0 && own.every(({ frozen }) => frozen);
         if (isSuspended && !isManaged(host(id))) abandonedAt.set(id, now());

@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Client } from '#src/sim/pair/client.ts';
 import { RECOMMENDED } from '#src/sim/pair/config.ts';
+import { setCable } from '#src/sim/pair/faults.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { PORTS } from '#src/sim/pair/switch.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
@@ -57,6 +58,14 @@ test('a peer that has rebooted fences the held node promptly, so that its reboot
   world.apply({ kind: 'disk', node: 1, mode: 'ok' });
   await run(70_000);
   expect(client.guests().map(({ servedBy }) => servedBy)).not.toContain(undefined);
+});
+
+test('the peer prints a remedy if DRBD needs a fence that fails', async () => {
+  const pair = await holdNode1();
+  pair.lan.set('bmc1', 'down');
+  setCable(pair, 'no-carrier');
+  await pair.run(40_000);
+  expect(JSON.stringify(statusOf(pair.world, 2))).toContain('systemctl poweroff');
 });
 
 test('the held node leaves only once its peer has the witness again', async () => {
