@@ -25,6 +25,8 @@ export interface PairHistory {
   hasMetPeer(node: number): boolean;
   /** Whether the node kept working for long enough to detect the death of its peer, which has not returned. */
   hasOutlivedPeer(node: number): boolean;
+  /** Whether the node has rebooted and reached the witness while its peer had power, and has not met the peer since. */
+  hasFoundPeerOn(node: number): boolean;
 }
 
 export interface PairHistoryDeps {
@@ -62,6 +64,9 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
   const possible = new Set<number>();
   const acquainted = new Set<number>();
   const survivors = new Set<number>();
+  /** For each node, its number of power losses when it was last together with its peer. */
+  const lossesWhenMet = new Map<number, number>();
+  const foundPeerOn = new Set<number>();
   let diskFailedAt = -Infinity;
   /** The daemon that left last, which may still be exiting. */
   let departed: SimHost['daemon'];
@@ -77,6 +82,15 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     config.heartbeat.links.some((_, link) => network.passes(1, 2, link) && network.passes(2, 1, link));
   const works = (host: SimHost): boolean => isManaged(host) && canStore(host);
   const peerOf = (node: number): SimHost => hosts.find(({ id }) => id !== node) as SimHost;
+
+  function sampleReboot(host: SimHost): void {
+    const { id, losses } = host;
+    if (acquainted.has(id)) {
+      lossesWhenMet.set(id, losses);
+      foundPeerOn.delete(id);
+    } else if (lossesWhenMet.get(id) !== losses && works(host) && hasWitness(id) && peerOf(id).powered)
+      foundPeerOn.add(id);
+  }
 
   function sample(): void {
     const isLinked = areLinked();
@@ -94,6 +108,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
       const hasPeer = isLinked && isManaged(peer) && peer.daemon !== departed;
       if (duration('together', areTogether) > CONTACT_MS) acquainted.add(id);
       else if (!host.hasDaemon) acquainted.delete(id);
+      sampleReboot(host);
       if (duration(`outlives ${id}`, acquainted.has(id) && works(host) && !peer.answers) > CONTACT_MS)
         survivors.add(id);
       else if (peer.answers) survivors.delete(id);
@@ -126,6 +141,7 @@ export function createPairHistory(deps: PairHistoryDeps): PairHistory {
     mustBeIndependent: (node) => certain.has(node),
     hasMetPeer: (node) => acquainted.has(node),
     hasOutlivedPeer: (node) => survivors.has(node),
+    hasFoundPeerOn: (node) => foundPeerOn.has(node),
     mayBeIndependent: (node) => possible.has(node),
   };
 }

@@ -62,8 +62,7 @@ function obstacleOn(site: Site, device: Device, node: number): Exemption | undef
   }
   if (disk === 'Consistent' && !(isWitnessProof && history.hasOutlivedPeer(node))) return 'unproven-copy';
   // An operator may have made a peer that has power continue without the witness while this host was down.
-  const hasBootedAlone = host(node).losses > 0 && !stayedUp && !history.hasMetPeer(node);
-  if (hasBootedAlone && peer.powered && hasFenceDevice(site, peer.id)) return 'possible-waiver';
+  if (history.hasFoundPeerOn(node)) return 'possible-waiver';
   const remote = drbd.side(device, peer.id);
   // DRBD 8.4 makes any copy UpToDate next to a diskless peer, so that state proves nothing after a boot.
   if (remote.dead && host(node).losses > 0) return 'unproven-copy';
