@@ -16,7 +16,8 @@ export const EXEMPTIONS = {
   'no-usable-host': 'L1: no host with a daemon, a system disk and a LAN had a complete copy',
   'unreachable-guest':
     'L1: an operator powered off a host whose guest had no LAN or no disk, and could not move',
-  'unwritable-host': 'L1: an operator powered off a host that could neither write its ledger nor be fenced',
+  'unfenceable-host':
+    'L1: an operator powered off a responding host that its peer needed to fence, but could not',
   'stale-copy': 'L1: a command was needed, because the remaining copy was outdated',
   'unproven-copy': 'L1: a command was needed, because nothing proved that a copy was current',
   'unproven-fence': 'L1: a command was needed, because nothing proved that a silent host was off',

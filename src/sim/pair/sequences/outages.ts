@@ -31,7 +31,8 @@ export function judgeOutage(site: Site, device: Device): Outage {
   // A host whose daemon responds is neither fenced by timeout nor confirmed down.
   const responds = world.history.areLinked() && isManaged(peer);
   const canFence = hasFenceDevice(site, peer.id) && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
-  if (responds && !canFence && !canStore(peer)) return { exemption: 'unwritable-host', powerOff: peer.id };
+  const needsFence = !canStore(peer) || obstacle === 'unproven-copy' || obstacle === 'stale-copy';
+  if (responds && needsFence && !canFence) return { exemption: 'unfenceable-host', powerOff: peer.id };
   const isStuck =
     obstacle === undefined ? responds && !canFence && copy(peer.id).frozen : obstacle !== 'standby';
   if (isStuck && isCutOff(site, device, peer.id))
