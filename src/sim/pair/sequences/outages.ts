@@ -17,12 +17,13 @@ export interface Outage {
 export function judgeOutage(site: Site, device: Device): Outage {
   const { world, lan } = site;
   const copy = (node: number) => world.drbd.side(device, node);
-  // Of two equal copies, an operator chooses the one whose host can power off its peer.
-  const fenceRank = (node: number): number => Number(hasFenceDevice(site, 3 - node));
+  // Of two equal copies, an operator chooses the UpToDate one, or else the one whose host can power off its peer.
+  const rank = (node: number): number =>
+    2 * Number(copy(node).disk === 'UpToDate') + Number(hasFenceDevice(site, 3 - node));
   const usable = NODES.filter((id) => {
     const host = world.host(id);
     return isManaged(host) && canStore(host) && lan.forwards(`host${id}`) && copy(id).disk !== 'Inconsistent';
-  }).toSorted((a, b) => copy(b).data - copy(a).data || fenceRank(b) - fenceRank(a));
+  }).toSorted((a, b) => copy(b).data - copy(a).data || rank(b) - rank(a));
   const [best] = usable;
   if (best === undefined) return { exemption: 'no-usable-host' };
   const obstacles = usable.map((node) => obstacleOn(site, device, node));
