@@ -104,7 +104,15 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
     const grace = Math.max(quorum.noQuorumGrace, heartbeat.keepalive);
     deadline = since + grace + (wasQuorate ? 0 : heartbeat.initdead);
     timer();
-    timer = clock.after(deadline - since, apply);
+    awaitDeadline();
+  }
+
+  /** Checks often, because the grace period starts over for as long as the nodes are agreeing on a view. */
+  function awaitDeadline(): void {
+    const left = deadline - clock.now();
+    const { keepalive } = deps.config().heartbeat;
+    const recheck = (): void => (deps.agreeing?.() === true ? lost() : awaitDeadline());
+    timer = left > keepalive ? clock.after(keepalive, recheck) : clock.after(Math.max(0, left), apply);
   }
 
   /** Reports the loss of quorum once. The brief gap between two views is not reported. */

@@ -201,6 +201,32 @@ test('a node without a grace period waits for an agreement in progress without b
   watch.stop();
 });
 
+test('the grace period begins when a view change has failed, however long it took', async () => {
+  const timeline = createTimeline();
+  let quorate = true;
+  const events: string[] = [];
+  const watch = createNoQuorum({
+    config: () => clusterConfig({ ...PLAN, quorum: { noQuorumGrace: 10_000 } }),
+    verdict: () => ({ quorate, reason: 'for the test' }),
+    hasView: () => quorate,
+    agreeing: () => timeline.now < 9_900,
+    exempt: () => false,
+    frozen: () => false,
+    local: { stop: async () => ({ ok: true }), localState: () => 'running' },
+    clock: createClock(timeline, 0, createLife()),
+    log: createWorldLog(() => timeline.now).of('node1'),
+    emit: ({ name }) => void events.push(name),
+  });
+  watch.check();
+  quorate = false;
+  watch.check();
+  await timeline.run(17_000, () => {});
+  expect(events).toEqual([]);
+  await timeline.run(20_000, () => {});
+  expect(events).toContain('quorum.stopping');
+  watch.stop();
+});
+
 test('if quorum returns while services are being stopped, their dependencies keep running', async () => {
   const timeline = createTimeline();
   let quorate = true;
