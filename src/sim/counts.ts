@@ -24,7 +24,7 @@ export const EXEMPTIONS = {
   'no-quorum': 'L1: a command was needed, because a host had lost both its peer and the witness',
   'lone-start': 'L1: a command was needed, because a daemon had started alone, and there is no witness',
   'possible-waiver':
-    'L1: a command was needed, because a rebooted survivor found that its missing peer had power',
+    'L1: a rebooted survivor needed a command or six minutes, because its missing peer had power',
   standby: 'L1: a command was needed, because the remaining host was in standby',
   'requested-fence': 'L2: an operator requested the fence',
   'impaired-node': 'L2: heartbeats passed, but a disk, a key, a probe or the sessions were faulty',

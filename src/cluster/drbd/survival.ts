@@ -27,7 +27,7 @@ export interface SurvivalDeps
     Pick<CopyTrackerDeps, 'self' | 'boot' | 'known'>,
     Pick<OffNowDeps, 'hasPower'>,
     Pick<WitnessClient, 'formerHolders'> {
-  readonly power: () => Pick<PowerUp, 'booting'>;
+  readonly power: () => Pick<PowerUp, 'booting' | 'runsNothing'>;
   readonly drbd: Drbd | undefined;
   readonly files: Files;
   /** File in the state directory; undefined if nothing is stored. */
@@ -41,8 +41,11 @@ export interface SurvivalKeeper {
   follow(): void;
   /** The resources whose local copy has every acknowledged write, even if DRBD reports only Consistent. */
   proven(): readonly string[];
-  /** Whether the peer may have continued alone without the witness. Call this before a fence changes its power state. */
-  mayBeOutlived(): Promise<boolean>;
+  /**
+   * Whether the peer may have continued alone without the witness. Undefined while a peer that had power may still join,
+   * or may be running services. Call this before a fence changes its power state.
+   */
+  mayBeOutlived(): Promise<boolean | undefined>;
 }
 
 const NAME = 'picket-survival';
@@ -139,8 +142,9 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
       if (peer === undefined || !mayBeWaived(role(), boot) || known().length === 0) return false;
       if (!hasOutlivedPeer(record, role())) return true;
       // A peer that this node has powered on was found off.
-      if ((await deps.hasPower(peer)) && !deps.power().booting().has(peer.id)) wasPeerOn = true;
-      return wasPeerOn;
+      if (!wasPeerOn && (await deps.hasPower(peer)) && !deps.power().booting().has(peer.id)) wasPeerOn = true;
+      if (!wasPeerOn) return false;
+      return (await deps.power().runsNothing(peer.id)) ? false : undefined;
     },
   };
 }

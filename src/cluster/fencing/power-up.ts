@@ -14,6 +14,7 @@ import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { isWanted, mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { lastFenceOf, powerOnOf } from '#src/cluster/ledger/records.ts';
 import { shutdownOf, wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
+import { mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -52,6 +53,8 @@ export interface PowerUp extends Monitor {
   bootTimeLeft(node: NodeId): Millis;
   /** Whether the node is being powered on or may be booting, and has not already failed to boot once. */
   isExpected(node: NodeId): boolean;
+  /** Whether the missing node has had time to join, and is off, has been reset since, or has booted without Picket. */
+  runsNothing(node: NodeId): Promise<boolean>;
 }
 
 /** The intervals between checks for missing nodes, and between readings of their power state. */
@@ -78,6 +81,8 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   /** The fence after which each awaited node was first checked. */
   const fenceSeen = new Map<NodeId, string>();
   const wasReset = new Set<NodeId>();
+  /** The time of each node's record when this daemon started, which identifies that record. */
+  const recordedAtStart = new Map<NodeId, Millis>();
   const startedAt = clock.now();
   const { start, stop, stopped } = createLoop(clock, check);
   /** Since when this node coordinates a view without a majority, monotonic ms. */
@@ -197,8 +202,21 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   function isHung({ id }: NodeConfig): boolean {
     const last = lastFenceOf(ledger(), id)?.record;
     if (nodeRecord(ledger(), id).standing !== 'fenced' || wasReset.has(id)) return false;
-    const wasNotReset = last?.method === 'self' || last?.alreadyOff === true;
+    const mayHaveWaived = mayBeWaived(witnessRole(ledger()), deps.boot) && !wasFencedAgain(id);
+    const wasNotReset = last?.method === 'self' || last?.alreadyOff === true || mayHaveWaived;
     return wasNotReset && readings.get(id)?.is === 'on' && bootTimeLeft(id) <= 0;
+  }
+
+  /** Whether the node has been confirmed off since this daemon started. */
+  function wasFencedAgain(id: NodeId): boolean {
+    const { standing, byTime, since } = nodeRecord(ledger(), id);
+    return standing === 'fenced' && byTime !== true && since !== recordedAtStart.get(id);
+  }
+
+  async function runsNothing(id: NodeId): Promise<boolean> {
+    if (clock.now() - startedAt < bootTime() || deps.isHeard(id)) return false;
+    if (wasFencedAgain(id) || readings.get(id)?.is === 'off') return true;
+    return (await deps.ping(id)) !== undefined && membership().keeperBoot(id) === undefined;
   }
 
   async function reset(node: NodeConfig): Promise<void> {
@@ -286,7 +304,10 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   }
 
   return {
-    start,
+    start() {
+      for (const { id } of config().nodes) recordedAtStart.set(id, nodeRecord(ledger(), id).since);
+      start();
+    },
     powered: () =>
       new Map(
         [...readings].flatMap(([id, power]) =>
@@ -296,6 +317,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
     reading: (id) => readings.get(id)?.is,
     booting: () => new Set([...inProgress.keys(), ...results.keys()].filter(isBooting)),
     bootTimeLeft,
+    runsNothing,
     isExpected: (id) => !hasFailedToBoot(id) && (isBooting(id) || (isFoundOn(id) && bootTimeLeft(id) > 0)),
     waits: () => missing().flatMap(waitFor),
     stop,

@@ -9,7 +9,7 @@
  * - A sole survivor becomes independent after a vote for a view without its peer. The witness then contradicts the peer's `lastVote`.
  * - An operator waives the witness (commands/waiver.ts), and confirms that the peer stays without power until this node has had
  *   the vote or can reach it. If the peer boots anyway, it relies on `lastVote` only if it had outlived this node and finds
- *   no sign that this node has power (drbd/survival.ts).
+ *   no sign that this node is running (drbd/survival.ts).
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
  */

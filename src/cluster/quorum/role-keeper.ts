@@ -22,7 +22,7 @@ import type { QuorumWatch } from './watch.ts';
 export interface RoleKeeperDeps extends Pick<NodeContext, 'config' | 'clock' | 'membership' | 'emit'> {
   readonly view: View;
   /** See SurvivalKeeper. */
-  readonly mayBeOutlived?: () => Promise<boolean>;
+  readonly mayBeOutlived?: () => Promise<boolean | undefined>;
   /** See DiskManager. */
   readonly allowsWaiver?: () => boolean | undefined;
   readonly watch: Pick<QuorumWatch, 'lacksWitness' | 'hasOwnVote' | 'formerHolders'>;
@@ -97,7 +97,7 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
 
   async function alone(node: NodeConfig): Promise<void> {
     if (!watch.hasOwnVote()) return;
-    const mayBeOutlived = (await deps.mayBeOutlived?.()) === true;
+    const mayBeOutlived = await (deps.mayBeOutlived?.() ?? false);
     if (!watch.hasOwnVote()) return;
     const current = witnessRole(agreement.ledger);
     const { standing, incarnation } = nodeRecord(agreement.ledger, node.id);

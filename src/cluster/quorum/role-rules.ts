@@ -20,8 +20,8 @@ export interface AloneFacts {
   readonly isOptional: boolean;
   /** The last view with the peer that had the vote, according to the witness. */
   readonly peerVote: Epoch | undefined;
-  /** Whether the peer may have continued without a vote. */
-  readonly mayBeOutlived: boolean;
+  /** Whether the peer may have continued without a vote. Undefined while that is being determined. */
+  readonly mayBeOutlived: boolean | undefined;
   readonly peer: {
     readonly standing: NodeStanding;
     readonly boot: string | undefined;
@@ -76,7 +76,8 @@ export function roleAlone(
   };
   if (peerVote === undefined) return role;
   if (sameEpoch(peerVote, lastVote) && !mayBeOutlived) {
-    const boots = confirmedIn.includes(boot) ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
+    const isUnchanged = mayBeOutlived === undefined || confirmedIn.includes(boot);
+    const boots = isUnchanged ? confirmedIn : [...confirmedIn, boot].slice(-BOOTS_KEPT);
     return { ...role, lastVote: peerVote, confirmedIn: boots };
   }
   // The peer may have run on its own, and only the end of its independence makes it need the witness again.

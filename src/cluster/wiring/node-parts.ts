@@ -234,7 +234,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     watchdogTestPath: node.watchdogTestPath,
     watches: (): NodeParts['watches'] => watches,
     allowsWaiver: disks.allowsWaiver,
-    mayBeOutlived: (): Promise<boolean> => drbd.mayBeOutlived(),
+    mayBeOutlived: (): Promise<boolean | undefined> => drbd.mayBeOutlived(),
   });
   const daemon = createDaemonControl({
     ...shared,

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Membership } from '#src/membership/membership.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { CABLE, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
-import { pullCords } from '#src/sim/pair/faults.ts';
+import { pullCords, stopPicket } from '#src/sim/pair/faults.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
 
@@ -157,7 +157,7 @@ test('a former survivor that boots first after a blackout waits for the chosen c
   expect(shown(pair, 'witness.waived')).toBe('[]');
 });
 
-test('a former survivor starts nothing beside an isolated peer that has power, even after fencing it', async () => {
+test('a former survivor starts nothing beside an isolated peer that has power', async () => {
   const pair = await waivedAgainstSurvivor();
   setCable(pair, 'no-carrier');
   pair.lan.set('host2', 'down');
@@ -165,10 +165,24 @@ test('a former survivor starts nothing beside an isolated peer that has power, e
   pair.world.apply({ kind: 'power-on', node: 1 });
   await pair.run(80_000);
   expect(places(pair)).toBe('2 2');
-  void pair.world.host(1).daemon?.fence({ node: 'node2', action: 'off' });
-  await pair.run(30_000);
-  expect(places(pair)).toBe(' ');
+  // Without a fence, the end of the boot time proves nothing.
+  pair.lan.set('bmc2', 'down');
+  await pair.run(400_000);
+  expect(places(pair)).toBe('2 2');
 });
+
+test.each(['hangs in its boot', 'has stopped Picket'])(
+  'a sole survivor restarts its guests after a reboot beside a peer that %s',
+  async (state) => {
+    const pair = await started();
+    pair.setBootTime(1, 3_600_000);
+    if (state === 'has stopped Picket') await stopPicket(pair, 1);
+    else pair.world.apply({ kind: 'reset', node: 1 });
+    await pair.run(40_000);
+    pair.world.apply({ kind: 'reset', node: 2 });
+    await pair.until('both guests on node2', () => places(pair) === '2 2', 450_000);
+  },
+);
 
 test('a sole survivor restarts its guests after a reboot if the BMC of its peer reports off', async () => {
   const pair = await started();
