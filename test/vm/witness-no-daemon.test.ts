@@ -49,7 +49,8 @@ defineRowTests<VirtualPair>(
       async undo(pair, host) {
         await startDaemons(pair);
         await statusWhen(pair.lab, host, 'the peer to rejoin', ({ view }) => view?.members.length === 2);
-        await pair.shell(host, `picket online ${host}`);
+        // An emulated host that starts its daemon next to two guests can stall, which changes the view.
+        await pair.shell(host, `picket online ${host} || picket online ${host}`);
       },
     },
     {

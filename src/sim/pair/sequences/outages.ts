@@ -34,6 +34,9 @@ export function judgeOutage(site: Site, device: Device): Outage {
   const canFence = hasFenceDevice(site, peer.id) && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
   const needsFence = !canStore(peer) || obstacle === 'unproven-copy' || obstacle === 'stale-copy';
   if (responds && needsFence && !canFence) return { exemption: 'unfenceable-host', powerOff: peer.id };
+  // A witness that cannot store a vote still renews the lease of a host without a daemon.
+  const isKept = peer.answers && !isManaged(peer) && site.active.has('witness-read-only');
+  if (obstacle === 'no-quorum' && isKept) return { exemption: 'unfenceable-host', powerOff: peer.id };
   const isStuck =
     obstacle === undefined ? responds && !canFence && copy(peer.id).frozen : obstacle !== 'standby';
   if (isStuck && isCutOff(site, device, peer.id))
