@@ -14,7 +14,7 @@ const mount = (disks: string) => resource('fs', { disks, mountpoint: '/images' }
 test.each([
   ['a guest on DRBD', [DRBD, guest('/dev/drbd0')], true],
   ['an image in a file system on DRBD', [DRBD, mount('/dev/drbd0'), guest('/images/a')], true],
-  ['an image beside that file system', [DRBD, mount('/dev/drbd0'), guest('/images2/a')], false],
+  ['an image next to that file system', [DRBD, mount('/dev/drbd0'), guest('/images2/a')], false],
   ['a file system on a LUN', [DRBD, mount('/dev/sdb'), guest('/images/a')], false],
   ['a guest with an additional LUN', [DRBD, guest('/dev/drbd0 /dev/sdb')], false],
   ['a network file system', [DRBD, resource('netfs', { mountpoint: '/images' })], false],

@@ -157,7 +157,7 @@ test('a former survivor that boots first after a blackout waits for the chosen c
   expect(shown(pair, 'witness.waived')).toBe('[]');
 });
 
-test('a former survivor starts nothing beside an isolated peer that has power', async () => {
+test('a former survivor starts nothing next to an isolated peer that has power', async () => {
   const pair = await waivedAgainstSurvivor();
   setCable(pair, 'no-carrier');
   pair.lan.set('host2', 'down');
@@ -172,7 +172,7 @@ test('a former survivor starts nothing beside an isolated peer that has power', 
 });
 
 test.each(['hangs in its boot', 'has stopped Picket'])(
-  'a sole survivor restarts its guests after a reboot beside a peer that %s',
+  'a sole survivor restarts its guests after a reboot next to a peer that %s',
   async (state) => {
     const pair = await started();
     pair.setBootTime(1, 3_600_000);
@@ -194,7 +194,7 @@ test('a sole survivor restarts its guests after a reboot if the BMC of its peer 
   await runsAll(pair);
 });
 
-test('a returning node resets a former survivor that hangs in its boot, and offers its own copies meanwhile', async () => {
+test('a returning node resets a former survivor that hangs in its boot, and offers its own copies until then', async () => {
   const pair = await started();
   pullCords(pair, 2);
   await pair.run(40_000);
