@@ -7,7 +7,12 @@ import { run, type Step, whenRepaired } from './step.ts';
 import type { Ending } from './types.ts';
 
 /** Advice on bringing an offline node back. `boots` means that it was fenced or is rebooting, and should rejoin. */
-export function rejoinAdvice(node: string, boots: boolean, powerOn?: 'pending' | 'manual'): Advice {
+export function rejoinAdvice(
+  node: string,
+  boots: boolean,
+  powerOn?: 'pending' | 'manual' | 'unplugged',
+): Advice {
+  if (powerOn === 'unplugged') return advise`keep it disconnected from power until the witness works again`;
   if (powerOn === 'pending') return advise`Picket is powering it on`;
   if (powerOn === 'manual') return advise`to bring it back, power it on with its BMC or power button`;
   const start = startDaemon(node);

@@ -168,11 +168,13 @@ export const WAITS = {
     area: 'fencing',
     meaning: 'A host without a daemon is not fenced, because one of its guests could not start elsewhere.',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
-    impact: () => 'its services keep running unmanaged, and no services are started',
+    impact: () =>
+      'its services keep running unmanaged, and no services are started. With self-fencing, losing the witness or another node can now reset the hosts',
     render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [
-        advise`${node} rejoins. To start its daemon, run on ${node}: ${startDaemon(node)}`,
-        `another node can take over all of its guests, and fences ${node}`,
+        `${node} rejoins`,
+        `another node can take over all of its guests, as after the end of a standby, and fences ${node}`,
+        { ...advise`to start its daemon, run on ${node}: ${startDaemon(node)}`, manual: true },
         resetHung(node),
       ],
     }),

@@ -16,9 +16,10 @@ import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { isSpared, powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { currentTerms, deviceTimeoutOf, testState } from '#src/cluster/ledger/watchdog-terms.ts';
+import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -100,6 +101,7 @@ export interface StatusInput
 export function buildStatus(input: StatusInput): StatusDocument {
   const { config, view, ledger } = input;
   const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
+  const awaited = config.nodes.some(({ id }) => isSpared(ledger, id)) ? 'rejoin' : 'be fenced';
   const held = heldNodes(input);
   const { quorate } = input.quorum;
   const blocked = quorate
@@ -107,7 +109,7 @@ export function buildStatus(input: StatusInput): StatusDocument {
       ? held.length === 0
         ? directiveReason(ledger)
         : heldReason(held, ledger, (id) => nameOfNode(config.nodes, id))
-      : `waiting for ${lost.join(', ')} to be fenced`
+      : `waiting for ${lost.join(', ')} to ${awaited}`
     : input.quorum.reason;
   const conditions = [...allWaits(input), ...allWarnings(input)];
   return {
@@ -330,7 +332,11 @@ function offlineReason(
   };
   const boots = standing === 'fenced' || isRebootPending(standbyDirective(input.ledger, id));
   const powerOn = powerOnOf(input.ledger, id);
-  const advice = rejoinAdvice(name, boots, powerOn);
+  const advice = rejoinAdvice(
+    name,
+    boots,
+    witnessRole(input.ledger).unplugged === id ? 'unplugged' : powerOn,
+  );
   const back = powerOn === undefined ? advise`${advice}. To test connectivity, run: ${ping}` : advice;
   const { text, steps } = why === '' ? back : advise`${why}; ${back}`;
   return { why: text, summary: why, steps, ...(powerOn && { powerOn }) };

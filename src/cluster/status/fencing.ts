@@ -6,7 +6,7 @@ import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-recor
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
-import { isIndependent, mayBeIndependent } from '#src/cluster/ledger/witness-role.ts';
+import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
@@ -101,6 +101,8 @@ export function deviceWarnings(input: FencingInput, heard: readonly NodeId[]): r
     const isMember = input.view !== undefined && present(input).some(({ name }) => name === node);
     const { view, configFile } = input;
     const target = input.config.nodes.find(({ name }) => name === node);
+    // The advice to restore its power would contradict `witness.waived`.
+    if (target !== undefined && witnessRole(input.ledger).unplugged === target.id) return [];
     const mayBePassword = !reports.some(({ notPassword, saysOff }) => notPassword ?? saysOff);
     return [
       condition('fence.device-failed', {

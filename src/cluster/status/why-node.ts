@@ -5,6 +5,7 @@ import { type Observation, signOfLife } from '#src/cluster/fencing/signs-of-life
 import { byWhom, isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { powerOnOf } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { waitsOf, warningsOf } from '#src/conditions/legacy.ts';
@@ -79,7 +80,7 @@ function explainNode(node: NodeConfig, input: WhyInput): Answer {
   const back = rejoinAdvice(
     name,
     standing === 'fenced' || isRebootPending(standbyDirective(ledger, id)),
-    powerOnOf(ledger, id),
+    witnessRole(ledger).unplugged === id ? 'unplugged' : powerOnOf(ledger, id),
   );
   switch (standing) {
     case 'member':

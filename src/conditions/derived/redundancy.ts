@@ -30,13 +30,14 @@ export function redundancy(status: StatusDocument): State | undefined {
       return `${name} offline since ${since(offlineSince(node, status), at)}`;
     return `${name} in standby${standby.who === '' ? '' : ` (requested${by(standby.who)})`} since ${since(standby.since, at)}`;
   });
-  // A node that is alive but cannot join is skipped, because a separate warning shows its remedy.
+  // A node that is alive but cannot join, or must stay off, is skipped, because a separate warning shows its remedy.
   const remedies = missing
     .filter(
       ({ name }) =>
         !conditionsOf(status).some(
           (one) =>
-            one.node === name && hasCode(one, 'node.unreadable', 'node.other-key', 'daemon.restarting'),
+            one.node === name &&
+            hasCode(one, 'node.unreadable', 'node.other-key', 'daemon.restarting', 'witness.waived'),
         ),
     )
     .map((node) => ownFault(node, status) ?? remedyFor(node, offline.includes(node)));

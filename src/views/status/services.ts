@@ -71,6 +71,7 @@ function rowsOf(
   palette: Palette,
 ): readonly (readonly Cell[])[] {
   if (all.length === 0) return [];
+  const isSpared = status.conditions?.some(({ code }) => code === 'fence.spared');
   const head = ['Service', 'State', 'Owner', 'Since', 'Why'].map((text) => ({ text, paint: palette.dim }));
   const rows = all
     .toSorted((a, b) => a.urgency - b.urgency)
@@ -83,7 +84,7 @@ function rowsOf(
       const why =
         lost === undefined || service.frozen
           ? whyText(service, urgency)
-          : `waiting for ${lost.name} to be fenced`;
+          : `waiting for ${lost.name} to ${isSpared ? 'rejoin' : 'be fenced'}`;
       return [
         { text: service.id },
         { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },

@@ -138,6 +138,7 @@ async function waivedAgainstSurvivor(): Promise<Pair> {
 
 test('the warning about a waiver outlasts a reboot, and ends with the vote', async () => {
   const pair = await waivedAgainstSurvivor();
+  expect(JSON.stringify(statusOf(pair.world, 2))).not.toMatch(/power it on|restore it/);
   pair.world.apply({ kind: 'reset', node: 2 });
   await pair.run(20_000);
   expect(shown(pair, 'witness.waived')).toContain('node1 must stay disconnected');
