@@ -13,6 +13,7 @@ import type { DrbdClaim } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
+import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nodeOfHost } from '#src/config/node-names.ts';
@@ -49,7 +50,7 @@ import { routeUseData } from './use-data-routing.ts';
 
 export interface DrbdControllerDeps
   extends Omit<DrbdClaimingDeps, 'self' | 'began' | 'copies' | 'operators'>,
-    Pick<UseAllDataDeps, 'power' | 'waiver'>,
+    Pick<UseAllDataDeps, 'waiver'>,
     Pick<SurvivalDeps, 'survivalPath' | 'formerHolders'>,
     OffNowDeps,
     Pick<MigrationAborterDeps, 'local'>,
@@ -59,6 +60,7 @@ export interface DrbdControllerDeps
     Pick<CopyTrackerDeps, 'boot' | 'sendReport' | 'unready' | 'overdueAt'>,
     Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'emit'> {
   readonly self: { readonly id: NodeId; readonly name: string };
+  readonly power: () => PowerUp;
   readonly operators: () => ReturnType<DrbdClaimingDeps['operators']> &
     ReturnType<UseAllDataDeps['operators']>;
   readonly quorum: () => QuorumVerdict;

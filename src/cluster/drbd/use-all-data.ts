@@ -42,7 +42,7 @@ export interface UseAllDataDeps extends Pick<NodeContext, 'clock' | 'config' | '
   readonly quorum: () => QuorumVerdict;
   readonly operators: () => Pick<NodeCommands, 'fence' | 'confirmDown' | 'confirmWithWaiver'>;
   readonly waiver: () => Waiver;
-  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected' | 'booting'>;
+  readonly power: () => Pick<PowerUp, 'reading' | 'isExpected'>;
 }
 
 export interface UseAllData {
