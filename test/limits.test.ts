@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import { match, parseRequest, readBody, textField } from '#src/api/request.ts';
 import { createEventLog } from '#src/cluster/base/event-log.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { firstProblems } from '#src/config/problems.ts';
+import { firstProblems } from '#src/config/reading/problems.ts';
 import { LONGEST_CONFIG } from '#src/config/size.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { createClock } from '#src/host/clock.ts';

@@ -51,7 +51,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/types/',
     'config/',
     'views/',
-    'cluster/events/last-failover.ts',
+    'reporting/status/last-failover.ts',
     'cluster/ledger/records.ts',
     'resources/rules/memory.ts',
   ],
@@ -94,7 +94,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'config/',
     'fencing/agents/',
     'fencing/drivers/',
-    'cluster/events/last-failover.ts',
+    'reporting/status/last-failover.ts',
     'views/columns.ts',
   ],
   'apps/setup/': [

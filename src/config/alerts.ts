@@ -1,12 +1,12 @@
 /** `<alert>`: the recipients of alerts, and dead man's switches. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { type Attributes, readAttributes } from './attributes.ts';
-import { expectNoChildren } from './children.ts';
 import { ALERT, ALERT_FORMATS, ALERT_SEVERITIES } from './grammar/notify.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from './model.ts';
 import { readUrl, shownUrl } from './notify.ts';
-import type { Problems } from './problems.ts';
+import { type Attributes, readAttributes } from './reading/attributes.ts';
+import { expectNoChildren } from './reading/children.ts';
+import type { Problems } from './reading/problems.ts';
 
 export const SENDMAIL = '/usr/sbin/sendmail';
 export const INSTALL_SENDMAIL =

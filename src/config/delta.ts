@@ -8,7 +8,7 @@
  */
 import type { Agent, AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from './model.ts';
-import { startOrder, stopOrder, withDescendants } from './order.ts';
+import { startOrder, stopOrder, withDescendants } from './resources/order.ts';
 
 export interface ServiceDelta {
   /** `service:web` */

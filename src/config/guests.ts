@@ -1,6 +1,6 @@
 /** Finds the service that contains a libvirt guest. */
 import type { ClusterConfig, ResourceConfig } from './model.ts';
-import { withDescendants } from './order.ts';
+import { withDescendants } from './resources/order.ts';
 
 export interface KeptGuest {
   /** The service ID. */

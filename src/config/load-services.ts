@@ -5,15 +5,15 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
-import { together } from './children.ts';
 import { RM } from './grammar/services.ts';
 import type { ConfigProblem, NodeConfig, ServiceConfig } from './model.ts';
-import { createProblems, sortProblems } from './problems.ts';
-import { readingOf } from './read-as.ts';
-import { readRm } from './rm.ts';
+import { together } from './reading/children.ts';
+import { createProblems, sortProblems } from './reading/problems.ts';
+import { readingOf } from './reading/read-as.ts';
 import { unmask } from './secrets/masked.ts';
 import { redactProblems } from './secrets/redactor.ts';
 import { secretAttributes } from './secrets/secrets.ts';
+import { readRm } from './services/rm.ts';
 import { wrongRootHint } from './suggest.ts';
 
 export interface ServicesOfFile {

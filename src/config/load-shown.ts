@@ -1,7 +1,7 @@
 /** Reads a cluster.xml provided by an operator, which may be `picket config show` output with masked secrets. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { type LoadResult, loadConfig } from './load.ts';
-import { sortProblems } from './problems.ts';
+import { sortProblems } from './reading/problems.ts';
 import { unmask } from './secrets/masked.ts';
 import { MASK, secretAttributes } from './secrets/secrets.ts';
 

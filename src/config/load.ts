@@ -5,8 +5,6 @@ import { parseXml } from '#src/config/xml/parse.ts';
 import { checkAddresses } from './addresses/conflicts.ts';
 import { readAddressLists } from './addresses/lists.ts';
 import { readAlerts } from './alerts.ts';
-import { readAttributes } from './attributes.ts';
-import { readChildren, single, together } from './children.ts';
 import { formatDuration } from './duration.ts';
 import { readBmcTimer } from './fencing/bmc-timer.ts';
 import { type FenceDeviceTemplate, readFenceDaemon, readFenceDevices } from './fencing/fence-devices.ts';
@@ -16,19 +14,21 @@ import { checkSelfFencing, readWatchdog, restartHoldWith } from './fencing/watch
 import { CLUSTER } from './grammar/cluster.ts';
 import { CMAN } from './grammar/links.ts';
 import { RM } from './grammar/services.ts';
-import { readHeartbeat } from './heartbeat.ts';
+import { readHeartbeat } from './membership/heartbeat.ts';
+import { readNodes } from './membership/nodes.ts';
+import { warnAboutPing } from './membership/ping.ts';
+import { readQuorum } from './membership/quorum.ts';
+import { readWitness } from './membership/witness.ts';
 import type { ClusterConfig, ConfigProblem } from './model.ts';
-import { readNodes } from './nodes.ts';
 import { readNotify } from './notify.ts';
-import { warnAboutPing } from './ping.ts';
-import { createProblems, firstProblems, type Problems, sortProblems } from './problems.ts';
-import { readQuorum } from './quorum.ts';
-import { readingOf } from './read-as.ts';
-import { readRm } from './rm.ts';
+import { readAttributes } from './reading/attributes.ts';
+import { readChildren, single, together } from './reading/children.ts';
+import { createProblems, firstProblems, type Problems, sortProblems } from './reading/problems.ts';
+import { readingOf } from './reading/read-as.ts';
+import { checkSharedStorage } from './resources/shared-storage.ts';
 import { redactProblems } from './secrets/redactor.ts';
-import { checkSharedStorage } from './shared-storage.ts';
+import { readRm } from './services/rm.ts';
 import { wrongRootHint } from './suggest.ts';
-import { readWitness } from './witness.ts';
 
 export interface LoadResult {
   /** Undefined if and only if `problems` contains an error. */

@@ -2,11 +2,11 @@
 
 import { EVENT_ALIASES, EVENT_NAMES } from '#src/conditions/events/catalog.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { type Attributes, readAttributes } from './attributes.ts';
-import { expectNoChildren } from './children.ts';
 import { NOTIFY } from './grammar/notify.ts';
 import type { NotifyConfig } from './model.ts';
-import type { Problems } from './problems.ts';
+import { type Attributes, readAttributes } from './reading/attributes.ts';
+import { expectNoChildren } from './reading/children.ts';
+import type { Problems } from './reading/problems.ts';
 import { didYouMean } from './suggest.ts';
 
 const TIMEOUT = 10_000;

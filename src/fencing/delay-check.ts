@@ -2,7 +2,7 @@
 import { formatDuration } from '#src/config/duration.ts';
 import type { FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { Problems } from '#src/config/problems.ts';
+import type { Problems } from '#src/config/reading/problems.ts';
 import { longestPowerWait } from '#src/fencing/power-times.ts';
 import { safeDelays } from '#src/fencing/race.ts';
 

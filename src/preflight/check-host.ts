@@ -7,8 +7,8 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { readDistribution } from '#src/conditions/packages.ts';
 import type { ConfigProblem, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
-import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/problems.ts';
+import { createProblems, firstProblems, type Problems, sortProblems } from '#src/config/reading/problems.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';

@@ -4,7 +4,7 @@ import { readDistribution } from '#src/conditions/packages.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { BACKUP_SETTINGS, hasUnsafeRetention } from '#src/config/backup-recipes.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Clock, Commands, Files, Millis } from '#src/host/ports.ts';
 import { type AskPorts, answerOf, ask } from './ask-host.ts';
 import { backingDisksHere } from './drbd/backing-disks.ts';

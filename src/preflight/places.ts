@@ -1,7 +1,7 @@
 /** Finds the position of a resource, or one of its attributes, in cluster.xml. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { primaryOf } from '#src/config/grammar/resource-rules.ts';
-import type { Place } from '#src/config/problems.ts';
+import type { Place } from '#src/config/reading/problems.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';
 
 /** Returns the position of the first listed attribute that is present, or else of the resource's element. */

@@ -3,7 +3,7 @@ import { IP } from '#src/agents/mapped/addresses.ts';
 import { parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { networkOf } from './networks.ts';
 import type { HostItem } from './requirements.ts';
 import { mountPointsOf } from './resource-requirements.ts';

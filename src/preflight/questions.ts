@@ -2,8 +2,8 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { DeviceUse, FencePlaces } from '#src/config/fencing/fence-places.ts';
 import type { ClusterConfig, ConfigProblem, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
-import { createProblems, type Place } from '#src/config/problems.ts';
+import { createProblems, type Place } from '#src/config/reading/problems.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { secretsOf } from '#src/config/secrets/redactor.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import type { XmlElement } from '#src/config/xml/element.ts';

@@ -1,7 +1,7 @@
 /** The host requirements of a cluster.xml, such as programs, units and devices. */
 import type { Advice } from '#src/conditions/advise.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import type { Place } from '#src/config/problems.ts';
+import type { Place } from '#src/config/reading/problems.ts';
 import type { DrbdUse } from './drbd/use.ts';
 import type { LockspaceUse } from './lockspaces/use.ts';
 

@@ -3,7 +3,7 @@
  * These are rgmanager's rules, used by subtree-recovery.ts and monitoring.ts.
  */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder, stopOrderOf } from '#src/config/order.ts';
+import { startOrder, stopOrderOf } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** A resource and its position in the service's tree. */

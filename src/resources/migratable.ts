@@ -6,7 +6,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { groupedDependencies } from './rules/dependents.ts';
 
 export type Migratable =

@@ -1,5 +1,5 @@
 /** Applies actions to a simulated world. */
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Action } from './action.ts';
 import { type AdviceParts, followAdvice } from './advice.ts';
 import { startBackup } from './backups.ts';

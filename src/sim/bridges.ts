@@ -4,7 +4,7 @@
  */
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
 import type { Network } from './network.ts';

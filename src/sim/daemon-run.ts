@@ -18,7 +18,7 @@ import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { createAgentCatalog } from '#src/fencing/agents/catalog.ts';

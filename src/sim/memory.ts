@@ -3,7 +3,7 @@
  * attribute says. If cluster.xml sets `overcommit`, no start or migration may exceed the size of a host.
  */
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { Invariants } from './rules/invariants.ts';
 

@@ -1,6 +1,7 @@
 /** Derives from the simulated world whether a service has no node to run on, so that L1 need not believe the status. */
-import { mayRunOn } from '#src/config/may-run.ts';
+
 import type { ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { conflicts, yields } from './rules/stop-invariants.ts';
 import type { World } from './world-type.ts';
 

@@ -6,9 +6,9 @@
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
-import { parseFlag } from '#src/config/attribute-values.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { parseFlag } from '#src/config/reading/attribute-values.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';

@@ -1,8 +1,8 @@
 /** The affected services that fence and confirm-down list in their warnings. */
 import { expect, test } from 'vitest';
 import type { ServiceStatus } from '#src/api/types/status.ts';
-import { atStake } from '#src/apps/cli/at-stake.ts';
-import { asLastKnown } from '#src/cluster/status/last-known.ts';
+import { atStake } from '#src/apps/cli/fencing/at-stake.ts';
+import { asLastKnown } from '#src/reporting/status/last-known.ts';
 
 function service(name: string, owner: string | null, more: Partial<ServiceStatus> = {}): ServiceStatus {
   const state = owner === null ? 'stopped' : 'started';

@@ -1,6 +1,6 @@
 /** `clusvcadm -n NAME` resolves abbreviated node names, and rejects ambiguous ones. */
 import { expect, test } from 'vitest';
-import { matchNode } from '#src/apps/cli/clusvcadm-request.ts';
+import { matchNode } from '#src/apps/cli/rgmanager/clusvcadm-request.ts';
 
 const MEMBERS = [
   'node1',

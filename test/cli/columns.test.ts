@@ -1,6 +1,6 @@
 /** Column alignment, line wrapping, durations and option parsing. */
 import { expect, test } from 'vitest';
-import { getopt } from '#src/apps/cli/getopt.ts';
+import { getopt } from '#src/apps/cli/rgmanager/getopt.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { columns, wrap } from '#src/views/columns.ts';
 

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readConfig } from '#src/apps/cli/given-file.ts';
+import { readConfig } from '#src/apps/cli/shared/given-file.ts';
 import { createFiles } from '#src/host/files.ts';
 import { tempDirectory } from '#test/api/serve.ts';
 import { BIN, runCli } from './run-cli.ts';

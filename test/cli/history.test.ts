@@ -1,6 +1,6 @@
 /** The history of a service, and the times that `picket events` accepts. */
 import { expect, test } from 'vitest';
-import { givenTime } from '#src/apps/cli/given-time.ts';
+import { givenTime } from '#src/apps/cli/shared/given-time.ts';
 import { serviceHistory } from '#src/views/history.ts';
 
 /** Each line is the name of an event, its node or `-`, and its message. Events are one second apart. */

@@ -1,7 +1,7 @@
 /** The CLI does not simply suggest starting a daemon that would exit immediately. */
 import { expect, test } from 'vitest';
 import { ControlError } from '#src/api/client-error.ts';
-import { withFullDisk } from '#src/apps/cli/not-running.ts';
+import { withFullDisk } from '#src/apps/cli/shared/not-running.ts';
 
 test('a full disk is reported with the command that finds large files', () => {
   const error = new ControlError('no-daemon', 'picketd is not running on this host');

@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { ControlClient } from '#src/api/client.ts';
 import type { ServiceCommand } from '#src/api/types/commands.ts';
-import { serviceCommand } from '#src/apps/cli/service-command.ts';
+import { serviceCommand } from '#src/apps/cli/services/command.ts';
 
 async function restart(service: string, there: readonly string[]): Promise<string> {
   const client = {

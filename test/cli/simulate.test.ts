@@ -1,7 +1,7 @@
 /** The command line of `picket simulate`: the file, the events, the output and the exit codes. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { CliError } from '#src/apps/cli/run.ts';
+import { CliError } from '#src/apps/cli/shared/run.ts';
 import { type SimulateOptions, simulateCommand } from '#src/apps/cli/simulate/command.ts';
 import { everyFailureText } from '#src/apps/cli/simulate/every-failure-text.ts';
 import { simulatedText } from '#src/apps/cli/simulate/text.ts';

@@ -1,6 +1,6 @@
 /** `picket status --timing` does not promise a failover that a broken fence device prevents. */
 import { expect, test } from 'vitest';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { timingText } from '#src/views/status/timing.ts';
 import { healthy } from '#test/api/sample-status.ts';
 

@@ -1,8 +1,8 @@
 /** `picket status` and `--check` with two nodes and thirty guests, both healthy and during failures. */
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { frameOf, step } from '#src/apps/cli/status/watch.ts';
-import { palette } from '#src/apps/cli/terminal.ts';
 import { check, checkLine } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';

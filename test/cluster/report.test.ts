@@ -8,7 +8,7 @@ import {
   PIECE_BYTES,
   type ReportExchange,
   type ReportExchangeDeps,
-} from '#src/cluster/diagnostics/report-exchange.ts';
+} from '#src/reporting/diagnostics/report-exchange.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 
 const SPAN = { from: 1, to: 2 };

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { change, simAgent } from '#src/sim/services.ts';

@@ -1,6 +1,6 @@
 /** Adding a guest to cluster.xml leaves the rest of the file unchanged. */
 import { expect, test } from 'vitest';
-import { addGuest, type NewGuest } from '#src/config/add-guest.ts';
+import { addGuest, type NewGuest } from '#src/config/edit/add-guest.ts';
 
 const WEB: NewGuest = { name: 'web1', domain: undefined, drbd: [] };
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { formatProblem } from '#src/config/report.ts';
+import { formatProblem } from '#src/config/reading/report.ts';
 
 const FILE = `<cluster name="pair" config_version="1">
 <heartbeat> <link name="a"/> <link name="b"/> <ping address="10.0.0.254"/> </heartbeat>

@@ -1,6 +1,6 @@
 /** A file saved on Windows or in a legacy encoding is equivalent to the plain UTF-8 file. */
 import { expect, it, test } from 'vitest';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { decodeText } from '#src/config/xml/decode.ts';
 import { load, SAMPLE } from './sample.ts';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { createRegistry } from '#src/agents/registry.ts';
 import { configDelta, type ServiceDelta, serviceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { resource, service } from '#test/resources/service-samples.ts';
 import { SEEDED, toService, trees } from '#test/rgmanager/trees.ts';
 import { agent, attribute } from './sample.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 const EXISTING = readFileSync('test/config/files/rhel6-two-node.conf', 'utf8');
 const ADDITIONS = readFileSync('test/config/files/additions.xml', 'utf8');

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadServices } from '#src/config/load-services.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 
 const load = (resources: string, service: string) =>
   loadServices(

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { loadServices } from '#src/config/load-services.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 const node = (id: number, inner = ''): string =>
   `<clusternode name="10.0.0.${id}" nodeid="${id}">${inner}</clusternode>`;

@@ -1,6 +1,6 @@
 /** Suggestions for an unknown service name. */
 import { expect, test } from 'vitest';
-import { noSuchService } from '#src/config/no-service.ts';
+import { noSuchService } from '#src/config/services/no-service.ts';
 
 const SERVICES = [
   ...[{ id: 'vm:guest1' }, { id: 'vm:db' }, { id: 'service:web' }],

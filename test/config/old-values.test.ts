@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { loadServices } from '#src/config/load-services.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 function read(rm: string) {
   const text = `<cluster name="c" config_version="1"><rm>${rm}</rm></cluster>`;

@@ -1,6 +1,6 @@
 /** The order in which a service's resources start and stop. */
 import { describe, expect, it } from 'vitest';
-import { startOrder, startOrderOf, stopOrder, stopOrderOf } from '#src/config/order.ts';
+import { startOrder, startOrderOf, stopOrder, stopOrderOf } from '#src/config/resources/order.ts';
 import { resource, service } from '#test/resources/service-samples.ts';
 
 type Resources = Parameters<typeof resource>[1][];

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { loadServices } from '#src/config/load-services.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 
 const TEXT = `<cluster name="pair" config_version="1">

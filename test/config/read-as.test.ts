@@ -4,7 +4,7 @@ import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { loadServices } from '#src/config/load-services.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 const ADDED = '<heartbeat addresses="a=10.0.0.1 b=10.0.0.2"/>';
 /** Additions that the check recommends for other settings of a cluster.conf. */

@@ -3,7 +3,7 @@
 import type { Agent, AttributeSpec } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
 import { type LoadResult, loadConfig } from '#src/config/load.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 export const SAMPLE = `<cluster name="pair" config_version="3">
   <heartbeat keepalive="500ms" warntime="2s" deadtime="5" initdead="1min" udpport="7000" auth="/etc/picket/key">

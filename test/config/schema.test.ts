@@ -8,7 +8,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { agents as realAgents } from '#src/agents/registry.ts';
 import { relaxNg } from '#src/config/grammar/relax-ng.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { formatProblem } from '#src/config/report.ts';
+import { formatProblem } from '#src/config/reading/report.ts';
 import { thorough } from '#test/thorough.ts';
 import { grammarSamples } from './grammar-samples.ts';
 import { mutations } from './mutations.ts';

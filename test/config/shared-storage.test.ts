@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { formatProblem } from '#src/config/report.ts';
+import { formatProblem } from '#src/config/reading/report.ts';
 
 const GFS2 = '<gfs2 name="images" device="/dev/sdb" mountpoint="/images"/>';
 const LVM = '<lvm name="vg" vg_name="vg0" vg_access_mode="lvmlockd"/>';

@@ -1,7 +1,7 @@
 /** The XML reader finds every mistake with its position, and withstands hostile files. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { parseXml } from '#src/config/xml/parse.ts';
 import { load, SAMPLE } from './sample.ts';
 

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Alert } from '#src/cluster/alerts/alert.ts';
+import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { until } from '#test/lab/until.ts';
 import { setFenceMode } from './fence-agent.ts';
 import { createCluster } from './harness.ts';

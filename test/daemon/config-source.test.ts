@@ -1,7 +1,7 @@
 /** The active version replaces cluster.xml on disk. A draft that exists nowhere else is saved first. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { readConfig } from '#src/apps/cli/given-file.ts';
+import { readConfig } from '#src/apps/cli/shared/given-file.ts';
 import { openConfiguration } from '#src/apps/daemon/config-source.ts';
 import { createFiles } from '#src/host/files.ts';
 import { NOTHING_KNOWN } from '#src/membership/ledger-store.ts';

@@ -1,6 +1,6 @@
 /** Where a migrating guest's memory is readable, according to captures on the target, and where Picket warns about it. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { withReplicationLink } from '#src/config/replication-role.ts';
+import { withReplicationLink } from '#src/config/edit/replication-role.ts';
 import { startCapture } from '#test/lab/capture.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';

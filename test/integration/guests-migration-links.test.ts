@@ -1,6 +1,6 @@
 /** The link over which a guest's memory is sent, according to the counters of the target's interfaces. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { withReplicationLink } from '#src/config/replication-role.ts';
+import { withReplicationLink } from '#src/config/edit/replication-role.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { LONG_DEADTIME } from '#test/lab/picket.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadServices } from '#src/config/load-services.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { startOrder, stopOrder } from '#src/config/order.ts';
+import { startOrder, stopOrder } from '#src/config/resources/order.ts';
 import { type Node, referenceStart, referenceStop } from './reference.ts';
 import { nodesOf, SEEDED, toService, toXml, trees } from './trees.ts';
 

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { configDelta } from '#src/config/delta.ts';
 import { loadServices, type ServicesOfFile } from '#src/config/load-services.ts';
-import { startOrder, stopOrder } from '#src/config/order.ts';
+import { startOrder, stopOrder } from '#src/config/resources/order.ts';
 
 function load(name: string): ServicesOfFile {
   return loadServices(readFileSync(`test/rgmanager/${name}.conf`, 'utf8'), `${name}.conf`, agents);

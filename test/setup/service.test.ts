@@ -5,7 +5,7 @@ import { agents } from '#src/agents/registry.ts';
 import { parseOffers } from '#src/apps/setup/offers.ts';
 import { removeService } from '#src/apps/setup/remove-service.ts';
 import { type ServiceParts, serviceLines } from '#src/apps/setup/service.ts';
-import { addToRm } from '#src/config/add-guest.ts';
+import { addToRm } from '#src/config/edit/add-guest.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { damaged, forAll } from '#test/parsers/damaged.ts';
 

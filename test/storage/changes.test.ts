@@ -4,7 +4,7 @@ import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { serialOf } from '#src/apps/storage/guest-drives.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { drivesOf } from '#src/apps/storage/managed-guest.ts';
-import { addDisk } from '#src/config/add-disk.ts';
+import { addDisk } from '#src/config/edit/add-disk.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskAttach, diskGrow, diskRemove, guestCdrom, guestCreate, guestRemove } from './commands.ts';
 import { configOf, reconcile } from './model/daemon.ts';

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { heldGuests } from '#src/config/held-guests.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { guestUuid } from '#test/lab/guest/guest.ts';
 import { diskInit, diskRemove, guestRemove, pendingRebuild } from './commands.ts';

@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { CDROMS, diskCreate, diskInit, guestCreate, IMAGE } from './commands.ts';
 import { configOf, reconcile } from './model/daemon.ts';
 import { adjust } from './model/drbd.ts';

@@ -2,10 +2,10 @@
 import { expect, test } from 'vitest';
 import type { FailureKind } from '#src/api/types/fencing-status.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
-import { speedups } from '#src/cluster/status/speedups.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { toLedger } from '#src/membership/ledger.ts';
+import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
+import { speedups } from '#src/reporting/status/speedups.ts';
 import { readLedger } from '#src/sim/ledger-file.ts';
 import { createSimulatedCluster } from '#src/sim/whatif/cluster.ts';
 import type { Happening } from '#src/sim/whatif/event.ts';

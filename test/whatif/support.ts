@@ -2,7 +2,7 @@
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
 import type { ServiceOutcome, Simulated } from '#src/sim/whatif/result.ts';
 import { simulate } from '#src/sim/whatif/simulate.ts';

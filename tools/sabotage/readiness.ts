@@ -6,7 +6,7 @@ export const READINESS: readonly Sabotage[] = [
     name: 'ready-without-fencing',
     what: 'The failover readiness ignores a node that cannot be fenced.',
     rules: ['readiness'],
-    patches: [{ file: 'cluster/readiness/verdict.ts', find: "if (armed !== 'no') return [];", replace: "if (armed !== 'no' || why !== '') return [];" }],
+    patches: [{ file: 'reporting/readiness/verdict.ts', find: "if (armed !== 'no') return [];", replace: "if (armed !== 'no' || why !== '') return [];" }],
     seeds: 40,
   },
 ];

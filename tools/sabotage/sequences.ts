@@ -50,7 +50,7 @@ export const SEQUENCES: readonly Sabotage[] = [
     rules: ['L4'],
     patches: [
       {
-        file: 'cluster/readiness/verdict.ts',
+        file: 'reporting/readiness/verdict.ts',
         find: '...fencingCauses(input, node),',
         replace: '...fencingCauses(input, node).slice(0, 0),',
       },

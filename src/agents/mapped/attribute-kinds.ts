@@ -1,5 +1,5 @@
 /** Attribute constructors for the tables in this directory. */
-import { parseFlag } from '#src/config/attribute-values.ts';
+import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import type { MappedAttribute } from './mapped-type.ts';
 

@@ -3,7 +3,7 @@
  * requirements are checked first.
  */
 import { runProgram } from '#src/agents/environment.ts';
-import { isInstanceOn } from '#src/config/instances.ts';
+import { isInstanceOn } from '#src/config/services/instances.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import type { Attributes } from '../attributes.ts';
 import { blockDevice } from './block-device.ts';

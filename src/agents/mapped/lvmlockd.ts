@@ -3,7 +3,7 @@
  * shared volume group is activated, and releases all its locks after the last one is deactivated.
  */
 import { runProgram } from '#src/agents/environment.ts';
-import { isInstanceOn } from '#src/config/instances.ts';
+import { isInstanceOn } from '#src/config/services/instances.ts';
 import { type CommandOutcome, type Millis, pause } from '#src/host/ports.ts';
 import type { Agent, Operation, OperationResult } from '../agent.ts';
 import { explainOutcome } from '../outcome-messages.ts';

@@ -1,5 +1,5 @@
 /** Attributes of a `<vm>` element, for the configuration check and the reference. */
-import { parseFlag } from '#src/config/attribute-values.ts';
+import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import type { AttributeFinding, AttributeSpec } from '../agent.ts';
 import { attribute, doubtful, ignored, isOn, needless, wrong } from '../mapped/attribute-kinds.ts';
 import { type DriverAttribute, driverOf } from './driver.ts';

@@ -8,7 +8,7 @@
  */
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
-import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';

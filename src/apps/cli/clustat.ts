@@ -2,18 +2,18 @@
 
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { noSuchService, serviceId } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
+import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
 import { createClock } from '#src/host/clock.ts';
 import { pause } from '#src/host/ports.ts';
 import { VERSION } from '#src/wire/version.ts';
-import { clustatText } from './clustat-text.ts';
-import { type ClustatView, clustatView, memberExit, serviceExit } from './clustat-view.ts';
-import { clustatXml } from './clustat-xml.ts';
-import { getopt } from './getopt.ts';
-import { run } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { print, printError } from './terminal.ts';
+import { clustatText } from './rgmanager/clustat-text.ts';
+import { type ClustatView, clustatView, memberExit, serviceExit } from './rgmanager/clustat-view.ts';
+import { clustatXml } from './rgmanager/clustat-xml.ts';
+import { getopt } from './rgmanager/getopt.ts';
+import { run } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { print, printError } from './shared/terminal.ts';
 
 interface Options {
   member: string | undefined;

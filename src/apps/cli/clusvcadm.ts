@@ -6,12 +6,12 @@ import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
-import { matchNode, type Request, readRequest } from './clusvcadm-request.ts';
-import { resultText } from './result-texts.ts';
-import { run } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { print, printError, write } from './terminal.ts';
-import { user } from './user.ts';
+import { matchNode, type Request, readRequest } from './rgmanager/clusvcadm-request.ts';
+import { resultText } from './rgmanager/result-texts.ts';
+import { run } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { print, printError, write } from './shared/terminal.ts';
+import { user } from './shared/user.ts';
 
 type Order = Extract<Request, { kind: 'order' }>;
 type Lock = Extract<Request, { kind: 'lock' }>;

@@ -24,8 +24,8 @@ import { type Observer, observe } from './demo/observer.ts';
 import { outcome, poweredOn, startOn } from './demo/outcome.ts';
 import { createDemoPrinter, type DemoPrinter } from './demo/printer.ts';
 import { startWebPage } from './demo/web.ts';
-import { CliError } from './run.ts';
-import { palette, print, width } from './terminal.ts';
+import { CliError } from './shared/run.ts';
+import { palette, print, width } from './shared/terminal.ts';
 
 interface DemoOptions {
   /** Leave the cluster running after the scenario, until Ctrl-C. */

@@ -11,10 +11,10 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { pause } from '#src/host/ports.ts';
-import { drbdCall } from './drbd-environment.ts';
-import { CliError, run } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { print, printError } from './terminal.ts';
+import { drbdCall } from './drbd/environment.ts';
+import { CliError, run } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { print, printError } from './shared/terminal.ts';
 
 const NAME = 'picket-drbd-fence-peer';
 /** The default timeout in seconds, which is longer than a fence but shorter than the timeout of a promotion. */

@@ -4,10 +4,10 @@
  * in the background.
  */
 import { createControlClient } from '#src/api/client.ts';
-import { drbdCall } from './drbd-environment.ts';
-import { explain } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { printError } from './terminal.ts';
+import { drbdCall } from './drbd/environment.ts';
+import { explain } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { printError } from './shared/terminal.ts';
 
 const call = drbdCall(process.env);
 const [handler = 'unfence-peer'] = process.argv.slice(2);

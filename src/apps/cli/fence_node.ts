@@ -6,11 +6,11 @@ import type { ClusterEvent, NodeHealth } from '#src/api/types/status.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
-import { getopt } from './getopt.ts';
-import { nodeAsNamed } from './given-node.ts';
-import { run } from './run.ts';
-import { socketPath } from './socket-path.ts';
-import { print, printError } from './terminal.ts';
+import { getopt } from './rgmanager/getopt.ts';
+import { nodeAsNamed } from './shared/given-node.ts';
+import { run } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { print, printError } from './shared/terminal.ts';
 
 const USAGE = `Usage:
 

@@ -13,8 +13,8 @@ import { outputOf } from '#src/host/text-tools.ts';
 import { type DiskUse, diskUsesAtBoot, guestDiskUses } from '#src/libvirt/disk-uses.ts';
 import { type DiskUser, findConflicts, refusalText, sourcesOf } from '#src/preflight/disks/conflicts.ts';
 import { createDiskIdentities } from '#src/preflight/disks/identity.ts';
-import { CliError } from './run.ts';
-import { printError } from './terminal.ts';
+import { CliError } from './shared/run.ts';
+import { printError } from './shared/terminal.ts';
 
 const MAY_START_ATTEMPTS = 10;
 const MAY_START_PAUSE_MS = 1_000;

@@ -6,9 +6,9 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { CliError } from './run.ts';
-import type { End } from './subcommand.ts';
-import { print } from './terminal.ts';
+import { CliError } from './shared/run.ts';
+import type { End } from './shared/subcommand.ts';
+import { print } from './shared/terminal.ts';
 
 type Kind = 'services' | 'nodes';
 

@@ -1,8 +1,8 @@
 /** `picket`: runs the requested subcommand. */
 import { CommanderError } from 'commander';
 import { createProgram, VERSION_REQUESTED } from './program.ts';
-import { run } from './run.ts';
-import { print } from './terminal.ts';
+import { run } from './shared/run.ts';
+import { print } from './shared/terminal.ts';
 
 await run('picket', async () => {
   const { program, exitCode } = createProgram();

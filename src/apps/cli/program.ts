@@ -4,27 +4,27 @@ import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/ap
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 import { declareBackup } from './backup/declare-backup.ts';
-import { declareConfig } from './config-commands.ts';
-import { declareDrbd } from './drbd-commands.ts';
-import type { EventsOptions } from './events-command.ts';
+import { declareConfig } from './config/commands.ts';
+import { declareDrbd } from './drbd/commands.ts';
 import { declareGuest } from './guest/commands.ts';
 import { organizeHelp } from './help-groups.ts';
 import { declareImport } from './import/declare.ts';
-import { declareMetrics } from './metrics-command.ts';
-import { withCause } from './not-running.ts';
+import { declareRestrict } from './nodes/restrict-command.ts';
 import { declareNotify } from './notify/declare.ts';
 import { declareForPackages } from './package-commands.ts';
 import { declareReport } from './report/declare.ts';
-import { declareRestrict } from './restrict-command.ts';
 import { declareRolling } from './rolling/declare.ts';
-import { CliError, explain } from './run.ts';
 import { declareInit, declareNode, declareService, declareWitness } from './setup/declare.ts';
+import { withCause } from './shared/not-running.ts';
+import { CliError, explain } from './shared/run.ts';
+import { socketPath } from './shared/socket-path.ts';
+import { subcommand } from './shared/subcommand.ts';
+import { print } from './shared/terminal.ts';
 import { declareSimulate } from './simulate/declare.ts';
-import { socketPath } from './socket-path.ts';
 import type { StatusOptions } from './status/command.ts';
+import type { EventsOptions } from './status/events-command.ts';
+import { declareMetrics } from './status/metrics-command.ts';
 import { declareStorage } from './storage/declare.ts';
-import { subcommand } from './subcommand.ts';
-import { print } from './terminal.ts';
 import { declareTest } from './test/command.ts';
 import { declareWeb } from './web/declare.ts';
 
@@ -86,14 +86,14 @@ function build(): Command {
   subcommand(program, 'why <name>', 'explain the state of a service or node, and what to do')
     .addHelpText('after', '\nExamples:\n  picket why service:web\n  picket why node2')
     .action(async (name: string, _options: unknown, command: Command) => {
-      const { whyCommand } = await import('./why-command.ts');
+      const { whyCommand } = await import('./status/why-command.ts');
       await end(command, (client) => whyCommand(client, name, command.opts()));
     });
 
   subcommand(program, 'explain <service>', 'show which nodes can run a service, and why')
     .addHelpText('after', '\nExample:\n  picket explain service:web')
     .action(async (service: string, _options: unknown, command: Command) => {
-      const { explainCommand } = await import('./explain-command.ts');
+      const { explainCommand } = await import('./status/explain-command.ts');
       await end(command, (client) => explainCommand(client, service, command.opts()));
     });
 
@@ -111,7 +111,7 @@ function build(): Command {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
     .action(async (_options: unknown, command: Command) => {
-      const { rebalanceCommand } = await import('./move-plans.ts');
+      const { rebalanceCommand } = await import('./services/move-plans.ts');
       await end(command, (client) => rebalanceCommand(client, command.opts()));
     });
   declareRestrict(program, end);
@@ -140,12 +140,12 @@ function build(): Command {
       if (options.test === true) {
         if (options.off === true || options.reboot === true)
           throw new CliError('--test cannot be combined with --off or --reboot', 2);
-        const { fenceTestCommand } = await import('./fence-test-command.ts');
+        const { fenceTestCommand } = await import('./fencing/fence-test-command.ts');
         return end(command, (client) => fenceTestCommand(client, node, command.opts()));
       }
       if (options.off === true && options.reboot === true)
         throw new CliError('--off cannot be combined with --reboot', 2);
-      const { fenceCommand } = await import('./node-commands.ts');
+      const { fenceCommand } = await import('./fencing/commands.ts');
       await end(command, (client) =>
         fenceCommand(client, node, options.off ? 'off' : 'reboot', command.opts()),
       );
@@ -154,7 +154,7 @@ function build(): Command {
   subcommand(program, 'fences [node]', 'show the history of recent fences')
     .addHelpText('after', '\nExample:\n  picket fences node2')
     .action(async (node: string | undefined, options: CommonOptions, command: Command) => {
-      const { fencesCommand } = await import('./fences-command.ts');
+      const { fencesCommand } = await import('./fencing/fences-command.ts');
       await end(command, (client) => fencesCommand(client, node, options));
     });
 
@@ -166,7 +166,7 @@ function build(): Command {
     )
     .addHelpText('after', '\nExample:\n  picket confirm-down node2')
     .action(async (node: string, _options: unknown, command: Command) => {
-      const { confirmDownCommand } = await import('./node-commands.ts');
+      const { confirmDownCommand } = await import('./fencing/commands.ts');
       await end(command, (client) => confirmDownCommand(client, node, command.opts()));
     });
 
@@ -185,7 +185,7 @@ function build(): Command {
       '\nExamples:\n  picket events --follow\n  picket events --service web0 --since yesterday',
     )
     .action(async (options: EventsOptions, command: Command) => {
-      const { eventsCommand } = await import('./events-command.ts');
+      const { eventsCommand } = await import('./status/events-command.ts');
       await end(command, (client) => eventsCommand(client, options));
     });
 
@@ -193,7 +193,7 @@ function build(): Command {
     .option('--no-wait', 'return once the file is applied or rejected, without waiting for the services')
     .addHelpText('after', '\nExample:\n  picket reload')
     .action(async (_options: unknown, command: Command) => {
-      const { reloadCommand } = await import('./reload-command.ts');
+      const { reloadCommand } = await import('./config/reload-command.ts');
       await end(command, (client) => reloadCommand(client, command.opts()));
     });
 
@@ -202,7 +202,7 @@ function build(): Command {
     .option('--timeout <time>', 'time limit for rejoining (default: 2min, or 6 times deadtime if longer)')
     .addHelpText('after', '\nExample, after an update:\n  picket restart-daemon')
     .action(async (_options: unknown, command: Command) => {
-      const { restartDaemonCommand } = await import('./restart-daemon-command.ts');
+      const { restartDaemonCommand } = await import('./nodes/restart-daemon-command.ts');
       await end(command, (client) => restartDaemonCommand(client, command.opts()));
     });
 
@@ -225,7 +225,7 @@ function build(): Command {
     .option('-y, --yes', 'do not ask for confirmation')
     .option('-q, --quiet', 'do not show progress')
     .action(async (_options: unknown, command: Command) => {
-      const { shutdownCommand } = await import('./shutdown-command.ts');
+      const { shutdownCommand } = await import('./nodes/shutdown-command.ts');
       const isOwnHost = socketPath(command.optsWithGlobals<CommonOptions>().socket) === DEFAULT_SOCKET;
       await end(command, (client) => shutdownCommand(client, command.opts(), isOwnHost));
     });
@@ -235,7 +235,7 @@ function build(): Command {
     .addHelpText('after', '\nExample:\n  picket check ./cluster.xml')
     .action(
       async (file: string | undefined, options: CommonOptions & { allNodes?: boolean }, command: Command) => {
-        const { checkCommand } = await import('./check-command.ts');
+        const { checkCommand } = await import('./config/check-command.ts');
         await end(command, (client) => checkCommand(file, options, client));
       },
     );
@@ -255,7 +255,7 @@ function build(): Command {
     .option('--add', 'add a key to an existing file (picket key rotate performs a whole rotation)')
     .addHelpText('after', '\nExample:\n  picket keygen /etc/picket/authkey')
     .action(async (file: string, options: CommonOptions & { force?: boolean; add?: boolean }) => {
-      const { keygenCommand } = await import('./keygen-command.ts');
+      const { keygenCommand } = await import('./config/keygen-command.ts');
       exitCode = await keygenCommand(file, options);
     });
 
@@ -298,7 +298,7 @@ function declareServiceCommands(program: Command): void {
       .action(async (service: string, ...rest: readonly unknown[]) => {
         const command = rest.at(-1) as Command;
         const node = takesNode ? (rest[0] as string | undefined) : undefined;
-        const { serviceCommand } = await import('./service-command.ts');
+        const { serviceCommand } = await import('./services/command.ts');
         const wanted = node === undefined ? { verb, service } : { verb, service, node };
         await end(command, (client) => serviceCommand(client, wanted, command.opts()));
       });

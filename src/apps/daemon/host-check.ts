@@ -4,7 +4,7 @@ import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { ClusterConfig, ConfigProblem } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { exposure } from '#src/config/secrets/secrets.ts';
 import type { Host } from '#src/host/ports.ts';
 import type { AskPorts } from '#src/preflight/ask-host.ts';

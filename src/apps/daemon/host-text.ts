@@ -2,7 +2,7 @@
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { type HostQuestions, questionsOf } from '#src/preflight/questions.ts';
 
 export interface HostText {

@@ -3,7 +3,7 @@ import { agents } from '#src/agents/registry.ts';
 import type { ReadFile } from '#src/cluster/base/configuration.ts';
 import { type LoadResult, loadConfig } from '#src/config/load.ts';
 import { loadShown } from '#src/config/load-shown.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { secretsOf } from '#src/config/secrets/redactor.ts';
 import { secretAttributes, secretParts } from '#src/config/secrets/secrets.ts';
 import { checksum } from '#src/wire/checksum.ts';

@@ -1,8 +1,8 @@
 /** Generates summary.txt: the hardware of the nodes and the times that were measured on it, without logs or addresses. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import { observedFailovers } from '#src/cluster/events/last-failover.ts';
 import { durationText } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { observedFailovers } from '#src/reporting/status/last-failover.ts';
 import { columns } from '#src/views/columns.ts';
 import { BMC_FILE } from './bmc.ts';
 import { HARDWARE_FILE } from './hardware.ts';

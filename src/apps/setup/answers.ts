@@ -1,6 +1,6 @@
 /** Parses the input of `picket init`, from a prompt or an option. */
 import { canonicalIp, unusableIp } from '#src/config/addresses/address.ts';
-import { LONGEST_NAME, PATTERNS } from '#src/config/attribute-values.ts';
+import { LONGEST_NAME, PATTERNS } from '#src/config/reading/attribute-values.ts';
 
 /** The reason why an answer is invalid. */
 export interface Problem {

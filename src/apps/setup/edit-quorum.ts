@@ -1,7 +1,7 @@
 /** Adapts `<cman>`, `<witness>` and the ping targets in cluster.xml to a change of the nodes or the witness. */
 import { elementLines } from '#src/config/import/xml-text.ts';
+import { defaultPolicy } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { defaultPolicy } from '#src/config/quorum.ts';
 import { type Edit, insertion, insertionBefore, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import { type ClusterShape, deriveQuorum } from './quorum-settings.ts';

@@ -1,6 +1,7 @@
 /** Derives the quorum settings that `picket init`, `picket node` and `picket witness` write to cluster.xml. */
+
+import { defaultPolicy } from '#src/config/membership/quorum.ts';
 import type { QuorumConfig } from '#src/config/model.ts';
-import { defaultPolicy } from '#src/config/quorum.ts';
 import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
 
 type Policy = QuorumConfig['noQuorumPolicy'];

@@ -1,5 +1,5 @@
 /** `picket disk init`: prepares the hosts for one of the three storage designs. */
-import { addToRm } from '#src/config/add-guest.ts';
+import { addToRm } from '#src/config/edit/add-guest.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import {

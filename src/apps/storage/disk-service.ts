@@ -2,10 +2,10 @@
  * Adds a disk to the service of an existing guest. If the new resource failed to start, picketd would restart the whole
  * service, so its requirements are checked first.
  */
-import { addDisk } from '#src/config/add-disk.ts';
-import { diskElements } from '#src/config/add-guest.ts';
+import { addDisk } from '#src/config/edit/add-disk.ts';
+import { diskElements } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Disk, DiskHandle } from './designs/design.ts';
 import { requireResource } from './designs/replicas.ts';
 import type { Inventory } from './inventory.ts';

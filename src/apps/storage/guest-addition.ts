@@ -1,7 +1,7 @@
 /** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
-import { splitWords } from '#src/config/attribute-values.ts';
+import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { withoutAbsent } from './absent-nodes.ts';
 import type { GuestDisks } from './guest-disks.ts';

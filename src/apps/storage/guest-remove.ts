@@ -1,7 +1,7 @@
 /** `picket guest remove`. Disks are deleted last, and only those that the operator has named. */
 import { removeService } from '#src/apps/setup/remove-service.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { deletion, deletionWarning, planDiskRemove } from './disk-remove.ts';
 import { undefineGuest } from './guest-addition.ts';
 import { isMediaCopy, mediaDirectory } from './guest-media.ts';

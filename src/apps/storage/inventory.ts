@@ -1,7 +1,7 @@
 /** Finds the pools, disks and guests of the cluster. */
 import { blockDevice } from '#src/agents/mapped/block-device.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { clvmStorage } from './designs/clvm.ts';
 import {
   type Disk,

@@ -3,8 +3,8 @@
  * so a failover at any moment keeps whatever the guest has used.
  */
 import { guestsOf } from '#src/config/guests.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type DomainDisk, diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';

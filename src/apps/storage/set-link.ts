@@ -7,7 +7,7 @@
  */
 import { listed } from '#src/conditions/format.ts';
 import { canonicalIp } from '#src/config/addresses/address.ts';
-import { withReplicationLink } from '#src/config/replication-role.ts';
+import { withReplicationLink } from '#src/config/edit/replication-role.ts';
 import { type DrbdResource, HostError } from '#src/host/ports.ts';
 import { isIncomplete } from './designs/design.ts';
 import { addressOn, addressText } from './designs/drbd-file.ts';

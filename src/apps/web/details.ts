@@ -6,7 +6,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { activeConfig } from '#src/apps/cli/active-config.ts';
+import { activeConfig } from '#src/apps/cli/shared/active-config.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts, oneLine } from '#src/config/safe-text.ts';

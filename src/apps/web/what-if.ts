@@ -5,7 +5,7 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import { configText } from '#src/apps/cli/active-config.ts';
+import { configText } from '#src/apps/cli/shared/active-config.ts';
 import {
   type AllFailuresResult,
   everyFailureRows,

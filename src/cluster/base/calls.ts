@@ -30,7 +30,7 @@ import {
 import { shutdownFields } from '#src/api/types/shutdown.ts';
 import { Explanation } from '#src/api/types/status.ts';
 import * as web from '#src/api/types/web-links.ts';
-import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Member } from '#src/membership/types.ts';
 import { AlertReport } from './alert-report.ts';

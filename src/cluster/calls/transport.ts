@@ -4,7 +4,7 @@ import type { ClusterRpc, FenceOrder } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { reportEchoAge } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
-import { LONGEST_MIGRATION_MS } from '#src/config/migration-limits.ts';
+import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch, sameMember } from '#src/membership/epoch.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';

@@ -14,7 +14,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { noSuchService, serviceId } from '#src/config/no-service.ts';
+import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';

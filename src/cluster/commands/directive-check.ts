@@ -5,7 +5,7 @@ import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { lockAdvice, maintenanceAdvice } from '#src/cluster/ledger/directives.ts';
 import { advise, messageOf } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { serviceId } from '#src/config/no-service.ts';
+import { serviceId } from '#src/config/services/no-service.ts';
 
 const STARTS: ReadonlySet<ServiceVerb> = new Set<ServiceVerb>(['enable', 'restart', 'relocate', 'migrate']);
 

@@ -13,7 +13,7 @@ import {
   STEPS_PER_SERVICE,
 } from '#src/cluster/services/dry-run.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
-import { serviceId } from '#src/config/no-service.ts';
+import { serviceId } from '#src/config/services/no-service.ts';
 import { pause } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { stopWaves } from '#src/resources/rules/dependents.ts';

@@ -9,7 +9,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { serviceId } from '#src/config/no-service.ts';
+import { serviceId } from '#src/config/services/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

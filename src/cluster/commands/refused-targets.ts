@@ -2,8 +2,8 @@
 import type { ServiceCommand } from '#src/api/types/commands.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { type DeviceObstacleDeps, deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
-import { serviceId } from '#src/config/no-service.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { serviceId } from '#src/config/services/no-service.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /** The reason for each node. */

@@ -15,7 +15,7 @@ import { inState, mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { durationText } from '#src/config/elapsed-time.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { noSuchService, serviceId } from '#src/config/no-service.ts';
+import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { failureReason } from '#src/resources/rules/failed-starts.ts';

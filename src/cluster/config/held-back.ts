@@ -2,7 +2,7 @@
 
 import type { ChangingService } from '#src/cluster/ledger/config-record.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 
 /** Names a service that still holds one of this service's resources, if there is one. */
 export function heldBy(service: ServiceConfig, changing: readonly ChangingService[]): string | undefined {

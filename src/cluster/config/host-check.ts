@@ -9,9 +9,9 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ConfigProblem, NodeConfig } from '#src/config/model.ts';
-import { findingLines } from '#src/config/report.ts';
+import { findingLines } from '#src/config/reading/report.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 

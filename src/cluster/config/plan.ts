@@ -10,7 +10,7 @@ import { inState } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 

@@ -1,6 +1,6 @@
 /** Determines whether the two hosts could run every service at the same time without writing to the same disk. */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 
 /** These types can activate storage whose devices cluster.xml does not name. */
 const OPAQUE_TYPES: ReadonlySet<string> = new Set(['lvm', 'clvm', 'ocf']);

@@ -2,9 +2,9 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { mayRunOn as isEligible } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { mayRunOn as isEligible } from '#src/config/services/may-run.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import { type DiskUse, guestDiskUses, writtenSources } from '#src/libvirt/disk-uses.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

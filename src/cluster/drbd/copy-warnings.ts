@@ -6,9 +6,9 @@ import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.t
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 

@@ -3,8 +3,8 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
+import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { peerGrace } from '#src/config/peer-grace.ts';
 import type { DrbdResource, Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';

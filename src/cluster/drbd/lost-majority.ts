@@ -4,8 +4,8 @@
  * suspended, so it yields by having itself fenced.
  */
 import { prerequisiteRecordOf, unreadyBy } from '#src/cluster/ledger/prerequisite-records.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import type { DrbdDecision } from './decision.ts';

@@ -30,6 +30,7 @@ import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
+import { webRecordEvents } from '#src/reporting/web/events.ts';
 import { migrationPause } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
@@ -37,7 +38,6 @@ import { JOINED } from '#src/wire/released-phrases.ts';
 import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { serviceMessage } from './service-message.ts';
-import { webRecordEvents } from './web-events.ts';
 
 export interface EventDiff {
   /**

@@ -3,7 +3,7 @@
  * the ping targets have just stopped responding. Such a node skips its first slot in the fence race (fencing/race.ts).
  */
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { anyReached } from '#src/fencing/isolation.ts';
 import type { Commands, Kernel } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';

@@ -7,8 +7,8 @@ import type {
   SeveralGuestsResult,
 } from '#src/api/types/guest-commands.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { addGuests } from '#src/config/add-guest.ts';
-import { parseFlag } from '#src/config/attribute-values.ts';
+import { addGuests } from '#src/config/edit/add-guest.ts';
+import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { type AddingDeps, CHANGED, edit, errorsIn, hostChecks, planGuest } from './add.ts';
 
 /** A guest that is refused does not affect the others, but an unknown name prevents any change. Never rejects. */

@@ -3,7 +3,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import { addGuest } from '#src/config/add-guest.ts';
+import { addGuest } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';

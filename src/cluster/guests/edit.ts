@@ -14,7 +14,7 @@ import type { DiskManager } from '#src/cluster/disks/manager.ts';
 import { guestRecord, usageRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { createQueue } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';

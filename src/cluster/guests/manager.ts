@@ -16,8 +16,8 @@ import {
 } from '#src/cluster/ledger/guest-records.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
+import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
-import { heldGuests } from '#src/config/held-guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';

@@ -11,9 +11,9 @@ import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts'
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type ConnectionTest, connectionRemedy, createRouteTest } from '#src/preflight/guests/connection.ts';

@@ -13,8 +13,8 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
-import { withInherited } from '#src/config/inherited.ts';
 import type { ClusterConfig, HealthCheck, ServiceConfig } from '#src/config/model.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
 import { SPANNING_TREE_MS } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';

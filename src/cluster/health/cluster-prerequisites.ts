@@ -8,7 +8,7 @@ import {
   unreadyBy,
 } from '#src/cluster/ledger/prerequisite-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { ClusterHealthDeps } from './cluster-health.ts';

@@ -7,7 +7,7 @@
 
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { withDescendants } from '#src/config/order.ts';
+import { withDescendants } from '#src/config/resources/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';

@@ -2,7 +2,7 @@
 import { inState } from '#src/conditions/format.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';

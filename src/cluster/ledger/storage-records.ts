@@ -1,9 +1,9 @@
 /** The faults of the guests' storage on each node, which are part of the node's health record. */
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { type HealthRecord, healthRecord, type StorageFault } from './health-records.ts';
 import { serviceEntry } from './records.ts';

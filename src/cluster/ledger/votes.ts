@@ -1,6 +1,7 @@
 /** The part of cluster.xml that determines quorum. */
+
+import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { hasSpareWitness } from '#src/config/quorum.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import { judgeQuorum, type Votes } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';

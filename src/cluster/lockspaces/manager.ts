@@ -15,7 +15,7 @@ import {
   showLockspaces,
 } from '#src/cluster/lockspaces/shown.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';

@@ -1,7 +1,7 @@
 /** Decides whether a node without a view may use the witness's vote to fence a peer that has not joined. */
 import { hasHandedOver, isWitnessedPair, mayRunIndependently } from '#src/cluster/ledger/witness-role.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 

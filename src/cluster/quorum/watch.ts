@@ -11,7 +11,7 @@ import { mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
 import { votesIn, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { hasSpareWitness } from '#src/config/quorum.ts';
+import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { Clock, Datagrams, Millis, Random } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';

@@ -4,9 +4,9 @@
  */
 
 import type { MigrationEstimate } from '#src/api/types/status.ts';
-import { concurrentMigrations } from '#src/config/migration-limits.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { concurrentMigrations } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { ASSUMED_LINK } from '#src/preflight/guests/link-budget.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';

@@ -5,8 +5,8 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated } from '#src/resources/rules/dependents.ts';

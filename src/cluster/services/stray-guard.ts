@@ -11,7 +11,7 @@ import { isUnmanaged } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { createStrayWatch, type StrayWatch, type StrayWatchDeps } from '#src/cluster/services/stray-watch.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Membership } from '#src/membership/membership.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';

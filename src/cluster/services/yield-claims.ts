@@ -1,8 +1,8 @@
 /** Predicts which nodes the important services will need, so that placement keeps the services that yield off them. */
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { withInherited } from '#src/config/inherited.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { colocated, frozenAbove, waitsForFailed } from '#src/resources/rules/dependents.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';

@@ -7,8 +7,14 @@ import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import type { UnencryptedMigrations } from '#src/cluster/services/unencrypted-migrations.ts';
 import type { Membership } from '#src/membership/membership.ts';
+import type { BackupTracker } from '#src/reporting/backups/tracker.ts';
+import type { NodeDoctor } from '#src/reporting/diagnostics/doctor.ts';
+import type { NotifyTest } from '#src/reporting/diagnostics/notify-test.ts';
+import type { ReportExchange } from '#src/reporting/diagnostics/report-exchange.ts';
+import type { Preview } from '#src/reporting/readiness/preview.ts';
+import type { ReadinessWatch } from '#src/reporting/readiness/watch.ts';
+import type { WebLinks } from '#src/reporting/web/links.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
-import type { BackupTracker } from '../backups/tracker.ts';
 import type { Changes } from '../base/changes.ts';
 import type { ClusterRpc } from '../base/cluster-rpc.ts';
 import type { NodeContext } from '../base/context.ts';
@@ -17,9 +23,6 @@ import type { DirectiveCommands } from '../commands/directive-commands.ts';
 import type { NodeCommands } from '../commands/node-commands.ts';
 import type { DaemonControl } from '../config/daemon-control.ts';
 import type { ConfigManager } from '../config/manager.ts';
-import type { NodeDoctor } from '../diagnostics/doctor.ts';
-import type { NotifyTest } from '../diagnostics/notify-test.ts';
-import type { ReportExchange } from '../diagnostics/report-exchange.ts';
 import type { DiskManager } from '../disks/manager.ts';
 import type { DrbdController } from '../drbd/controller.ts';
 import type { Replication } from '../drbd/replication.ts';
@@ -34,11 +37,8 @@ import type { PlannedReboots } from '../operations/reboot/planned-reboots.ts';
 import type { RollingChanges } from '../operations/rolling/changes.ts';
 import type { OperationTracker } from '../operations/tracker.ts';
 import type { QuorumController } from '../quorum/controller.ts';
-import type { Preview } from '../readiness/preview.ts';
-import type { ReadinessWatch } from '../readiness/watch.ts';
 import type { OrderExecutor } from '../services/order-executor.ts';
 import type { RunningMigrations } from '../services/running-migrations.ts';
-import type { WebLinks } from '../web/links.ts';
 import type { Watches } from './monitors.ts';
 
 export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {

@@ -1,19 +1,19 @@
 /** Collects the status of a running node from its parts. status/builder.ts builds the document. */
 import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
-import { backupWarnings } from '#src/cluster/backups/status.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { lastFailover } from '#src/cluster/events/last-failover.ts';
 import { readClusterId } from '#src/cluster/ledger/backup-records.ts';
-import { buildStatus } from '#src/cluster/status/builder.ts';
-import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
-import { failedWatchdogs } from '#src/cluster/status/planned-reboots.ts';
-import { speedups } from '#src/cluster/status/speedups.ts';
-import { timingStatus } from '#src/cluster/status/timing.ts';
 import { publishedStates } from '#src/conditions/derived/states.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
+import { backupWarnings } from '#src/reporting/backups/status.ts';
+import { buildStatus } from '#src/reporting/status/builder.ts';
+import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
+import { lastFailover } from '#src/reporting/status/last-failover.ts';
+import { failedWatchdogs } from '#src/reporting/status/planned-reboots.ts';
+import { speedups } from '#src/reporting/status/speedups.ts';
+import { timingStatus } from '#src/reporting/status/timing.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
 import type { Degraded } from '#src/resources/node/local-types.ts';
 import type { NodeParts } from './parts.ts';

@@ -8,7 +8,7 @@ import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';
 import { CONTROLLER } from '../fencing/fence-methods.ts';
 import type { DeviceUse } from '../fencing/fence-places.ts';
 import type { ClusterConfig, ResourceConfig } from '../model.ts';
-import type { Place, Problems } from '../problems.ts';
+import type { Place, Problems } from '../reading/problems.ts';
 import { ADDRESS_AGENTS, canonicalIp } from './address.ts';
 
 export interface AddressInput {

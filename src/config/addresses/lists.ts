@@ -5,9 +5,9 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Position } from '#src/config/xml/positions.ts';
-import { splitWords } from '../attribute-values.ts';
 import { isSameNode } from '../node-names.ts';
-import type { Place, Problems } from '../problems.ts';
+import { splitWords } from '../reading/attribute-values.ts';
+import type { Place, Problems } from '../reading/problems.ts';
 import { suggestion } from '../suggest.ts';
 import { canonicalIp, unusableIp } from './address.ts';
 

@@ -2,12 +2,12 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Position } from '#src/config/xml/positions.ts';
-import { type Attributes, readAttributes } from '../attributes.ts';
-import { expectNoChildren } from '../children.ts';
 import { ADDRESS, ALTNAME } from '../grammar/nodes.ts';
 import type { HeartbeatConfig, NodeAddress } from '../model.ts';
 import { isSameNode } from '../node-names.ts';
-import type { Problems } from '../problems.ts';
+import { type Attributes, readAttributes } from '../reading/attributes.ts';
+import { expectNoChildren } from '../reading/children.ts';
+import type { Problems } from '../reading/problems.ts';
 import { suggestion } from '../suggest.ts';
 import { canonicalIp, unusableIp } from './address.ts';
 import type { ListedAddress } from './lists.ts';

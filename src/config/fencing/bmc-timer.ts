@@ -1,11 +1,11 @@
 /** Reads `<bmc_timer>`. */
 
 import type { XmlElement } from '#src/config/xml/element.ts';
-import { readAttributes } from '../attributes.ts';
-import { expectNoChildren } from '../children.ts';
 import { BMC_TIMER, IPMI_DEVICE } from '../grammar/bmc-timer.ts';
 import type { BmcTimerConfig } from '../model.ts';
-import type { Problems } from '../problems.ts';
+import { readAttributes } from '../reading/attributes.ts';
+import { expectNoChildren } from '../reading/children.ts';
+import type { Problems } from '../reading/problems.ts';
 
 export function readBmcTimer(
   element: XmlElement | undefined,

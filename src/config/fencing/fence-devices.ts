@@ -2,9 +2,6 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { oneOf } from '../attribute-values.ts';
-import { type Attributes, readAttributes } from '../attributes.ts';
-import { expectNoChildren, readChildren } from '../children.ts';
 import { durationHelp, parseDuration } from '../duration.ts';
 import {
   FENCE_ACTIONS,
@@ -14,7 +11,10 @@ import {
   OLD_FENCE_ACTIONS,
 } from '../grammar/nodes.ts';
 import { FENCE_LOOP_LIMIT, type FencingConfig, type HeartbeatConfig } from '../model.ts';
-import type { Problems } from '../problems.ts';
+import { oneOf } from '../reading/attribute-values.ts';
+import { type Attributes, readAttributes } from '../reading/attributes.ts';
+import { expectNoChildren, readChildren } from '../reading/children.ts';
+import type { Problems } from '../reading/problems.ts';
 import { idleAgent } from './idle-agents.ts';
 import { leavesRunning } from './storage-agents.ts';
 

@@ -3,7 +3,7 @@
  * then silent too, which its peers cannot distinguish from a cut of all networks.
  */
 
-import { oneOf } from '#src/config/attribute-values.ts';
+import { oneOf } from '#src/config/reading/attribute-values.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '../model.ts';
 import { type PowerSource, powerSource } from './power-sources.ts';
 

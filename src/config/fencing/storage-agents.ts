@@ -2,7 +2,7 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { FenceDevice, FenceMethod, NodeConfig } from '../model.ts';
-import type { Problems } from '../problems.ts';
+import type { Problems } from '../reading/problems.ts';
 import { programOf } from './idle-agents.ts';
 
 /** Agents for SCSI reservations. A node can remove another node's registration only while it is registered itself. */

@@ -2,12 +2,12 @@
 
 import type { XmlElement } from '#src/config/xml/element.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { readAttributes } from '../attributes.ts';
-import { expectNoChildren } from '../children.ts';
 import { formatDuration } from '../duration.ts';
 import { WATCHDOG } from '../grammar/watchdog.ts';
 import type { HeartbeatConfig, NodeConfig, QuorumConfig, WatchdogConfig } from '../model.ts';
-import type { Problems } from '../problems.ts';
+import { readAttributes } from '../reading/attributes.ts';
+import { expectNoChildren } from '../reading/children.ts';
+import type { Problems } from '../reading/problems.ts';
 
 const SECOND = 1000;
 const DEFAULT_TIMEOUT: Millis = 10 * SECOND;

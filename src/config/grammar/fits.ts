@@ -1,6 +1,14 @@
 /** Checks a value against its rule, for attributes whose value need not be parsed. */
-import { isWhole, LONGEST_LABEL, LONGEST_NAME, oneOf, PATTERNS, parseFlag } from '../attribute-values.ts';
+
 import { durationHelp, parseDuration } from '../duration.ts';
+import {
+  isWhole,
+  LONGEST_LABEL,
+  LONGEST_NAME,
+  oneOf,
+  PATTERNS,
+  parseFlag,
+} from '../reading/attribute-values.ts';
 import { didYouMean } from '../suggest.ts';
 import type { ValueRule } from './rules.ts';
 

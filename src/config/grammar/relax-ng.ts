@@ -3,7 +3,7 @@
  * file without structural errors. Rules that involve more than one element are checked only by Picket.
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import { defaultsRule } from '../resource-defaults.ts';
+import { defaultsRule } from '../resources/resource-defaults.ts';
 import { CLUSTER } from './cluster.ts';
 import { COMMON_PATTERNS, pattern } from './relax-ng-values.ts';
 import { guestRule, REFERENCE_RULE, resourceNames, resourceRule } from './resource-rules.ts';

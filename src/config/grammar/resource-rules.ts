@@ -1,6 +1,6 @@
 /** The grammar of a resource type, derived from its agent's metadata. */
 import type { Agent, AgentRegistry, AttributeSpec } from '#src/agents/agent.ts';
-import { NAMED_BY, primaryAttribute, TYPES_WITHOUT_AGENT } from '../known-types.ts';
+import { NAMED_BY, primaryAttribute, TYPES_WITHOUT_AGENT } from '../resources/known-types.ts';
 import {
   type AttributeRule,
   type ElementRule,

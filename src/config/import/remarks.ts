@@ -1,5 +1,5 @@
 /** Detects comments that lack a `#`, as in `node alpha <== the first`. Heartbeat parsed their words as values. */
-import { PATTERNS } from '#src/config/attribute-values.ts';
+import { PATTERNS } from '#src/config/reading/attribute-values.ts';
 import { COMMENT_HINT, type Findings } from './findings.ts';
 import { type Directive, valuesOf } from './ha-cf-lines.ts';
 

@@ -1,5 +1,5 @@
 /** Nests the resources of an imported service so that they keep their order. */
-import { placeOf } from '#src/config/levels.ts';
+import { placeOf } from '#src/config/resources/levels.ts';
 import type { XmlText } from './xml-text.ts';
 
 /** An element in `<service>`, before the resources inside it are added. */

@@ -5,7 +5,7 @@
  */
 
 import type { ConfigProblem } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { createLocator } from '#src/config/xml/positions.ts';
 import { type RawValue, type ScannedText, type StartTag, scanStartTags } from '#src/config/xml/start-tags.ts';
 import { type Part, replaceParts } from './secret-parts.ts';

@@ -1,6 +1,6 @@
 /** The parsed XML tree: elements and attributes with their positions. */
 
-import type { Place } from '#src/config/problems.ts';
+import type { Place } from '#src/config/reading/problems.ts';
 import type { Position } from './positions.ts';
 
 export interface XmlAttribute {

@@ -4,7 +4,7 @@
  */
 import { SaxesParser } from 'saxes';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { createProblems, type Place, type Problems, sortProblems } from '#src/config/problems.ts';
+import { createProblems, type Place, type Problems, sortProblems } from '#src/config/reading/problems.ts';
 import { TOO_LONG_HINT, tooLong } from '#src/config/size.ts';
 import { findSyntaxErrors } from '#src/config/xml/syntax-errors/find-syntax-errors.ts';
 import { MAX_SYNTAX_ERRORS, type SyntaxErrors, unhidden } from '#src/config/xml/syntax-errors/notes.ts';

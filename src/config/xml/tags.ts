@@ -3,7 +3,7 @@
  * mismatched end tag. This module continues, so that each mismatch gets its own message.
  */
 
-import type { Place, Problems } from '#src/config/problems.ts';
+import type { Place, Problems } from '#src/config/reading/problems.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { pastedInto } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { XmlAttribute, XmlElement } from './element.ts';

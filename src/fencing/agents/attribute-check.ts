@@ -3,9 +3,9 @@
  * agent refuse every call is an error, and any other problem is a warning.
  */
 
-import { oneOf } from '#src/config/attribute-values.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
-import type { Place, Problems } from '#src/config/problems.ts';
+import { oneOf } from '#src/config/reading/attribute-values.ts';
+import type { Place, Problems } from '#src/config/reading/problems.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 import { didYouMean } from '#src/config/suggest.ts';
 import type { XmlAttribute, XmlElement } from '#src/config/xml/element.ts';

@@ -6,7 +6,7 @@
 import type { Distribution } from '#src/conditions/packages.ts';
 import type { DeviceUse } from '#src/config/fencing/fence-places.ts';
 import { idleAgent } from '#src/config/fencing/idle-agents.ts';
-import type { Place, Problems } from '#src/config/problems.ts';
+import type { Place, Problems } from '#src/config/reading/problems.ts';
 import { logAnswer, type ProgramPorts } from '#src/fencing/drivers/driver.ts';
 import { driverOf, isBuiltIn } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';

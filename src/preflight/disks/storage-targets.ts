@@ -1,7 +1,7 @@
 /** Selects the guests' disks that this node may read now, and groups them by their storage. */
 import { isWithin, type Mount, readMounts } from '#src/agents/mapped/mount-table.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { isOwnStorage } from '#src/host/own-storage.ts';
 import type { Files } from '#src/host/ports.ts';
 import { type DiskUser, guestOf } from '#src/preflight/disks/conflicts.ts';

@@ -1,6 +1,6 @@
 /** Reads the sector sizes and resync limits of this host's DRBD backing disks, including detached ones. */
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
 import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { BackingDisk } from '#src/preflight/host-facts.ts';

@@ -1,7 +1,7 @@
 /** Checks that DRBD consults Picket before it continues without its peer, as described in docs/drbd.md. */
 
 import { formatDuration } from '#src/config/duration.ts';
-import { peerGrace } from '#src/config/peer-grace.ts';
+import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { firstProgram } from '../command-line.ts';
 import { type Complaint, error, warning } from '../requirements.ts';

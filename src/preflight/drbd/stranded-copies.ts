@@ -3,9 +3,9 @@
  * be fenced. Only DRBD's own files list the hosts of a resource.
  */
 import { listed } from '#src/conditions/format.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { type AskPorts, askAsRoot } from '../ask-host.ts';
 import { type DrbdDefinition, type DrbdHost, hasCopy, parseDefinitions, valuesOf } from './definitions.ts';
 import { nodesMeant } from './hosts-check.ts';

@@ -2,9 +2,9 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import { given, parametersOf } from '#src/agents/mapped/mapped-type.ts';
 import { TABLES } from '#src/agents/rgmanager-types.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 
 export interface LockspaceUse {
   /** The cluster name, which is part of the lock table. */

@@ -3,7 +3,7 @@
  * The service is already monitored during the wait.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { type TreeResult, treeFailure } from './local-types.ts';
 import type { Local } from './order-performer.ts';

@@ -4,7 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Order } from './order-queue.ts';
 import { createSlots, type Slots } from './slots.ts';
 

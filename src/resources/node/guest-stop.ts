@@ -4,7 +4,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { stopOrder } from '#src/config/order.ts';
+import { stopOrder } from '#src/config/resources/order.ts';
 import type { Order } from './order-queue.ts';
 import type { Slots } from './slots.ts';
 

@@ -1,6 +1,6 @@
 /** Detects conflicts between new services and this host, such as a service address that belongs to the host. */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { ResourceRunner } from './resource-runner.ts';
 
 export interface HostObjection {

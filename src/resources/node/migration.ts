@@ -4,7 +4,7 @@
  */
 import type { GuestAction, Switchover } from '#src/agents/agent.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Clock, Millis, ProcessId } from '#src/host/ports.ts';
 import type { Migrant } from '#src/resources/migratable.ts';
 import type { LocalPhase, LocalStep } from './local-machine.ts';

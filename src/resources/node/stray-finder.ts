@@ -3,7 +3,7 @@
  * queue and change no state. Any command cancels them, so they never delay a start, a stop or a migration.
  */
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { probePassively, type TreeDeps } from './tree-runner.ts';
 
 export interface StrayFinder {

@@ -7,7 +7,7 @@
  * because a stop of the whole service either stops that subtree or fails.
  */
 import type { ServiceConfig } from '#src/config/model.ts';
-import { stopOrderOf } from '#src/config/order.ts';
+import { stopOrderOf } from '#src/config/resources/order.ts';
 import type { Millis, ProcessId } from '#src/host/ports.ts';
 import { chooseForSubtree, type Place, placesOf, subtreeOf } from '#src/resources/independent.ts';
 import type { ServicePart } from '#src/resources/service-entry.ts';

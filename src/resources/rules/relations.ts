@@ -2,8 +2,9 @@
  * The placement constraints that involve other services or the node's health: `exclusive`, `depend`, `keep_apart`,
  * `keep_together`, `yields_to` and `needs`. Each violated constraint produces an objection, whose `kind` identifies the rule.
  */
-import { withInherited } from '#src/config/inherited.ts';
+
 import type { ServiceConfig } from '#src/config/model.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { isExclusive, type ServiceIndex } from './service-index.ts';
 import { mayRunOn } from './service-record.ts';

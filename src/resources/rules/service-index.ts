@@ -2,9 +2,10 @@
  * An index of the services by node. It is updated incrementally, so that placing one service does not scan a thousand
  * others, and it is rebuilt when cluster.xml changes.
  */
-import { withInherited } from '#src/config/inherited.ts';
-import { apartGroups } from '#src/config/keep-apart.ts';
+
 import type { ServiceConfig } from '#src/config/model.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
+import { apartGroups } from '#src/config/services/keep-apart.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { mayRunOn, wantsStart } from './service-record.ts';
 

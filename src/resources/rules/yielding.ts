@@ -4,9 +4,9 @@
  */
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { withInherited } from '#src/config/inherited.ts';
-import { mayRunOn as isAllowedOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
+import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceIndex } from './service-index.ts';
 import { mayRunOn, wantsStart } from './service-record.ts';

@@ -3,11 +3,11 @@
  * is never sufficient. A reason applies only to the current run of the service, so an old one excuses no later stop.
  */
 
-import { withInherited } from '#src/config/inherited.ts';
-import { commonApartGroup } from '#src/config/keep-apart.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { withInherited } from '#src/config/services/inherited.ts';
+import { commonApartGroup } from '#src/config/services/keep-apart.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
 import type { Exempt, Exemption } from '../counts.ts';

@@ -1,7 +1,7 @@
 /** Loads a scenario's cluster.xml with the real parser and the resource types from agents.ts. */
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { simulatedAgents } from '#src/sim/agents.ts';
 
 const REGISTRY = simulatedAgents();

@@ -3,8 +3,8 @@
  * verdict a minute later, crashes a node, and compares the prediction with the services that really stay down.
  */
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { createDice, type Dice } from '#src/sim/random.ts';
 import { isServing } from '#src/sim/rules/serving.ts';

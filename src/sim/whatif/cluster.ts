@@ -6,7 +6,7 @@
 import { isOn } from '#src/agents/mapped/attribute-kinds.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { Program, Run } from '#src/sim/processes.ts';

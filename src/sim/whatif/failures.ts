@@ -1,7 +1,7 @@
 /** Lists every single failure for a cluster.xml. In a large cluster, one component represents its equivalents. */
 import { powerSource } from '#src/config/fencing/power-sources.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 
 export interface Failure {
   /** The events in `picket simulate` syntax. */

@@ -1,7 +1,8 @@
 /** Derives from cluster.xml which link carries DRBD and which carries the guests. Their own files are not available. */
-import { mayRunOn } from '#src/config/may-run.ts';
+
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { hasDrbd } from '#src/sim/world.ts';
 import { linkTo } from './surroundings.ts';
 

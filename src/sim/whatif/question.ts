@@ -6,7 +6,7 @@ import { agents } from '#src/agents/registry.ts';
 import { durationHelp, parseDuration } from '#src/config/duration.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { serviceNear } from '#src/config/no-service.ts';
+import { serviceNear } from '#src/config/services/no-service.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { readEvents, WrongEvent } from './event-text.ts';
 import { type EveryFailure, everyFailure } from './every-failure.ts';

@@ -3,7 +3,7 @@
  * node, its network is connected there, and its DRBD devices complete writes.
  */
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Device } from '#src/sim/drbd-device.ts';
 import type { World } from '#src/sim/world-type.ts';

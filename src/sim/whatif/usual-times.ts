@@ -1,6 +1,6 @@
 /** Assumed durations for each resource type. `--start-time` and `--boot-time` override them. */
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 /** The start time by resource type. A stop takes half as long. */

@@ -7,7 +7,7 @@ import { memoryText } from '#src/conditions/format.ts';
 import { ADDRESS_AGENTS } from '#src/config/addresses/address.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { lastGoodCell } from '#src/views/status/backups.ts';
 import { serviceRows } from '#src/views/status/services.ts';
 import { guestMemory } from './memory.ts';

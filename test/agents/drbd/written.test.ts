@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { formatProblem } from '#src/config/report.ts';
+import { formatProblem } from '#src/config/reading/report.ts';
 
 const ONE = '<service name="a"><drbd name="a" resource="r0"/></service>';
 

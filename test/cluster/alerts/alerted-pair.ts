@@ -1,6 +1,7 @@
 /** The reference pair with an alert program, which can deliver only while its host reaches the router. */
-import type { Alert } from '#src/cluster/alerts/alert.ts';
+
 import type { Millis } from '#src/host/ports.ts';
+import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { EPOCH_MS } from '#src/sim/host.ts';
 import type { Wiring } from '#src/sim/pair/config.ts';
 import { createPair, type Pair } from '#src/sim/pair/pair.ts';

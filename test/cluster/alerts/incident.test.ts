@@ -1,12 +1,12 @@
 /** The rules for when an alert is due, over a day of problems. */
 import { expect, test } from 'vitest';
-import type { Alert } from '#src/cluster/alerts/alert.ts';
-import { type AnnouncementStore, keyOf } from '#src/cluster/alerts/announcements.ts';
-import type { Observed } from '#src/cluster/alerts/problems.ts';
-import { createRecipient, type RecipientDeps } from '#src/cluster/alerts/recipient.ts';
-import { type Histories, ROUND_MS, settle } from '#src/cluster/alerts/settling.ts';
 import type { Announced } from '#src/cluster/base/alert-report.ts';
 import type { AlertTarget } from '#src/config/model.ts';
+import type { Alert } from '#src/reporting/alerts/alert.ts';
+import { type AnnouncementStore, keyOf } from '#src/reporting/alerts/announcements.ts';
+import type { Observed } from '#src/reporting/alerts/problems.ts';
+import { createRecipient, type RecipientDeps } from '#src/reporting/alerts/recipient.ts';
+import { type Histories, ROUND_MS, settle } from '#src/reporting/alerts/settling.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
 const MINUTE = 60;

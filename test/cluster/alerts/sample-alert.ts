@@ -1,6 +1,7 @@
 /** An alert and its targets, for the tests of the channels. */
-import type { Alert } from '#src/cluster/alerts/alert.ts';
+
 import type { AlertTarget } from '#src/config/model.ts';
+import type { Alert } from '#src/reporting/alerts/alert.ts';
 
 export const ALERT: Alert = {
   cluster: 'shop',

@@ -1,7 +1,7 @@
 /** The alerts and pings of a cluster with three nodes. */
 import { expect, test, vi } from 'vitest';
-import type { Alert } from '#src/cluster/alerts/alert.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Alert } from '#src/reporting/alerts/alert.ts';
 import type { Action } from '#src/sim/action.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';

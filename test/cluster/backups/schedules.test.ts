@@ -1,6 +1,6 @@
 /** A schedule runs once per cluster, and its warnings appear and end when an operator expects it. */
 import { expect, test } from 'vitest';
-import { problemsOf } from '#src/cluster/alerts/problems.ts';
+import { problemsOf } from '#src/reporting/alerts/problems.ts';
 import { check } from '#src/views/status/check.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { cluster, codesOf, command, DAY, GUESTS, HOUR, later, poll, TARGET, warningsOf } from './commands.ts';

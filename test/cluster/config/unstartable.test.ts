@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { createWorldFrom } from '#src/sim/world.ts';

@@ -1,6 +1,6 @@
 /** A notification about a problem includes the matching conditions of the status. */
 import { expect, test } from 'vitest';
-import type { Notification } from '#src/cluster/events/notifier.ts';
+import type { Notification } from '#src/reporting/alerts/notifier.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import type { Program } from '#src/sim/processes.ts';
 import { createWorldFrom } from '#src/sim/world.ts';

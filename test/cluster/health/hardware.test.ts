@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest';
 import { createRaidParser } from '#src/cluster/health/hardware-raid.ts';
 import { createHardwareWatch } from '#src/cluster/health/hardware-watch.ts';
+import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
-import { publishedByPeers } from '#src/cluster/status/warnings.ts';
 import type { SensorFault } from '#src/fencing/drivers/driver.ts';
 import type { Ledger, View } from '#src/membership/types.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';

@@ -1,8 +1,8 @@
 /** The other nodes report a daemon that keeps restarting, but not a few planned restarts. */
 
 import { expect, test } from 'vitest';
+import { untold } from '#src/cluster/health/published-warnings.ts';
 import { createRestartWatch } from '#src/cluster/health/restart-watch.ts';
-import { untold } from '#src/cluster/status/warnings.ts';
 import { condition } from '#src/conditions/catalog.ts';
 
 const MINUTE = 60_000;

@@ -1,9 +1,9 @@
 /** What status, doctor and confirm-down advise in the recommended setup, and that the advice restores the guests. */
 import { expect, test } from 'vitest';
-import { expectedFailovers } from '#src/cluster/status/failover-times.ts';
 import type { Code } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { toLedger } from '#src/membership/ledger.ts';
+import { expectedFailovers } from '#src/reporting/status/failover-times.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { readLedger } from '#src/sim/ledger-file.ts';
 import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';

@@ -1,6 +1,6 @@
 /** How the results of trial starts, and the lack of a result, reach the operator. */
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { createFitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';

@@ -2,11 +2,11 @@
 
 import { expect, test } from 'vitest';
 import { fitnessKey, fitnessRecord } from '#src/cluster/ledger/fitness-records.ts';
-import { assessMembers, type VerdictInput } from '#src/cluster/readiness/verdict.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { NO_LOG } from '#src/host/ports.ts';
+import { assessMembers, type VerdictInput } from '#src/reporting/readiness/verdict.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { simulatedAgents } from '#src/sim/agents.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';

@@ -1,7 +1,7 @@
 /** The failover readiness of a running cluster, in all its views. */
 import { expect, test } from 'vitest';
 import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';

@@ -1,7 +1,7 @@
 /** Placement of services that are exclusive, kept apart, kept together, dependent, or need a healthy node. */
 import { describe, expect, test } from 'vitest';
-import { explainService } from '#src/cluster/status/explain.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { explainService } from '#src/reporting/status/explain.ts';
 import { explain } from '#src/resources/rules/placement.ts';
 import { prefers } from '#test/cluster/support/cluster.ts';
 import { type Bench, bench, type ServicesPlan } from '#test/cluster/support/services.ts';

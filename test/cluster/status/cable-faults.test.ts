@@ -1,6 +1,6 @@
 /** What the reference pair reports while a cable is pulled. */
 import { expect, onTestFinished, test } from 'vitest';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { AS_IN_THE_GUIDE, CABLE, NODES } from '#src/sim/pair/config.ts';

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest';
 import { correctDevice } from '#src/cluster/fencing/status.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
-import { deviceWarnings } from '#src/cluster/status/fencing.ts';
 import { testDevice } from '#src/fencing/agents/calls.ts';
 import { powerOff } from '#src/fencing/attempt.ts';
 import { type AgentPorts, type Failed, failed } from '#src/fencing/drivers/driver.ts';
 import { createClock } from '#src/host/clock.ts';
 import { NO_LOG } from '#src/host/ports.ts';
+import { deviceWarnings } from '#src/reporting/status/fencing.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { device } from '#test/fencing/support/world.ts';
 

@@ -1,9 +1,9 @@
 /** The status lists every wait, with its deadline and its end condition. */
 import { describe, expect, test } from 'vitest';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
-import { palette } from '#src/apps/cli/terminal.ts';
+import { palette } from '#src/apps/cli/shared/terminal.ts';
 import type { FenceRecord } from '#src/cluster/ledger/records.ts';
-import { buildStatus, type StatusInput } from '#src/cluster/status/builder.ts';
+import { buildStatus, type StatusInput } from '#src/reporting/status/builder.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { ledgerOf, nodeEntry, record, view } from '#test/membership/support/samples.ts';

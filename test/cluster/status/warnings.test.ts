@@ -1,7 +1,7 @@
 /** Warnings reach the other members through the ledger, also in a cluster with released daemons. */
 import { expect, test } from 'vitest';
+import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { sameWarnings, warningsKey, warningsRecord } from '#src/cluster/ledger/warning-records.ts';
-import { publishedByPeers } from '#src/cluster/status/warnings.ts';
 import { condition, outline } from '#src/conditions/catalog.ts';
 
 const OWN = [

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { startOrder, stopOrder } from '#src/config/order.ts';
+import { startOrder, stopOrder } from '#src/config/resources/order.ts';
 import { services } from './samples.ts';
 
 /** Generators of haresources entries, each with a marker that identifies the resource. */

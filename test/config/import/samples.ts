@@ -4,7 +4,7 @@ import { formatRemark } from '#src/config/import/findings.ts';
 import { type ImportOptions, type ImportResult, importHeartbeat } from '#src/config/import/import.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 
 /** A typical two-node configuration. */
 export const HA_CF = `

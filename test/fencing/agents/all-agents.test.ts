@@ -4,7 +4,7 @@ import { beforeAll, expect, test } from 'vitest';
 import { agents as registry } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { type AgentDescription, describeAgent } from '#src/fencing/agents/catalog.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { type AgentMetadata, parameterNames } from '#src/fencing/agents/metadata.ts';

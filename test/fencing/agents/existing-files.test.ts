@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { agents as registry } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { FenceDevice } from '#src/config/model.ts';
-import { createProblems } from '#src/config/problems.ts';
+import { createProblems } from '#src/config/reading/problems.ts';
 import { callAgent } from '#src/fencing/agents/calls.ts';
 import { checkAgents } from '#src/fencing/agents/check-agents.ts';
 import { agentInput } from '#src/fencing/drivers/program/index.ts';

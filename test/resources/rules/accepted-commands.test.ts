@@ -3,7 +3,7 @@
  * queued, with AGAIN only after a timeout. Comments mark the rows that differ from rgmanager.
  */
 import { describe, expect, test } from 'vitest';
-import { resultText } from '#src/apps/cli/result-texts.ts';
+import { resultText } from '#src/apps/cli/rgmanager/result-texts.ts';
 import { refusal } from '#src/resources/rules/accepted-commands.ts';
 import type { OperatorEvent } from '#src/resources/rules/service-events.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';

@@ -9,7 +9,7 @@ import { progressMeter } from '#src/apps/storage/progress.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
 import { resourcesBefore } from '#src/preflight/provided.ts';
 import { mountPointsOf } from '#src/preflight/resource-requirements.ts';

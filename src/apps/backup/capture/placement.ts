@@ -3,8 +3,8 @@ import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { Explanation, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import type { KeptGuest } from '#src/config/guests.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { storageProblem } from '../source/storage-watch.ts';
 
 export interface Placement {

@@ -3,11 +3,11 @@
  * survive an interruption. Its `<service>` remains, for the status and for the services that depend on it. A standalone
  * `<vm>` gets an empty service as a placeholder.
  */
-import { attributesOf, guestPlaces } from '#src/config/add-disk.ts';
-import { escaped } from '#src/config/add-guest.ts';
-import { splitWords } from '#src/config/attribute-values.ts';
-import { type Hold, heldComment, heldGuests } from '#src/config/held-guests.ts';
+import { attributesOf, guestPlaces } from '#src/config/edit/add-disk.ts';
+import { escaped } from '#src/config/edit/add-guest.ts';
+import { type Hold, heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
+import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { type Edit, type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
 

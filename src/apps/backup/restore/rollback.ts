@@ -15,11 +15,11 @@ import { fail, type Node } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
 import { applyEdit, checkEdit, type Edit, shutdownStep } from '#src/apps/storage/services.ts';
 import { listed } from '#src/conditions/format.ts';
-import { addDisk } from '#src/config/add-disk.ts';
-import { diskElements } from '#src/config/add-guest.ts';
+import { addDisk } from '#src/config/edit/add-disk.ts';
+import { diskElements } from '#src/config/edit/add-guest.ts';
+import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { heldGuests } from '#src/config/held-guests.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { sameJson } from '#src/host/json.ts';
 import {
   type GuestService,

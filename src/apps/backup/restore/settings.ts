@@ -1,8 +1,8 @@
 /** Adapts the service settings in a backup to this cluster. */
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { splitWords } from '#src/config/attribute-values.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { splitWords } from '#src/config/reading/attribute-values.ts';
 import type { ServiceSettings } from '../manifest.ts';
 
 /** A definition file would start the guest from its old disks. */

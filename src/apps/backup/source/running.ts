@@ -3,7 +3,7 @@ import { readdir, rm, writeFile } from 'node:fs/promises';
 import { readHandoverNote } from '#src/agents/vm/handover-note.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { escaped } from '#src/config/add-guest.ts';
+import { escaped } from '#src/config/edit/add-guest.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import { createFiles } from '#src/host/files.ts';
 import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';

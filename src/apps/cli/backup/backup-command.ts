@@ -17,14 +17,14 @@ import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
 import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
+import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import { heldGuests } from '#src/config/held-guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
-import { print, printError } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError } from '../shared/terminal.ts';
 import { connectTo } from './helper-login.ts';
 
 export interface BackupOptions {

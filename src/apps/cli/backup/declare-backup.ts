@@ -1,8 +1,8 @@
 /** Declares `picket guest backup`. */
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { CliError } from '../run.ts';
-import { type End, subcommand } from '../subcommand.ts';
+import { CliError } from '../shared/run.ts';
+import { type End, subcommand } from '../shared/subcommand.ts';
 import type { BackupOptions } from './backup-command.ts';
 
 /** `guest` must already be declared. */

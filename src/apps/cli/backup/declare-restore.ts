@@ -4,7 +4,7 @@ import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Backup } from '#src/apps/backup/store.ts';
 import type { ImportRequest } from '#src/apps/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { file, newName, planned, type Run, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 

@@ -11,7 +11,7 @@ import {
 import { createClock } from '#src/host/clock.ts';
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
-import { socketPath } from '../socket-path.ts';
+import { socketPath } from '../shared/socket-path.ts';
 
 /** sshd takes hours to detect that the client's host has crashed. */
 const SILENCE_MS: Millis = 6 * KEEPALIVE_MS;

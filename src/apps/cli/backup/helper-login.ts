@@ -4,8 +4,8 @@ import { type Connection, connectHelper } from '#src/apps/backup/capture/connect
 import type { NodeConfig } from '#src/config/model.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { HostError } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
+import { CliError } from '../shared/run.ts';
 
 export async function connectTo(
   node: NodeConfig,

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { askForLink, webPlaces } from '#src/api/web-links.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import { user } from '../user.ts';
+import { user } from '../shared/user.ts';
 import type { LocalNode } from './node.ts';
 
 const VALID_MS: Millis = 12 * 3_600_000;

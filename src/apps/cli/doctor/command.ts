@@ -27,7 +27,7 @@ import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { versionNotes } from '#src/views/doctor/versions.ts';
-import { palette, print, width } from '../terminal.ts';
+import { palette, print, width } from '../shared/terminal.ts';
 import { hostHere } from './host.ts';
 import { findWithoutDaemon } from './without-daemon.ts';
 

@@ -5,9 +5,9 @@ import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import { asStep, type Finding, sorted } from '#src/views/doctor/finding.ts';
 import { hostFindings, keyFinding, problemFinding } from '#src/views/doctor/nodes.ts';
-import { type CheckedFile, checkFile } from '../check-command.ts';
-import { readHostname } from '../hostname.ts';
-import { CliError, explain } from '../run.ts';
+import { type CheckedFile, checkFile } from '../config/check-command.ts';
+import { readHostname } from '../shared/hostname.ts';
+import { CliError, explain } from '../shared/run.ts';
 import { hostHere, keepsVersion } from './host.ts';
 
 export async function findWithoutDaemon(error: ControlError, now: Millis): Promise<readonly Finding[]> {

@@ -4,8 +4,8 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { reportResult } from '../rolling/steps.ts';
 import { terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
-import { print } from '../terminal.ts';
-import { user } from '../user.ts';
+import { print } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 
 export async function acceptDevicesCommand(
   client: ControlClient,

@@ -2,11 +2,11 @@
 
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-commands.ts';
-import { parseFlag } from '#src/config/attribute-values.ts';
+import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { isConfirmed } from '../node-commands.ts';
-import { CliError, canceled } from '../run.ts';
-import { print, printError } from '../terminal.ts';
+import { isConfirmed } from '../fencing/commands.ts';
+import { CliError, canceled } from '../shared/run.ts';
+import { print, printError } from '../shared/terminal.ts';
 import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings } from './add.ts';
 
 /** Without names, adds every guest that is not managed yet. Returns exit code 0 if all of them were added. */

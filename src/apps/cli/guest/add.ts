@@ -2,11 +2,11 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { isConfirmed } from '../node-commands.ts';
+import { isConfirmed } from '../fencing/commands.ts';
 import { previewLines } from '../rolling/preview-text.ts';
-import { CliError, canceled } from '../run.ts';
-import { palette, print, printError } from '../terminal.ts';
-import { user } from '../user.ts';
+import { CliError, canceled } from '../shared/run.ts';
+import { palette, print, printError } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 import { findingLines } from './findings.ts';
 
 export interface GuestAddOptions {

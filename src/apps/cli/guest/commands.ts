@@ -5,9 +5,9 @@ import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
-import { CliError } from '../run.ts';
-import { type End, subcommand } from '../subcommand.ts';
-import { palette, print, printError, width } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { type End, subcommand } from '../shared/subcommand.ts';
+import { palette, print, printError, width } from '../shared/terminal.ts';
 import { type GuestAddOptions, guestAddCommand } from './add.ts';
 import { findingLines, linesOf } from './findings.ts';
 

@@ -27,9 +27,9 @@ import {
   migrationRoutes,
   testConnection,
 } from '#src/preflight/guests/connection.ts';
-import { activeConfig } from '../active-config.ts';
-import { CliError } from '../run.ts';
-import { print } from '../terminal.ts';
+import { activeConfig } from '../shared/active-config.ts';
+import { CliError } from '../shared/run.ts';
+import { print } from '../shared/terminal.ts';
 
 export interface ConsoleOptions {
   readonly graphical?: boolean;

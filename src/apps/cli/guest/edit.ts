@@ -7,13 +7,13 @@ import { decodeText } from '#src/config/xml/decode.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { compareTexts, mergeTexts } from '#src/host/text-tools.ts';
-import { type Applied, chooseEditor, editDocument, unmerged } from '../draft-editor.ts';
 import { reportResult } from '../rolling/steps.ts';
-import { CliError } from '../run.ts';
 import { type Asker, terminalAsker } from '../setup/ask.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
-import { print, printError, printFile } from '../terminal.ts';
-import { user } from '../user.ts';
+import { type Applied, chooseEditor, editDocument, unmerged } from '../shared/draft-editor.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError, printFile } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 
 export interface GuestEditOptions extends ChangeOptions {
   readonly file?: string;

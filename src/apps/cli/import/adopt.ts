@@ -4,7 +4,7 @@
  */
 import { createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { isInstanceOn } from '#src/config/instances.ts';
+import { isInstanceOn } from '#src/config/services/instances.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createKernel } from '#src/host/kernel.ts';
@@ -12,9 +12,9 @@ import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
 import { createJournal } from '#src/resources/node/operation-journal.ts';
 import { columns } from '#src/views/columns.ts';
-import { CliError } from '../run.ts';
-import { socketPath } from '../socket-path.ts';
-import { print, printError, width } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { socketPath } from '../shared/socket-path.ts';
+import { print, printError, width } from '../shared/terminal.ts';
 import { readTestFile } from '../test/file.ts';
 import { createBench, isRunning, type Probe, RUN_DIRECTORY, thisNode, warnings } from '../test/run.ts';
 import { CONFIG_DIRECTORY } from './source.ts';

@@ -1,6 +1,6 @@
 /** Declares `picket config import` and `picket adopt`. */
 import { type Command, Option } from 'commander';
-import { subcommand } from '../subcommand.ts';
+import { subcommand } from '../shared/subcommand.ts';
 import type { ImportCommandOptions } from './options.ts';
 
 export function declareImport(program: Command, config: Command, done: (code: number) => void): void {

@@ -4,7 +4,7 @@ import type { GivenOutlet } from '#src/config/import/fencing.ts';
 import { readDirectives, type SourceText } from '#src/config/import/ha-cf-lines.ts';
 import { type ImportResult, importHeartbeat, namedStonithFile } from '#src/config/import/import.ts';
 import type { Files } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import type { ImportCommandOptions } from './options.ts';
 import { CONFIG_DIRECTORY, readAddress, readText } from './source.ts';
 

@@ -8,8 +8,8 @@ import { importPacemaker, type PacemakerOptions } from '#src/config/import/pacem
 import { oneLine } from '#src/config/safe-text.ts';
 import type { Files } from '#src/host/ports.ts';
 import { outputOf } from '#src/host/text-tools.ts';
-import { CliError } from '../run.ts';
-import { printError } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { printError } from '../shared/terminal.ts';
 import { printNotes } from './notes.ts';
 import type { ImportCommandOptions } from './options.ts';
 import { CONFIG_DIRECTORY, readAddress, readSource, readText } from './source.ts';

@@ -4,7 +4,7 @@ import type { SourceText } from '#src/config/import/ha-cf-lines.ts';
 import { decodeText } from '#src/config/xml/decode.ts';
 import { ODD_BLANKS } from '#src/config/xml/syntax-errors/odd-characters.ts';
 import type { Files } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 
 export const CONFIG_DIRECTORY = '/etc/picket';
 const SIZE_LIMIT = 4 * 1024 * 1024;

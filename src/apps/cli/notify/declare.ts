@@ -1,6 +1,6 @@
 /** Declares `picket notify add|test|list|remove`. */
 import type { Command } from 'commander';
-import { type End, subcommand } from '../subcommand.ts';
+import { type End, subcommand } from '../shared/subcommand.ts';
 
 export function declareNotify(program: Command, end: End): void {
   const notify = program

@@ -1,9 +1,9 @@
 /** Collects the attributes of a new `<alert>` from the arguments, files and prompts. The parser validates them. */
 import type { Problem } from '#src/apps/setup/answers.ts';
 import { readAddresses, unusedName } from '#src/config/alerts.ts';
-import { CliError } from '../run.ts';
 import { askFor, valid } from '../setup/ask.ts';
 import type { SetupPorts } from '../setup/ports.ts';
+import { CliError } from '../shared/run.ts';
 
 export interface GivenTarget {
   readonly kind: string | undefined;

@@ -4,9 +4,9 @@ import { shownDestination, targetsOf } from '#src/config/alerts.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import type { AlertTarget, ClusterConfig, PingTarget } from '#src/config/model.ts';
 import { columns } from '#src/views/columns.ts';
-import { CliError } from '../run.ts';
 import { currentConfig } from '../setup/change.ts';
-import { palette, print, width } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { palette, print, width } from '../shared/terminal.ts';
 
 export const NO_TARGETS = 'no alerts are configured. To add a target, run: picket notify add';
 

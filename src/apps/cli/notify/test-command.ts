@@ -4,9 +4,9 @@ import type { NotifyTestResult } from '#src/api/types/notify.ts';
 import { targetsOf } from '#src/config/alerts.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
-import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
-import { palette, print, width } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { palette, print, width } from '../shared/terminal.ts';
 import { NO_TARGETS, requireTarget } from './list-command.ts';
 
 interface Options {

@@ -5,7 +5,7 @@
 import { basename, dirname, resolve } from 'node:path';
 import { type HostPart, PART_LIMIT, readPart } from '#src/apps/report/host-part.ts';
 import { type CommandOutcome, HostError, type Millis } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import type { ReportPorts } from './ports.ts';
 
 export interface ArchiveBuilder {

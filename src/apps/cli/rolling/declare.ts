@@ -1,6 +1,6 @@
 /** Declares `picket config edit`, `picket config apply` and `picket key rotate`. */
 import type { Command } from 'commander';
-import { type End, subcommand } from '../subcommand.ts';
+import { type End, subcommand } from '../shared/subcommand.ts';
 
 export function declareRolling(program: Command, config: Command, end: End): void {
   const confirmed = (command: Command): Command =>

@@ -4,11 +4,17 @@ import { withVersion } from '#src/config/xml/edit.ts';
 import type { Draft } from '#src/host/drafts.ts';
 import { createFiles } from '#src/host/files.ts';
 import { mergeTexts } from '#src/host/text-tools.ts';
-import { type Applied, chooseEditor, type EditedDocument, editDocument, unmerged } from '../draft-editor.ts';
-import { readConfig } from '../given-file.ts';
-import { CliError } from '../run.ts';
 import { type Asker, agrees, terminalAsker } from '../setup/ask.ts';
-import { printError } from '../terminal.ts';
+import {
+  type Applied,
+  chooseEditor,
+  type EditedDocument,
+  editDocument,
+  unmerged,
+} from '../shared/draft-editor.ts';
+import { readConfig } from '../shared/given-file.ts';
+import { CliError } from '../shared/run.ts';
+import { printError } from '../shared/terminal.ts';
 import { type ApplyOptions, applyFile } from './apply-command.ts';
 import { reportResult } from './steps.ts';
 

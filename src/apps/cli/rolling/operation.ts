@@ -3,10 +3,10 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { ClientOperation } from '#src/api/types/in-progress.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
-import { whenInterrupted } from '../progress.ts';
-import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
-import { user } from '../user.ts';
+import { whenInterrupted } from '../shared/progress.ts';
+import { CliError } from '../shared/run.ts';
+import { user } from '../shared/user.ts';
 import { refusalText, runSteps } from './steps.ts';
 
 export interface Operation {

@@ -1,7 +1,7 @@
 /** Describes what status would report after a change. */
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
-import { findingLines } from '#src/config/report.ts';
+import { findingLines } from '#src/config/reading/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 
 export function previewLines({

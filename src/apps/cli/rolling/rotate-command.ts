@@ -4,7 +4,7 @@ import { listed } from '#src/conditions/format.ts';
 import { type ChangeOptions, confirmChange } from '../setup/change.ts';
 import { withShells } from '../setup/hosts.ts';
 import { createSetupPorts, type SetupPorts } from '../setup/ports.ts';
-import { print } from '../terminal.ts';
+import { print } from '../shared/terminal.ts';
 import { withOperation } from './operation.ts';
 import { reportResult, runSteps } from './steps.ts';
 import { updateWitness } from './witness-key.ts';

@@ -6,9 +6,9 @@ import { formatDuration } from '#src/config/duration.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { rejoinTimeout } from '../restart-daemon-command.ts';
+import { rejoinTimeout } from '../nodes/restart-daemon-command.ts';
 import type { ChangeOptions } from '../setup/change.ts';
-import { print, printError } from '../terminal.ts';
+import { print, printError } from '../shared/terminal.ts';
 
 const POLL_MS: Millis = 300;
 /** Shorter waits are normal and are not shown. */

@@ -4,9 +4,6 @@ import type { ControlClient } from '#src/api/client.ts';
 import type { CommandResult, ServiceCommand } from '#src/api/types/commands.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
-import { reportMovePlan } from '../move-plans.ts';
-import { whenInterrupted, withProgress } from '../progress.ts';
-import { CliError } from '../run.ts';
 import {
   isGood,
   moveCommand,
@@ -14,9 +11,12 @@ import {
   resultLine,
   type ServiceOptions,
   serviceCommand,
-} from '../service-command.ts';
-import { print, printError } from '../terminal.ts';
-import { user } from '../user.ts';
+} from '../services/command.ts';
+import { reportMovePlan } from '../services/move-plans.ts';
+import { whenInterrupted, withProgress } from '../shared/progress.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 import { inDependencyOrder } from './dependencies.ts';
 import { isServiceAndNode, readNames } from './names.ts';
 import { runSelection, type Selection } from './run.ts';
@@ -62,7 +62,7 @@ export async function selectionCommand(
     }),
   );
   // The parser is slow to load, and a command for one service does not need it.
-  const { activeConfig } = await import('../active-config.ts');
+  const { activeConfig } = await import('../shared/active-config.ts');
   const config = await activeConfig(client);
   if (config === undefined)
     throw new CliError(

@@ -1,10 +1,10 @@
 /** Resolves the service names on a command line, and the target node that may follow them. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { serviceNear } from '#src/config/no-service.ts';
 import { findNode } from '#src/config/node-names.ts';
-import { requireNode } from '../given-node.ts';
-import { CliError } from '../run.ts';
+import { serviceNear } from '#src/config/services/no-service.ts';
+import { requireNode } from '../shared/given-node.ts';
+import { CliError } from '../shared/run.ts';
 
 type Known = Pick<StatusDocument, 'nodes' | 'services'>;
 

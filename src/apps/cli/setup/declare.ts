@@ -1,6 +1,6 @@
 /** Declares `picket init`, `picket node add|remove`, `picket witness add|remove` and `picket service list|add|remove`. */
 import type { Command } from 'commander';
-import { type End, subcommand } from '#src/apps/cli/subcommand.ts';
+import { type End, subcommand } from '#src/apps/cli/shared/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
 import type { NodeOptions, RemoveOptions } from './node-command.ts';
 import type { InitOptions } from './options.ts';
@@ -94,7 +94,7 @@ export function declareService(program: Command, end: End): void {
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket service list')
     .action(async (options: { readonly json?: boolean }, command: Command) => {
-      const { serviceListCommand } = await import('../service-list.ts');
+      const { serviceListCommand } = await import('../services/list.ts');
       await end(command, (client) => serviceListCommand(client, options));
     });
   service
@@ -149,7 +149,7 @@ export function declareNode(program: Command, end: End): void {
     .option('--json', 'print JSON')
     .addHelpText('after', '\nExample:\n  picket node list')
     .action(async (options: { readonly json?: boolean }, command: Command) => {
-      const { nodeListCommand } = await import('../node-list.ts');
+      const { nodeListCommand } = await import('../nodes/list.ts');
       await end(command, (client) => nodeListCommand(client, options));
     });
   node

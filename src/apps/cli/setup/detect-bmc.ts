@@ -3,7 +3,7 @@ import type { AgentSettings, Attributes } from '#src/apps/setup/node-fencing.ts'
 import { type Detected, type Probe, remoteProbe } from '#src/apps/setup/probe.ts';
 import { IPMI, PROTOCOLS, protocolOf, REDFISH } from '#src/apps/setup/protocols.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import type { GivenBmc } from './given-bmcs.ts';
 import type { SetupHost } from './hosts.ts';
 

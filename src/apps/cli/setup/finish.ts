@@ -12,7 +12,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import { problemSections } from '#src/views/status/problems.ts';
-import { palette, width } from '../terminal.ts';
+import { palette, width } from '../shared/terminal.ts';
 import type { SetupHost } from './hosts.ts';
 import type { Plan } from './plan.ts';
 

@@ -2,7 +2,7 @@
 import { type Problem, readIp } from '#src/apps/setup/answers.ts';
 import { type BmcAnswers, passwordFile } from '#src/apps/setup/node-fencing.ts';
 import { protocolOf } from '#src/apps/setup/protocols.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type Asker, agrees, askFor } from './ask.ts';
 import { askForAllBmcs, type KnownBmc } from './ask-all-bmcs.ts';
 import { type Detection, detectBmc } from './detect-bmc.ts';

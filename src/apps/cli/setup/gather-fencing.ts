@@ -8,7 +8,7 @@ import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
 import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
 import { DEFAULT_DEVICE } from '#src/config/fencing/watchdog.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type Asker, askFor } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherBmcs } from './gather-bmcs.ts';

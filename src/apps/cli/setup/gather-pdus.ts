@@ -10,7 +10,7 @@ import { readDeviceOption } from '#src/apps/setup/device-options.ts';
 import type { Outlet, PduAnswers } from '#src/apps/setup/node-fencing.ts';
 import { canonicalIp } from '#src/config/addresses/address.ts';
 import type { ClusterConfig, FenceDevice } from '#src/config/model.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type Asker, agrees, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { attributesByAgent } from './given-attributes.ts';

@@ -14,7 +14,7 @@ import {
 import type { Key } from '#src/config/key-file.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { HostError } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import {

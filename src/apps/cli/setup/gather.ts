@@ -16,7 +16,7 @@ import {
 } from '#src/apps/setup/networks.ts';
 import { deriveQuorum } from '#src/apps/setup/quorum-settings.ts';
 import { listed } from '#src/conditions/format.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { gatherAlertMail } from './gather-alerts.ts';

@@ -3,7 +3,7 @@ import { checkDeviceOption, type DeviceOption, isSupported } from '#src/apps/set
 import type { Attributes } from '#src/apps/setup/node-fencing.ts';
 import { protocolOf } from '#src/apps/setup/protocols.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 

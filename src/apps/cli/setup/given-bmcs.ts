@@ -3,7 +3,7 @@ import { perNode, readAgent, readIp } from '#src/apps/setup/answers.ts';
 import { readDeviceOption } from '#src/apps/setup/device-options.ts';
 import type { Attributes } from '#src/apps/setup/node-fencing.ts';
 import { PROTOCOLS } from '#src/apps/setup/protocols.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { valid } from './ask.ts';
 import type { FencingDeps } from './fencing-deps.ts';
 import { attributesByAgent } from './given-attributes.ts';

@@ -2,9 +2,9 @@
 
 import { stripVTControlCharacters } from 'node:util';
 import { createControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
-import { pathRows } from '#src/apps/cli/fence-test-command.ts';
-import { CliError, explain } from '#src/apps/cli/run.ts';
-import { palette, print, printError, printFile, width } from '#src/apps/cli/terminal.ts';
+import { pathRows } from '#src/apps/cli/fencing/fence-test-command.ts';
+import { CliError, explain } from '#src/apps/cli/shared/run.ts';
+import { palette, print, printError, printFile, width } from '#src/apps/cli/shared/terminal.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import type { ClusterAnswers } from '#src/apps/setup/cluster-text.ts';
 import { readInventory } from '#src/apps/setup/inventory.ts';

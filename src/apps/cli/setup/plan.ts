@@ -8,9 +8,9 @@ import { generateKey } from '#src/config/key-file.ts';
 import { loadConfig } from '#src/config/load.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import type { Random, Shell } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type OpenShell, reachNode, type SetupHost, type Witness } from './hosts.ts';
 
 export interface Plan {

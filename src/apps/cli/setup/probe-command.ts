@@ -2,8 +2,8 @@
 
 import { answerProbe } from '#src/apps/setup/probe.ts';
 import { createFiles } from '#src/host/files.ts';
-import { CliError } from '../run.ts';
-import { print } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { print } from '../shared/terminal.ts';
 import { createProbe } from './ports.ts';
 
 export async function probeDeviceCommand(): Promise<number> {

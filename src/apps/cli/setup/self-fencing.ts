@@ -6,7 +6,7 @@ import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import type { SetupHost } from './hosts.ts';
 
 const ARMED_WITHIN: Millis = 15_000;

@@ -8,7 +8,7 @@ import {
   type ServicePart,
   type ServiceParts,
 } from '#src/apps/setup/service.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 import { type Asker, askFor, valid } from './ask.ts';
 import type { ChangeOptions } from './change.ts';
 

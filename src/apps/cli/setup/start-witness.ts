@@ -6,8 +6,8 @@ import { installWitness, keysIn, SETTINGS_FILE } from '#src/apps/setup/witness-h
 import { allowPort, firewallOf } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Key } from '#src/config/key-file.ts';
+import { WITNESS_PORT } from '#src/config/membership/witness.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { WITNESS_PORT } from '#src/config/witness.ts';
 import { createClock } from '#src/host/clock.ts';
 import { parseJson } from '#src/host/json.ts';
 import { type Millis, pause } from '#src/host/ports.ts';

@@ -6,9 +6,9 @@ import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { findNode, nodeOfHost } from '#src/config/node-names.ts';
 import { createFiles } from '#src/host/files.ts';
-import { findConfig } from '../given-file.ts';
-import { readHostname } from '../hostname.ts';
-import { CliError } from '../run.ts';
+import { findConfig } from '../shared/given-file.ts';
+import { readHostname } from '../shared/hostname.ts';
+import { CliError } from '../shared/run.ts';
 import { createTester } from './ports.ts';
 
 /** Returns undefined unless `error` means that picketd is down, the user is root, and cluster.xml is valid. */

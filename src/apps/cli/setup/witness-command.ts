@@ -2,7 +2,6 @@
 import type { ControlClient } from '#src/api/client.ts';
 import type { ConfigDocument } from '#src/api/types/commands.ts';
 import type { StepResult } from '#src/api/types/rolling.ts';
-import { readHostname } from '#src/apps/cli/hostname.ts';
 import {
   type ApplyOptions,
   type Change,
@@ -10,8 +9,9 @@ import {
   planLines,
 } from '#src/apps/cli/rolling/apply-command.ts';
 import { refusalText, reportResult } from '#src/apps/cli/rolling/steps.ts';
-import { CliError } from '#src/apps/cli/run.ts';
-import { print } from '#src/apps/cli/terminal.ts';
+import { readHostname } from '#src/apps/cli/shared/hostname.ts';
+import { CliError } from '#src/apps/cli/shared/run.ts';
+import { print } from '#src/apps/cli/shared/terminal.ts';
 import { readHost } from '#src/apps/setup/answers.ts';
 import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
 import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';

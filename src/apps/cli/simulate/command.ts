@@ -3,11 +3,11 @@
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { findConfig } from '#src/apps/cli/given-file.ts';
 import { trialConfig } from '#src/apps/cli/import/pacemaker.ts';
-import { CliError } from '#src/apps/cli/run.ts';
-import { socketPath } from '#src/apps/cli/socket-path.ts';
-import { palette, print, printError, width } from '#src/apps/cli/terminal.ts';
+import { findConfig } from '#src/apps/cli/shared/given-file.ts';
+import { CliError } from '#src/apps/cli/shared/run.ts';
+import { socketPath } from '#src/apps/cli/shared/socket-path.ts';
+import { palette, print, printError, width } from '#src/apps/cli/shared/terminal.ts';
 import { isCib } from '#src/config/import/pacemaker/document.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError } from '#src/host/ports.ts';

@@ -7,8 +7,8 @@ import type { Clock } from '#src/host/ports.ts';
 import { check, checkLine, unknown } from '#src/views/status/check.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { timingText } from '#src/views/status/timing.ts';
-import { CliError, explain } from '../run.ts';
-import { palette, print, width } from '../terminal.ts';
+import { CliError, explain } from '../shared/run.ts';
+import { palette, print, width } from '../shared/terminal.ts';
 import { withCoordinatorsWaits } from './coordinator-waits.ts';
 import { type Render, watchText } from './watch.ts';
 

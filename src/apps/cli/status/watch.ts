@@ -3,7 +3,7 @@ import { emitKeypressEvents } from 'node:readline';
 import { stripVTControlCharacters } from 'node:util';
 import { escapeControls } from '#src/config/safe-text.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import { print } from '../terminal.ts';
+import { print } from '../shared/terminal.ts';
 
 const REDRAW_MS: Millis = 1_000;
 /** The terminal is restored before these signals terminate the command. */

@@ -1,6 +1,6 @@
 /** Decides which nodes a storage command can do without. */
 import type { NodeStatus } from '#src/api/types/status.ts';
-import { CliError } from '../run.ts';
+import { CliError } from '../shared/run.ts';
 
 /**
  * `list` skips offline nodes. `change` excludes other storage commands on all nodes. `change-degraded` also works without

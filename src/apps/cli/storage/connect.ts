@@ -7,11 +7,11 @@ import { HostError } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
 import { SILENCE_MS } from '#src/host/remote-port.ts';
-import { CliError } from '../run.ts';
 import { good } from '../setup/change.ts';
 import { asRoot, type Login, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
-import { printError } from '../terminal.ts';
-import { user } from '../user.ts';
+import { CliError } from '../shared/run.ts';
+import { printError } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 import { type Access, requireDispensable } from './access.ts';
 
 const BUSY = '75';

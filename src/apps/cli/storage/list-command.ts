@@ -5,7 +5,7 @@ import type { Cluster } from '#src/apps/storage/node.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { columns } from '#src/views/columns.ts';
-import { palette, print, width } from '../terminal.ts';
+import { palette, print, width } from '../shared/terminal.ts';
 
 export async function listDisks(cluster: Cluster, json: boolean): Promise<number> {
   const inventory = await takeInventory(cluster);

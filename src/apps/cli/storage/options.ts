@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { parseName, parseSize } from '#src/apps/storage/values.ts';
 import { errorMessage } from '#src/host/ports.ts';
-import { subcommand } from '../subcommand.ts';
+import { subcommand } from '../shared/subcommand.ts';
 import type { Access } from './access.ts';
 import type { Planner } from './run-plan.ts';
 

@@ -1,10 +1,10 @@
 /** The dialog of `picket drbd resolve`. */
 import { inspectSplitBrain } from '#src/apps/storage/split-brain.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
-import { CliError } from '../run.ts';
 import { agrees, askFor, terminalAsker } from '../setup/ask.ts';
 import type { ChangeOptions } from '../setup/change.ts';
-import { print } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { print } from '../shared/terminal.ts';
 import { table } from './list-command.ts';
 import { runPlan, type Session } from './run-plan.ts';
 

@@ -6,11 +6,11 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import { askToContinue, confirm } from '../node-commands.ts';
+import { askToContinue, confirm } from '../fencing/commands.ts';
 import { withOperation } from '../rolling/operation.ts';
-import { CliError } from '../run.ts';
 import type { ChangeOptions } from '../setup/change.ts';
-import { print, printError } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError } from '../shared/terminal.ts';
 import { type Access, isChange } from './access.ts';
 import { withCluster } from './connect.ts';
 

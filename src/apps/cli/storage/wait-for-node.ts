@@ -4,8 +4,8 @@ import { ControlError } from '#src/api/client-error.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import { CliError } from '../run.ts';
-import { printError } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { printError } from '../shared/terminal.ts';
 
 const POLL_MS: Millis = 5_000;
 

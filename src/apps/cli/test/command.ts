@@ -1,9 +1,9 @@
 /** Declares `picket test` and its subcommands, whose code is loaded on demand. */
 import { Argument, type Command } from 'commander';
 import { createControlClient } from '#src/api/client.ts';
-import { CliError, explain } from '../run.ts';
-import { socketPath } from '../socket-path.ts';
-import { print } from '../terminal.ts';
+import { CliError, explain } from '../shared/run.ts';
+import { socketPath } from '../shared/socket-path.ts';
+import { print } from '../shared/terminal.ts';
 import type { TestOperation } from './noop.ts';
 import type { TestRunOptions } from './run.ts';
 

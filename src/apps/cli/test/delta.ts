@@ -4,7 +4,7 @@ import { configDelta, type ServiceDelta } from '#src/config/delta.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
-import { print } from '../terminal.ts';
+import { print } from '../shared/terminal.ts';
 import { readTestFile } from './file.ts';
 
 /** Returns exit code 0 even if there are changes. Attribute values are never shown, because they may be secrets. */

@@ -3,14 +3,14 @@ import { agents } from '#src/agents/registry.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { loadServices, type ServicesOfFile } from '#src/config/load-services.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { serviceId, serviceNear } from '#src/config/no-service.ts';
-import { formatProblems } from '#src/config/report.ts';
+import { formatProblems } from '#src/config/reading/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { serviceId, serviceNear } from '#src/config/services/no-service.ts';
 import { suggestion } from '#src/config/suggest.ts';
 import type { Files } from '#src/host/ports.ts';
-import { readConfig } from '../given-file.ts';
-import { CliError } from '../run.ts';
-import { printError } from '../terminal.ts';
+import { readConfig } from '../shared/given-file.ts';
+import { CliError } from '../shared/run.ts';
+import { printError } from '../shared/terminal.ts';
 
 /**
  * Prints errors to standard error, and leaves warnings to `picket check`. Throws CliError if the file is missing, is

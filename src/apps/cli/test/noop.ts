@@ -1,10 +1,10 @@
 /** `picket test noop`: prints the operations that would start or stop a service, without running them. */
 
 import type { ServiceConfig } from '#src/config/model.ts';
-import { startOrder, stopOrder } from '#src/config/order.ts';
+import { startOrder, stopOrder } from '#src/config/resources/order.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
-import { print } from '../terminal.ts';
+import { print } from '../shared/terminal.ts';
 import { findService, readTestFile } from './file.ts';
 
 export type TestOperation = 'start' | 'stop' | 'status';

@@ -7,11 +7,11 @@ import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
-import { readHostname } from '../hostname.ts';
-import { CliError } from '../run.ts';
-import { socketPath } from '../socket-path.ts';
-import { print, printError } from '../terminal.ts';
-import { user } from '../user.ts';
+import { readHostname } from '../shared/hostname.ts';
+import { CliError } from '../shared/run.ts';
+import { socketPath } from '../shared/socket-path.ts';
+import { print, printError } from '../shared/terminal.ts';
+import { user } from '../shared/user.ts';
 import { listCommand, revokeCommand } from './manage.ts';
 
 export interface WebOptions {

@@ -8,8 +8,8 @@ import { commandLine } from '#src/conditions/step.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
 import { createClock } from '#src/host/clock.ts';
 import { columns } from '#src/views/columns.ts';
-import { CliError } from '../run.ts';
-import { print, printError, width } from '../terminal.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError, width } from '../shared/terminal.ts';
 
 /** A daemon of an older version has no links. Any other failure is returned. */
 function unlessOlder(error: unknown): ControlError | undefined {

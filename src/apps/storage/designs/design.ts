@@ -1,7 +1,7 @@
 /** The interface of the three storage designs. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Cluster, Node } from '../node.ts';
 import type { Step } from '../plan.ts';
 import type { DrbdState } from '../tools/drbd.ts';

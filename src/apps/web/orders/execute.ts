@@ -4,7 +4,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import { confirmedMoves, withPrevented } from '#src/api/types/move-plans.ts';
-import { isGood, resultLine } from '#src/apps/cli/service-command.ts';
+import { isGood, resultLine } from '#src/apps/cli/services/command.ts';
 import type { RichText } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
 import type { ResolvedOrder } from './questions.ts';

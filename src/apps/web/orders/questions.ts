@@ -9,7 +9,7 @@ import type { CommandResult, ServiceCommand, ServiceVerb } from '#src/api/types/
 import type { MovePlan } from '#src/api/types/move-plans.ts';
 import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/at-stake.ts';
+import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/apps/cli/fencing/at-stake.ts';
 import { stoppedWith } from '#src/apps/cli/selection/dependencies.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';

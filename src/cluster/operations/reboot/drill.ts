@@ -14,8 +14,8 @@ import { type FenceRecord, fenceEpoch, fenceRecords } from '#src/cluster/ledger/
 import { currentTerms, type WatchdogTestResult } from '#src/cluster/ledger/watchdog-terms.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
 import { whyNoDrill } from '#src/fencing/drillable.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';

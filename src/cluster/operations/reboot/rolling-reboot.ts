@@ -16,7 +16,7 @@ import { rollingObstacle } from '#src/cluster/ledger/rolling-progress.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/migration-limits.ts';
+import { isFixedLimit, STEP_TIMEOUT_MS } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { awayFrom } from '#src/resources/rules/home.ts';

@@ -12,8 +12,8 @@ import {
 } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
-import { mayRunOn } from '#src/config/may-run.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 import type { ServiceController } from '../../services/controller.ts';

@@ -1,6 +1,6 @@
 /** Graph algorithms for turning relations into services. */
 
-export { connect } from '../../connect.ts';
+export { connect } from '#src/config/services/connect.ts';
 
 /** Sorts the items so that each follows those that `before` returns. `cycle` lists items for which that is impossible. */
 export function sortAfter<T>(

@@ -2,7 +2,7 @@
 import type { Remark } from '#src/config/import/findings.ts';
 import { type Element, idOf, parseCib } from '#src/config/import/pacemaker/document.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 
 type Kind = 'before' | 'with' | 'apart';
 type Place = { service: ServiceConfig; position: number };

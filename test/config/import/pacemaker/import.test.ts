@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { damaged, forAllAsync } from '#test/parsers/damaged.ts';
 import { imported, notesOf, problemsOf } from '../samples.ts';
 import { brokenConstraints } from './constraints.ts';

@@ -1,6 +1,6 @@
 /** What an imported cluster does after a failure or a command, in the simulator. */
 import { describe, expect, test } from 'vitest';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { whatIf } from '#src/sim/whatif/question.ts';
 import { imported, notesOf, problemsOf } from '../samples.ts';
 import { cib, importCib, pairs, primitive } from './samples.ts';

@@ -5,7 +5,7 @@
 import type { Remark } from '#src/config/import/findings.ts';
 import { idOf, parseCib } from '#src/config/import/pacemaker/document.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { startOrder } from '#src/config/order.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import { descendants } from '#src/config/xml/tree.ts';
 import { locate } from '../constraints.ts';
 import { describeIncident, type Incident, type Outcome } from './outcome.ts';

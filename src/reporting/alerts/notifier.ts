@@ -1,0 +1,276 @@
+/**
+ * Sends events to programs and webhooks (`<notify>`), in order for each target. It never blocks the cluster: events that
+ * cannot be sent in time are dropped, counted and reported.
+ *
+ * Only the coordinator sends the events that derive from the ledger, so a lost node causes a single notification. Each
+ * node sends its own local events.
+ */
+
+import type { ClusterEvent } from '#src/api/types/status.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
+import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
+import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
+import { endingText } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { NotifyConfig } from '#src/config/model.ts';
+import { shownUrl } from '#src/config/notify.ts';
+import { type Clock, type Millis, pause } from '#src/host/ports.ts';
+import {
+  type ChannelPorts,
+  type Delivery,
+  jsonLine,
+  request,
+  runProgram,
+} from '#src/reporting/alerts/channels/transport.ts';
+
+export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
+  readonly nodeName: string;
+  readonly isCoordinator: () => boolean;
+  /** The conditions in this node's status. */
+  readonly conditions: () => readonly Condition[];
+  readonly events: Pick<EventLog, 'onEvent'>;
+  readonly ports: ChannelPorts & { readonly clock: Clock };
+}
+
+export type Notifier = Required<Pick<Monitor, 'reloaded' | 'warnings' | 'stop'>>;
+
+/** The maximum number of queued events for one target. */
+const LONGEST_QUEUE = 100;
+/** The delays before a webhook is retried. A failover often begins with a network outage. */
+const PAUSES_MS: readonly Millis[] = [2_000, 10_000];
+/** An event can precede its ledger record, so its conditions are read only after this delay. */
+const SETTLE_MS: Millis = 250;
+
+interface Receiver {
+  readonly config: NotifyConfig;
+  readonly queue: ClusterEvent[];
+  dropped: number;
+  busy: boolean;
+  problem: string | undefined;
+}
+
+export interface Notification {
+  readonly cluster: string;
+  /** Name of the node that sends the notification. */
+  readonly sender: string;
+  /** The same as `sender`. Both names have been released. */
+  readonly teller: string;
+  /** Number of events before this one that could not be sent. */
+  readonly dropped: number;
+  readonly event: ClusterEvent;
+  /** The severity of the first condition, or the level of the event if there is none. */
+  readonly severity: Condition['severity'];
+  /** The current conditions that the event reports, as in the status. */
+  readonly conditions: readonly Condition[];
+}
+
+/** The condition codes that belong to each event. Events that are named after their condition code are not listed. */
+const REPORTS: Readonly<Record<string, readonly Code[]>> = {
+  'drbd.frozen': ['drbd.suspended'],
+  'fence.power-on-failed': ['power.failed', 'power.not-restored'],
+  'hardware.fault': [
+    'hardware.raid',
+    'hardware.bond',
+    'hardware.power',
+    'hardware.fan',
+    'hardware.temperature',
+  ],
+  'link.fault': [
+    'link.no-carrier',
+    'link.one-way',
+    'link.mtu',
+    'link.unbound',
+    'link.down',
+    'link.tcp-blocked',
+    'link.udp-rejected',
+  ],
+  'node.lost': [
+    'fence.no-method',
+    'fence.running',
+    'fence.delayed',
+    'fence.spared',
+    'fence.delegated',
+    'fence.failed',
+  ],
+  'node.reboot-failed': ['reboot.failed'],
+  'node.stays-out': ['fence.loop'],
+  'quorum.frozen': ['quorum.lost'],
+  'quorum.stop-failed': ['service.stop-failed'],
+  'quorum.stopping': ['quorum.lost'],
+  'resource.locked': ['guest.lock-held'],
+  'service.recovering': ['service.flapping'],
+  'watchdog.failed': ['watchdog.not-armed'],
+  'watchdog.starving': ['watchdog.expiring'],
+  'witness.silent': ['witness.unreachable'],
+} satisfies Partial<Record<EventName, readonly Code[]>>;
+
+export function createNotifier(deps: NotifierDeps): Notifier {
+  const receivers = new Map<string, Receiver>();
+  let stopped = false;
+
+  function receiverOf(config: NotifyConfig): Receiver {
+    const key = JSON.stringify(config);
+    const known = receivers.get(key);
+    if (known !== undefined) return known;
+    const receiver: Receiver = { config, queue: [], dropped: 0, busy: false, problem: undefined };
+    receivers.set(key, receiver);
+    return receiver;
+  }
+
+  function enqueue(event: ClusterEvent, scope: EventScope): void {
+    // Sending events about notifications would cause an endless loop.
+    if (stopped || event.name.startsWith('notify.')) return;
+    if (scope === 'cluster' && !deps.isCoordinator()) return;
+    for (const config of deps.config().notify ?? []) {
+      if (!matches(config.events, event.name)) continue;
+      const receiver = receiverOf(config);
+      if (receiver.queue.length >= LONGEST_QUEUE) receiver.dropped += 1;
+      else receiver.queue.push(event);
+      if (!receiver.busy) void sendQueued(receiver);
+    }
+  }
+
+  async function sendQueued(receiver: Receiver): Promise<void> {
+    receiver.busy = true;
+    for (let event = receiver.queue.shift(); event !== undefined; event = receiver.queue.shift()) {
+      const isProblem = codesOf(event).length > 0;
+      const age = Math.max(0, deps.ports.clock.wall() - event.at);
+      if (isProblem && age < SETTLE_MS) await pause(deps.ports.clock, SETTLE_MS - age);
+      if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
+      const { dropped } = receiver;
+      receiver.dropped = 0;
+      const problem = await send(receiver.config, {
+        cluster: deps.config().name,
+        sender: deps.nodeName,
+        teller: deps.nodeName,
+        dropped,
+        event,
+        ...reportedBy(event, isProblem ? deps.conditions() : []),
+      });
+      if (problem !== undefined) receiver.dropped += dropped + 1;
+      recordResult(receiver, problem);
+    }
+    receiver.busy = false;
+  }
+
+  function recordResult(receiver: Receiver, problem: string | undefined): void {
+    const name = `notify ${shownTarget(receiver.config)}`;
+    const before = receiver.problem;
+    receiver.problem = problem;
+    if (problem !== undefined && before === undefined)
+      deps.emit({ name: 'notify.failed', message: `${name} failed: ${problem}` });
+    else if (problem === undefined && before !== undefined)
+      deps.emit({ name: 'notify.ok', message: `${name} works again` });
+  }
+
+  /** Sends one notification. Resolves with the error, or with undefined on success. */
+  async function send(config: NotifyConfig, notification: Notification): Promise<string | undefined> {
+    let problem = await sendNotification(deps.ports, config, notification);
+    for (const wait of config.kind === 'url' ? PAUSES_MS : []) {
+      if (problem === undefined || !problem.retry || stopped) break;
+      await pause(deps.ports.clock, wait);
+      problem = await sendNotification(deps.ports, config, notification);
+    }
+    return problem?.message;
+  }
+
+  const unsubscribe = deps.events.onEvent(enqueue);
+
+  return {
+    reloaded() {
+      const wanted = new Set((deps.config().notify ?? []).map((config) => JSON.stringify(config)));
+      for (const key of receivers.keys()) if (!wanted.has(key)) receivers.delete(key);
+    },
+    warnings: () =>
+      [...receivers.values()].flatMap(({ config, problem, dropped }) =>
+        problem === undefined
+          ? []
+          : [condition('notify.failed', { target: shownTarget(config), cause: problem, dropped })],
+      ),
+    stop() {
+      stopped = true;
+      unsubscribe();
+    },
+  };
+}
+
+function codesOf({ name }: ClusterEvent): readonly string[] {
+  return REPORTS[name] ?? (isCode(name) ? [name] : []);
+}
+
+/** Selects, from the conditions in this node's status, those that belong to the event. */
+function reportedBy(
+  event: ClusterEvent,
+  current: readonly Condition[],
+): Pick<Notification, 'severity' | 'conditions'> {
+  const { name, node, service, data = {} } = event;
+  const agree = (a: unknown, b: unknown): boolean => a === undefined || b === undefined || a === b;
+  const conditions = current.filter(
+    (one) =>
+      codesOf(event).includes(one.code) &&
+      one.reportedBy === undefined &&
+      agree(service, one.service) &&
+      agree(data['link'], one.link) &&
+      agree(data['resource'], one.resource) &&
+      // The node is not compared if the condition names a service or resource, because a DRBD event names the peer.
+      (node === undefined || (one.service ?? one.resource) !== undefined || concerns(one, node)),
+  );
+  return { severity: conditions[0]?.severity ?? EVENTS.get(name)?.level ?? 'info', conditions };
+}
+
+/** Whether any pattern matches the event name. `fence.*` matches by prefix, and `*` matches every name. */
+function matches(patterns: readonly string[], name: string): boolean {
+  return patterns.some(
+    (pattern) =>
+      pattern === '*' ||
+      pattern === name ||
+      (pattern.endsWith('.*') && name.startsWith(pattern.slice(0, -1))),
+  );
+}
+
+/** Makes one attempt. */
+export function sendNotification(
+  ports: ChannelPorts,
+  config: NotifyConfig,
+  notification: Notification,
+): Delivery {
+  return config.kind === 'program'
+    ? runProgram(ports, config, variablesOf(notification), notification)
+    : request(ports, (webhooks) => webhooks.post(config.target, jsonLine(notification), config.timeout));
+}
+
+/** The variables of a notification program. They omit the `data` of the event. */
+function variablesOf({
+  cluster,
+  sender,
+  dropped,
+  event,
+  severity,
+  conditions,
+}: Notification): Readonly<Record<string, string>> {
+  return {
+    PICKET_CLUSTER: cluster,
+    PICKET_SENDER: sender,
+    PICKET_TELLER: sender,
+    PICKET_EVENT: event.name,
+    PICKET_NODE: event.node ?? '',
+    PICKET_SERVICE: event.service ?? '',
+    PICKET_FAILOVER: event.failover ?? '',
+    PICKET_MESSAGE: event.message,
+    PICKET_TIME: new Date(event.at).toISOString(),
+    PICKET_DROPPED: String(dropped),
+    PICKET_SEVERITY: severity,
+    PICKET_CONDITIONS: conditions.map(describe).join(' | '),
+  };
+}
+
+/** Describes a condition with its remedies. A warning includes them in its text, but a wait lists them in `ends`. */
+function describe({ kind, text, ends = [] }: Condition): string {
+  return kind === 'warning' || ends.length === 0 ? text : `${text}; ${endingText(ends)}`;
+}
+
+export function shownTarget({ kind, target }: NotifyConfig): string {
+  return kind === 'program' ? target : shownUrl(target);
+}

@@ -1,0 +1,217 @@
+/**
+ * Tracks the backups that commands perform. The ledger gets only starts and results, and a command repeats a report that
+ * cannot be stored. While a backup runs, every member polls its node. A backup excludes no other operation.
+ */
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { BackupsStatus } from '#src/api/types/backups.ts';
+import type { OperationStatus } from '#src/api/types/in-progress.ts';
+import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
+import type { CallHandlers, ReplyOf } from '#src/cluster/base/calls.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { result } from '#src/cluster/base/result.ts';
+import { type Backups, isBackupKey, readBackups } from '#src/cluster/ledger/backup-records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { listed } from '#src/conditions/format.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { type HeldGuest, heldGuests } from '#src/config/edit/held-guests.ts';
+import { withDescendants } from '#src/config/resources/order.ts';
+import { publicError, publicTarget } from '#src/config/secrets/backup-credentials.ts';
+import type { Cancel, Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
+import { backupsStatus } from './status.ts';
+import { storeUpdate } from './store.ts';
+
+export interface BackupTrackerDeps extends NodeContext {
+  readonly node: Pick<NodeDeps, 'guestType'>;
+  readonly mayAct: () => boolean;
+  /** The text of the configuration in use. */
+  readonly configText: () => string;
+}
+
+export interface BackupTracker extends HandlersOf<'backups'> {
+  /** Undefined if the cluster has no record of any backup. */
+  status(): BackupsStatus | undefined;
+  /** The warnings about this node's own settings. */
+  warnings(): readonly Condition[];
+  /** The guests that a rollback has taken out of cluster.xml, unless its command is among these operations. */
+  interruptedRollbacks(operations: readonly OperationStatus[]): readonly Condition[];
+  readonly handlers: CallHandlers<'backup' | 'backup-running'>;
+  follow(): void;
+  stop(): void;
+}
+
+interface Failure {
+  readonly at: Millis;
+  readonly error: string;
+}
+
+const POLL_MS: Millis = 2_000;
+/** The timer repeats the report every hour, so the warning ends after the timer has been disabled. */
+const MISCONFIGURED_MS: Millis = 90 * 60_000;
+
+export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
+  const { self, boot, clock, nodeName, mayAct } = deps;
+  const { alive } = deps.ports.commands;
+  /** By activity. A failure is kept until it is stored, which a coordinator of an older version never does. */
+  const polled = new Map<string, { readonly percent?: number | undefined; readonly failure?: Failure }>();
+  let misconfigured: Failure | undefined;
+  let timer: Cancel | undefined;
+  let stopped = false;
+  let parsed = { text: '', guests: [] as readonly HeldGuest[] };
+
+  function held(): readonly HeldGuest[] {
+    const text = deps.configText();
+    if (text !== parsed.text) parsed = { text, guests: heldGuests(text) };
+    return parsed.guests;
+  }
+
+  function services(): Services {
+    const { guestType = 'vm' } = deps.node;
+    const entries = deps
+      .config()
+      .services.flatMap(({ id, resources }) =>
+        resources
+          .flatMap(withDescendants)
+          .flatMap(({ type, name }) => (type === guestType ? [[name, id] as const] : [])),
+      );
+    return new Map(entries);
+  }
+
+  /** The failure of a lost node's backup is shown but not stored, because the backup may continue until the fence. */
+  function failureOf(activity: Activity, ledger: Ledger, withLost: boolean): Failure | undefined {
+    const { run } = activity;
+    const { standing, incarnation, since } = nodeRecord(ledger, run.node);
+    const isPresent = standing === 'member' || standing === 'held';
+    if ((isPresent && incarnation?.boot === run.boot) || (standing === 'lost' && !withLost))
+      return polled.get(keyOf(activity))?.failure;
+    const cause = isPresent ? 'rebooted' : standing === 'left' ? 'left the cluster' : 'stopped responding';
+    return { at: Math.max(since, run.since), error: `${nodeName(run.node)} ${cause} during the backup` };
+  }
+
+  /** The records, with a failure for each backup that can no longer report its result. */
+  function current(ledger = deps.ledger(), withLost = mayAct()): Backups {
+    const stored = readBackups(ledger);
+    const results = activities(stored).flatMap((activity) => {
+      const failure = failureOf(activity, ledger, withLost);
+      return failure === undefined ? [] : [{ kind: 'result', ...activity, ...failure } as const];
+    });
+    return applyUpdates(stored, results, services());
+  }
+
+  const store = (update?: BackupUpdate) =>
+    storeUpdate(deps, (ledger) => current(ledger, false), services(), update);
+
+  async function submit(update: BackupUpdate): Promise<ReplyOf<'backup'>> {
+    if (deps.membership().agreement.isCoordinator) return store(update);
+    const reply = await deps.rpc().forward('backup', update);
+    return reply.code === 'INVAL' ? result('FAIL', OLDER_COORDINATOR) : reply;
+  }
+
+  async function poll(activity: Activity): Promise<void> {
+    const node = nodeName(activity.run.node);
+    const reply = await deps.rpc().ask(activity.run.node, 'backup-running', activity);
+    const fail = (error: string) => polled.set(keyOf(activity), { failure: { at: clock.wall(), error } });
+    if (reply instanceof Error) {
+      if (reply.kind === 'too-old') fail(`${node} was downgraded during the backup`);
+    } else if (!reply.isRunning) fail(`the command on ${node} exited without a recorded result`);
+    else if (activity.run.node !== self) polled.set(keyOf(activity), reply);
+  }
+
+  const isUsed = (): boolean => [...deps.ledger().keys()].some(isBackupKey);
+  const recordedKeys = (): readonly string[] => activities(readBackups(deps.ledger())).map(keyOf);
+  const percentOf = (activity: Activity): number | undefined => polled.get(keyOf(activity))?.percent;
+
+  /** There is no timer unless a backup is running. */
+  function follow(): void {
+    if (stopped || !isUsed()) return;
+    if (deps.membership().agreement.isCoordinator) void store();
+    const recorded = recordedKeys();
+    for (const key of polled.keys()) if (!recorded.includes(key)) polled.delete(key);
+    if (timer !== undefined || activities(current()).length === 0) return;
+    timer = clock.after(POLL_MS, () => {
+      void Promise.all(activities(current()).map(poll)).then(() => {
+        timer = undefined;
+        follow();
+      });
+    });
+  }
+
+  function runOf({ pid, startTicks, since, target }: Omit<BackupRun, 'node' | 'boot'>): BackupRun {
+    return { node: self, boot, pid, startTicks, since, target: publicTarget(target) };
+  }
+
+  return {
+    async report(report) {
+      const { guest, state, percent, consistency, error = 'the cause is unknown' } = report;
+      const activity = { run: runOf(report), ...(guest !== undefined && { guest }) };
+      if (state !== 'running') {
+        const details =
+          state === 'failed' ? { error: publicError(error, report.target) } : consistency && { consistency };
+        return submit({ kind: 'result', ...activity, at: clock.wall(), ...details });
+      }
+      // The end of a process in another PID namespace could not be detected, so only its result is recorded.
+      if (guest === undefined || !alive(report)) return result('SUCCESS', 'ignored');
+      const reply = recordedKeys().includes(keyOf(activity))
+        ? result('SUCCESS', 'recorded')
+        : await submit({ kind: 'start', run: activity.run, guest });
+      if (reply.code === 'SUCCESS') polled.set(keyOf(activity), { percent });
+      return reply;
+    },
+    claim({ start, next, guests, ...command }) {
+      misconfigured = undefined;
+      return submit({ kind: 'claim', run: runOf(command), period: { start, next }, guests });
+    },
+    misconfigured(error) {
+      misconfigured = { at: clock.now(), error: publicError(error, '') };
+    },
+    async endSchedule(given) {
+      const target = publicTarget(given);
+      const targets = [...readBackups(deps.ledger()).schedules.keys()];
+      if (!targets.includes(target)) {
+        const known = targets.length === 0 ? '' : `. The recorded targets are: ${listed(targets)}`;
+        return result('INVAL', `no backup schedule is recorded for ${target}${known}`);
+      }
+      const reply = await submit({ kind: 'end-schedule', target });
+      if (reply.code !== 'SUCCESS') return reply;
+      return result('SUCCESS', `scheduled backups to ${target} are no longer expected`);
+    },
+    status: () =>
+      isUsed()
+        ? backupsStatus(current(), { services: services(), now: clock.wall(), nodeName, percentOf })
+        : undefined,
+    warnings: () =>
+      misconfigured === undefined || clock.now() > misconfigured.at + MISCONFIGURED_MS
+        ? []
+        : [condition('backup.misconfigured', { node: nodeName(self), error: misconfigured.error })],
+    interruptedRollbacks: (operations) =>
+      held()
+        .filter(
+          ({ name, pid }) =>
+            !services().has(name) && !operations.some((one) => one.kind === 'storage' && one.pid === pid),
+        )
+        .map(({ name, service, args }) =>
+          condition('restore.interrupted', { resource: name, service, args }),
+        ),
+    handlers: {
+      backup: store,
+      'backup-running': (activity) => ({
+        isRunning: activity.run.boot === boot && alive(activity.run),
+        percent: percentOf(activity),
+      }),
+    },
+    follow,
+    stop() {
+      stopped = true;
+      timer?.();
+    },
+  };
+}
+
+const OLDER_COORDINATOR = 'the coordinator runs a version of Picket that does not record backups';
+
+function keyOf({ run: { node, boot, pid, startTicks }, guest }: Activity): string {
+  return [node, boot, pid, startTicks, guest].join(' ');
+}

@@ -1,0 +1,225 @@
+/** The waits of services: for a node that can run them, or for other services to stop first. */
+
+import { cleanUp, needsCleanup } from '#src/cluster/services/clean-up.ts';
+import type { NextTry } from '#src/cluster/services/placer.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import { toRun } from '#src/conditions/remedies.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { dependentsOf } from '#src/resources/rules/dependents.ts';
+import { failureSummary } from '#src/resources/rules/failed-starts.ts';
+import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
+import { establishedState, needsEnable } from '#src/resources/rules/service-record.ts';
+import { frozenYielders } from '#src/resources/rules/yielding.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { flappingWait } from './flapping.ts';
+import { turnedOff } from './service-why.ts';
+
+export interface ServiceWaitsInput {
+  readonly config: ClusterConfig;
+  readonly members: readonly NodeId[];
+  /** The name of the coordinator, if that is another node. */
+  readonly elsewhere?: string | undefined;
+  /** Wall clock. */
+  readonly now: Millis;
+  readonly entry: (service: string) => ServiceEntry | undefined;
+  readonly memory?: ((node: NodeId) => NodeMemory | undefined) | undefined;
+  /** Why a service is not placed, from the coordinator; undefined on other members. */
+  readonly unplaced: (service: string) => string | undefined;
+  /** The next start attempt of a service that has failed on every node, from the coordinator. */
+  readonly nextTry?: ((service: string) => NextTry | undefined) | undefined;
+  /** The nodes that could run the service if they were not in standby, from the coordinator. */
+  readonly keptByStandby?: ((service: string) => readonly string[]) | undefined;
+  /** Why the stop or local restart of a service is delayed, from the coordinator. */
+  readonly stopWaits?: ((service: string) => string | undefined) | undefined;
+  /** Whether the service is stopped because it yields, which is a state and not a wait. */
+  readonly hasYielded?: ((service: ServiceConfig) => boolean) | undefined;
+  readonly canMigrate?: ((service: ServiceConfig) => boolean) | undefined;
+}
+
+export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
+  const single = input.config.services.flatMap((service) => {
+    const below = dependencyWait(service, input);
+    if (input.hasYielded?.(service) === true) return below;
+    const placed = input.elsewhere === undefined ? placeWait : placedElsewhere;
+    const place = below.length > 0 ? below : placed(service, input);
+    const flapping = flappingWait(service, input.entry(service.id), input);
+    return [
+      ...(place.length === 0 ? flapping : place),
+      ...stopWait(service, input),
+      ...bootWait(service, input),
+    ];
+  });
+  return [...single, ...undecided(input)];
+}
+
+/** A service may be queued for this long before the wait is reported. */
+const USUAL_MS: Millis = 5_000;
+
+/** The entry of a service that is waiting to be started; otherwise undefined. */
+function toStart(
+  { id, only }: ServiceConfig,
+  { members, entry }: ServiceWaitsInput,
+): ServiceEntry | undefined {
+  const record = entry(id);
+  const isExpected = only === undefined || members.includes(only);
+  return record?.state === 'stopped' && record.owner === 0 && !record.held && isExpected ? record : undefined;
+}
+
+/** The wait for dependencies that an operator has disabled or stopped, and that will not start automatically. */
+function dependencyWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
+  const off = service.depend.filter((id) => {
+    const needed = input.entry(id);
+    return needed !== undefined && needsEnable(needed);
+  });
+  const record = toStart(service, input);
+  if (record === undefined || off.length === 0) return [];
+  const how = off.map((id) => {
+    const other = input.entry(id);
+    const known = other && turnedOff(other);
+    return known ?? (other?.state === 'disabled' ? 'disabled' : 'stopped by an operator');
+  });
+  const cause = [...new Set(how)].join(' and ');
+  return [condition('service.dependency-off', { service: service.id, ids: off, cause, since: record.since })];
+}
+
+/** Describes each member that lacks the memory for a service. Empty unless placement enforces memory. */
+function memoryShortages({ id }: ServiceConfig, input: ServiceWaitsInput): readonly string[] {
+  const { overcommit, nodes } = input.config;
+  if (overcommit === undefined) return [];
+  return input.members.flatMap((node) => {
+    const found = memoryShortage({ index: input, node, memory: input.memory?.(node), overcommit }, [id]);
+    return found === undefined ? [] : [`${nameOfNode(nodes, node)}: ${shortageText(found)}`];
+  });
+}
+
+/** A failed start, or a lack of memory or a frozen yielder on all members, as reported by a member other than the coordinator. */
+function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
+  const record = toStart(service, input);
+  const shortages = record === undefined || record.frozen ? [] : memoryShortages(service, input);
+  if (shortages.length === input.members.length)
+    return placeWait(service, { ...input, unplaced: () => shortages.join('; ') });
+  const frozen = input.members.map((node) => frozenYielders(input.config, service, input.entry, [node]));
+  if (record?.frozen === false && frozen.every((ids) => ids.length > 0))
+    return placeWait(service, {
+      ...input,
+      unplaced: () => `${frozen.flat().join(', ')} cannot yield while frozen`,
+    });
+  const failed = record && failedStarts(record, input.config);
+  if (failed === undefined) return [];
+  return [
+    condition('service.start-failed', {
+      ...failed,
+      service: service.id,
+      next: undefined,
+    }),
+  ];
+}
+
+/** On a member that is not the coordinator, lists the waiting services whose reason only the coordinator can report. */
+function undecided(input: ServiceWaitsInput): readonly Condition[] {
+  const { elsewhere, now, config } = input;
+  if (elsewhere === undefined) return [];
+  const waiting = config.services.flatMap((service) => {
+    const record = toStart(service, input);
+    return record === undefined ||
+      record.failedOn.length > 0 ||
+      input.hasYielded?.(service) === true ||
+      now - record.since < USUAL_MS ||
+      dependencyWait(service, input).length > 0 ||
+      placedElsewhere(service, input).length > 0
+      ? []
+      : [{ id: service.id, since: record.since }];
+  });
+  if (waiting.length === 0) return [];
+  const since = Math.min(...waiting.map((one) => one.since));
+  return [condition('service.undecided', { node: elsewhere, ids: waiting.map(({ id }) => id), since })];
+}
+
+/** Summarizes the failed starts, as in `no such program (on n1 and n2)`. Undefined when no start has failed. */
+function failedStarts(
+  { failedOn, since }: ServiceEntry,
+  { nodes }: Pick<ClusterConfig, 'nodes'>,
+): { readonly cause: string; readonly since: Millis } | undefined {
+  if (failedOn.length === 0) return undefined;
+  const latest = [...new Map(failedOn.map((failure) => [failure.node, failure])).values()];
+  const reasons = Map.groupBy(latest, failureSummary);
+  const where = [...reasons].map(([why, failures]) => {
+    const names = nodes.filter(({ id }) => failures.some(({ node }) => node === id)).map(({ name }) => name);
+    return `${why} (on ${names.join(' and ')})`;
+  });
+  return { cause: where.join('; '), since: Math.min(since, ...failedOn.map(({ at }) => at)) };
+}
+
+function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
+  const { members, config, entry, unplaced, nextTry, keptByStandby } = input;
+  // An instance that is bound to an offline node is not expected to run.
+  if (service.only !== undefined && !members.includes(service.only)) return [];
+  const why = unplaced(service.id);
+  const record = entry(service.id);
+  if (why === undefined || record === undefined) return [];
+  const next = nextTry?.(service.id);
+  const facts = {
+    service: service.id,
+    next: next?.node,
+    until: next?.at,
+    retries: next !== undefined,
+  };
+  const failed = next && failedStarts(record, config);
+  if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
+  const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
+  const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];
+  const lacksMemory = memoryShortages(service, input).length > 0;
+  const frozen = frozenYielders(config, service, entry, members);
+  return [
+    condition('service.no-node', {
+      ...facts,
+      cause: why,
+      nodes,
+      standby,
+      lacksMemory,
+      frozen,
+      since: record.since,
+    }),
+  ];
+}
+
+function bootWait(
+  service: ServiceConfig,
+  { entry, members, config, stopWaits }: ServiceWaitsInput,
+): readonly Condition[] {
+  const record = entry(service.id);
+  if (record === undefined || establishedState(record) !== 'starting') return [];
+  if (!members.includes(record.owner) || stopWaits?.(service.id) !== undefined) return [];
+  const checks = startOrder(service).flatMap(({ type, attributes }) =>
+    type === 'vm' ? attributes['alive']?.trim() || [] : [],
+  );
+  if (checks.length === 0) return [];
+  const node = nameOfNode(config.nodes, record.owner);
+  return [condition('guest.booting', { service: service.id, node, checks, since: record.since })];
+}
+
+function stopWait(
+  { id }: ServiceConfig,
+  { entry, stopWaits, config }: ServiceWaitsInput,
+): readonly Condition[] {
+  const why = stopWaits?.(id);
+  const since = entry(id)?.since;
+  if (why === undefined || since === undefined) return [];
+  const isStart = entry(id)?.state === 'starting' || entry(id)?.state === 'migrating';
+  const cause = entry(id)?.state === 'recovering' ? `; reason for the recovery: ${entry(id)?.why}` : '';
+  if (isStart) return [condition('service.start-delayed', { service: id, cause: why, since })];
+  const remedies = dependentsOf(config.services, id).flatMap((dependent): readonly Advice[] => {
+    const record = entry(dependent);
+    if (record === undefined || (record.state !== 'error' && record.owner !== entry(id)?.owner)) return [];
+    if (needsCleanup(record)) return [advise`${dependent}: ${cleanUp(dependent, record, config.nodes)}`];
+    return record.frozen ? [toRun(picket('thaw', dependent))] : [];
+  });
+  return [condition('service.stop-delayed', { service: id, cause: `${why}${cause}`, remedies, since })];
+}

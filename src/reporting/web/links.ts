@@ -1,0 +1,165 @@
+/**
+ * Issues, lists and revokes the links to the web page that every node accepts. A node vouches for a link only while it
+ * cannot have missed a revocation. picket-web compares the tokens; the daemon never receives one.
+ */
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { CommandResult } from '#src/api/types/commands.ts';
+import type { ClusterLink, ClusterLinks, RevokeResult } from '#src/api/types/web-links.ts';
+import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import { result } from '#src/cluster/base/result.ts';
+import {
+  issuedKey,
+  MAX_LINKS,
+  recordedLinks,
+  removals,
+  revocations,
+  revokedKey,
+  validLinks,
+} from '#src/cluster/ledger/web-records.ts';
+import { listed } from '#src/conditions/format.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { toLedger } from '#src/membership/ledger.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { webEvent } from '#src/reporting/web/events.ts';
+
+export interface WebLinksDeps extends NodeContext {
+  readonly node: Pick<NodeDeps, 'initial' | 'events'>;
+  readonly mayAct: () => boolean;
+  readonly coordinator: () => { annotate(result: CommandResult): CommandResult } | undefined;
+}
+
+export interface WebLinks extends HandlersOf<'webLinks'> {
+  readonly handlers: CallHandlers<'web-issue' | 'web-revoke' | 'web-supported' | 'web-activity'>;
+  follow(): void;
+  viewEnded(): void;
+}
+
+/** How long links permit reading after the loss of quorum, in addition to the two deadtimes that a witness may take. */
+const GRACE: Millis = 60_000;
+const CHANGED = 'the membership has changed; try again';
+
+export function createWebLinks(deps: WebLinksDeps): WebLinks {
+  const { self, clock, config, nodeName, mayAct } = deps;
+  const agreement = () => deps.membership().agreement;
+  const members = (): readonly NodeId[] => agreement().activeView?.members.map(({ id }) => id) ?? [];
+  const missing = () => config().nodes.filter(({ id }) => !members().includes(id));
+  /** The ledger from before this daemon started, until it is known to contain every revocation. */
+  let unconfirmed: Ledger | undefined = toLedger(deps.node.initial.records);
+  let hasQuorum = false;
+  let quorateAt = -Infinity;
+
+  /**
+   * One of two nodes has quorum without its peer, which may have revoked a link while this node was down. A stored
+   * fence of the peer proves nothing, because the peer may have run since. Only a majority of the nodes ends the doubt.
+   */
+  function observe(): void {
+    hasQuorum = mayAct();
+    if (!hasQuorum) return;
+    quorateAt = clock.now();
+    if (members().length > missing().length) unconfirmed = undefined;
+  }
+
+  function suspended(ledger: Ledger): readonly ClusterLink[] {
+    return validLinks(ledger, clock.wall()).filter(({ id }) => unconfirmed?.has(issuedKey(id)));
+  }
+
+  function quorum(): ClusterLinks['quorum'] {
+    if (hasQuorum) return 'present';
+    return clock.now() - quorateAt < GRACE + 2 * config().heartbeat.deadtime ? 'recent' : 'absent';
+  }
+
+  function obsolete(): ReadonlyMap<string, unknown> {
+    return removals(agreement().intendedLedger, clock.wall(), missing().length === 0);
+  }
+
+  async function store(link: ClusterLink): Promise<CommandResult> {
+    if (!mayAct()) return result('QUORUM', 'the cluster has no quorum');
+    void agreement().replicate(obsolete());
+    const ledger = agreement().intendedLedger;
+    if (recordedLinks(ledger) >= MAX_LINKS)
+      return result('FAIL', `the cluster already has ${MAX_LINKS} links (see picket web --list)`);
+    if (ledger.has(issuedKey(link.id)) || ledger.has(revokedKey(link.id)))
+      return result('FAIL', `the ID ${link.id} is already in use`);
+    const isStored = await agreement().replicate(new Map([[issuedKey(link.id), link]]));
+    return isStored ? result('SUCCESS', `link ${link.id} was issued`) : result('AGAIN', CHANGED);
+  }
+
+  function selected(ledger: Ledger, { match, all, from }: ArgumentOf<'web-revoke'>): readonly ClusterLink[] {
+    return validLinks(ledger, clock.wall()).filter(({ id, who, node }) =>
+      match === undefined ? all === true || node === from : match === id || match === who,
+    );
+  }
+
+  /** A revocation needs no quorum, because it survives the merge with any other view. */
+  async function revoke(request: ArgumentOf<'web-revoke'>): Promise<RevokeResult> {
+    // The stored ledger is included, because a pending revocation of the same link may still fail.
+    const ledgers = [agreement().ledgerBeforeDoubt ?? agreement().ledger, agreement().intendedLedger];
+    const links = ledgers.flatMap((ledger) => selected(ledger, request));
+    if (!(await agreement().replicate(revocations(links, request.by)))) return result('AGAIN', CHANGED);
+    const done = result('SUCCESS', 'all members have stored the revocation');
+    const { message } = deps.coordinator()?.annotate(done) ?? done;
+    const revoked = [...new Set(links.map(({ id }) => id))];
+    return { ...done, revoked, ...(message !== done.message && { warning: message }) };
+  }
+
+  /** Such a member would not accept a link, and could not revoke it after becoming the coordinator. */
+  async function olderMembers(): Promise<readonly string[]> {
+    const older = members().map(async (id) => {
+      const reply = await deps.rpc().ask(id, 'web-supported', {});
+      return reply instanceof Error && reply.kind === 'too-old' ? [nodeName(id)] : [];
+    });
+    return (await Promise.all(older)).flat();
+  }
+
+  return {
+    async list() {
+      observe();
+      return {
+        cluster: config().name,
+        node: nodeName(self),
+        quorum: quorum(),
+        links: validLinks(deps.ledger(), clock.wall()),
+        suspended: suspended(deps.ledger()).map(({ id }) => id),
+      };
+    },
+    async issue(request) {
+      if (!mayAct()) return result('QUORUM', `${nodeName(self)} has no quorum`);
+      const older = await olderMembers();
+      if (older.length > 0) return result('FAIL', `Picket is not upgraded yet on ${listed(older)}`);
+      const link = { ...request, node: nodeName(self), issued: clock.wall() };
+      return agreement().isCoordinator ? store(link) : deps.rpc().forward('web-issue', link);
+    },
+    async revoke(given) {
+      const request = { ...given, from: nodeName(self) };
+      if (agreement().isCoordinator) return revoke(request);
+      const reply = await deps.rpc().forward('web-revoke', request);
+      if (reply.code !== 'INVAL') return reply;
+      return selected(deps.ledger(), request).length === 0
+        ? result('SUCCESS', 'the cluster has no such link')
+        : result('FAIL', 'the coordinator runs an older version of Picket; upgrade it, and try again');
+    },
+    record(activity) {
+      // The other members report the event too, so that it outlasts this node.
+      for (const id of new Set([self, ...members()])) void deps.rpc().ask(id, 'web-activity', activity);
+    },
+    handlers: {
+      'web-issue': store,
+      'web-revoke': revoke,
+      'web-supported': () => ({ isSupported: true }),
+      'web-activity'(activity, { from }) {
+        deps.node.events.emit(webEvent(activity, nodeName(from.id)), 'cluster');
+        return { isSupported: true };
+      },
+    },
+    follow() {
+      observe();
+      if (hasQuorum && agreement().isCoordinator) void agreement().replicate(obsolete());
+    },
+    viewEnded() {
+      if (hasQuorum) quorateAt = clock.now();
+      hasQuorum = false;
+    },
+  };
+}
