@@ -3,14 +3,14 @@
  * the full versions of the scenarios that CI shortens, and the tests of the lab's own fixtures.
  */
 import { defineConfig } from 'vitest/config';
-import { LAB_FILES } from './test/thorough.ts';
+import { LAB_FILES } from './test/runner/suites.ts';
 
 export default defineConfig({
   test: {
     include: [...LAB_FILES],
     env: { PICKET_THOROUGH: '1' },
-    reporters: ['verbose', './test/vm/recorder.ts', './test/reporter.ts'],
-    setupFiles: ['./test/each-file.ts'],
+    reporters: ['verbose', './test/vm/recorder.ts', './test/runner/reporter.ts'],
+    setupFiles: ['./test/runner/each-file.ts'],
     globalSetup: 'test/lab/install.ts',
     fileParallelism: false,
     // More clusters at a time starve each other on two CPUs.

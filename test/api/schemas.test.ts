@@ -1,4 +1,4 @@
-/** The responses of simulated nodes match the schemas during a failure. test/daemon/api.test.ts covers every route. */
+/** The responses of simulated nodes match the schemas during a failure. test/daemon/api.loopback.test.ts covers every route. */
 import { expect, test } from 'vitest';
 import { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
 import { eventsOf, isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';

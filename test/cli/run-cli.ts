@@ -1,7 +1,7 @@
 /** Runs the real executables in bin/ as a user would, against the socket of a test's own server. */
 import { spawn } from 'node:child_process';
-import { missedDeadline } from '#test/deadline.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 export interface Ran {
   readonly code: number | null;

@@ -11,11 +11,11 @@ import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { type ControlClient, createControlClient } from '#src/api/client.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
-import { missedDeadline, registerAudit } from '#test/deadline.ts';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { auditLog } from '#test/lab/audit.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
+import { missedDeadline, registerAudit } from '#test/runner/deadline.ts';
 import { writeFenceAgent } from './fence-agent.ts';
 import { type Settings, settingsXml } from './settings.ts';
 

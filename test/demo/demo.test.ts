@@ -7,9 +7,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { DemoOutcome } from '#src/apps/cli/demo/outcome.ts';
 import { BIN } from '#test/cli/run-cli.ts';
-import { missedDeadline } from '#test/deadline.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 let temporary: string;

@@ -1,5 +1,5 @@
 /** Tests wait for a condition with a deadline, never for a fixed time. */
-import { missedDeadline } from '#test/deadline.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 /** Rejects when `fact` is not true within `deadline` ms. */
 export async function until(what: string, fact: () => boolean, deadline = 30_000): Promise<void> {

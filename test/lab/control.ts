@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { get } from 'node:http';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
-import { missedDeadline } from '#test/deadline.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 /** Rejects if the daemon does not respond within 5 s. */
 export function getStatus(socketPath: string): Promise<StatusDocument> {

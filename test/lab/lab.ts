@@ -11,10 +11,10 @@ import { spawn } from 'node:child_process';
 import { chmod, cp, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { type Audit, registerAudit } from '#test/deadline.ts';
 import { selfSigned } from '#test/fencing/support/management.ts';
 import type { Quirks } from '#test/fencing/support/redfish/quirks.ts';
 import { fingerprintOf } from '#test/fencing/support/redfish/serve.ts';
+import { type Audit, registerAudit } from '#test/runner/deadline.ts';
 import { auditLog, auditPower } from './audit.ts';
 import {
   type BmcPlace,

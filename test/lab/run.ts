@@ -1,6 +1,6 @@
 /** Runs a command to completion with a timeout, for tests and benchmarks. */
 import { spawn } from 'node:child_process';
-import { missedDeadline } from '#test/deadline.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 export interface RunResult {
   /** -1 if a signal killed the command. */

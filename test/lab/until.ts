@@ -1,5 +1,5 @@
 /** Waiting for an outcome with a deadline, for tests of real processes. */
-import { missedDeadline } from '#test/deadline.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 /**
  * Resolves with the first value that is not undefined, or rejects after `deadline` ms. Polls every `pause` ms, and less often

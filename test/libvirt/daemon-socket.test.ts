@@ -1,6 +1,6 @@
 /**
  * The libvirt RPC client and its error handling, tested against a simulated daemon.
- * test/integration/guest-agent.test.ts covers the real daemon.
+ * test/integration/guests/vm-agent.long.test.ts covers the real daemon.
  */
 import { expect, it, test, vi } from 'vitest';
 import { createClock } from '#src/host/clock.ts';

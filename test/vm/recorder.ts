@@ -1,6 +1,6 @@
 /** Stores the result of each file as soon as it ends, so that an interrupted run loses only its current file. */
 import type { Reporter, TestModule } from 'vitest/node';
-import { countTests } from '#test/reporter.ts';
+import { countTests } from '#test/runner/reporter.ts';
 import { addResult, testedCommit } from './results.ts';
 
 export default class Recorder implements Reporter {

@@ -9,12 +9,11 @@
  * `N passed, M failed`, and the exit code is 0 only if something passed and nothing failed.
  */
 import { spawn } from 'node:child_process';
-import { globSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { parseCLI } from 'vitest/node';
-import { obtainComponents } from '../components.ts';
-import { installPackages } from '../packages.ts';
-import { LAB_FILES } from '../thorough.ts';
+import { obtainComponents } from '#test/runner/components.ts';
+import { installPackages } from '#test/runner/packages.ts';
+import { LAB_FILES } from '#test/runner/suites.ts';
 import { obtainImage } from './image/image.ts';
 import { HOST_PACKAGES } from './image/packages.ts';
 import { commitOf, commitsSince, hasPassed, lastResults, resultLine } from './results.ts';
@@ -45,9 +44,9 @@ async function prepare(files: readonly string[]): Promise<void> {
 
 async function main(): Promise<void> {
   const { filter } = parseCLI(['vitest', 'run', ...passedOn]);
-  const selected = globSync([...LAB_FILES])
-    .filter((file) => filter.length === 0 || filter.some((part) => file.includes(part)))
-    .toSorted();
+  const selected = LAB_FILES.filter(
+    (file) => filter.length === 0 || filter.some((part) => file.includes(part)),
+  ).toSorted();
   if (selected.length === 0)
     throw new Error(`no lab file matches ${filter.join(' ')}; --list shows the files`);
   const since = commitOf(String(values.since ?? 'HEAD'));

@@ -3,7 +3,7 @@
  * shell on each host, and removes everything at the end.
  */
 import { createInterface } from 'node:readline/promises';
-import { installPackages } from '../packages.ts';
+import { installPackages } from '#test/runner/packages.ts';
 import { DESIGNS, type DesignName } from './designs.ts';
 import { createDrbdGuest } from './drbd-guest.ts';
 import { HOST_PACKAGES } from './image/packages.ts';

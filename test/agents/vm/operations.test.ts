@@ -1,4 +1,4 @@
-/** The states that an operator's libvirt commands cause. test/integration/guest-operations.test.ts runs the real ones. */
+/** The states that an operator's libvirt commands cause. test/integration/guests/libvirt-commands.lab.test.ts runs the real ones. */
 import { describe, expect, it } from 'vitest';
 import { LATE, type Reply, type ScriptedLibvirt, scriptLibvirt } from './scripted-libvirt.ts';
 

@@ -5,8 +5,8 @@ import { access, chmod, mkdtemp, readFile, rm, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { FenceDevice } from '#src/config/model.ts';
-import { missedDeadline } from '#test/deadline.ts';
 import { device } from '#test/fencing/support/world.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 export interface Pdu {
   /** fence_apc_snmp for one outlet (1 to 8), with RHEL 6 attribute names. */

@@ -9,8 +9,8 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { FenceDevice } from '#src/config/model.ts';
-import { missedDeadline } from '#test/deadline.ts';
 import { device } from '#test/fencing/support/world.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 export interface VirshHost {
   /** fence_virsh for the guest, with RHEL 6 attribute names. */

@@ -9,7 +9,7 @@ import { createFiles } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
 import type { Clock, Commands, Log, LogFields, Millis } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { missedDeadline } from '#test/deadline.ts';
+import { missedDeadline } from '#test/runner/deadline.ts';
 
 export interface ReadableLog extends Log {
   readonly lines: readonly string[];

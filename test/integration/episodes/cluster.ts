@@ -17,7 +17,7 @@ import {
 } from '#test/lab/picket.ts';
 import type { RunResult } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
-import { monotonicMs, overlaps, type Run, readRuns } from '../witnessed.ts';
+import { monotonicMs, overlaps, type Run, readRuns } from '../support/witnessed.ts';
 
 /** `two`: two nodes. `ping`: and a ping target. `three`: three nodes. `witness`: two nodes and a witness on a third host. */
 export type ClusterKind = 'two' | 'ping' | 'three' | 'witness';
@@ -114,7 +114,7 @@ export async function bootCluster(kind: ClusterKind, deadtime: number): Promise<
 
 async function install(lab: Lab, kind: ClusterKind, deadtime: number): Promise<void> {
   await writeKey(lab);
-  await cp(join(import.meta.dirname, '../witness.py'), `${lab.shared}/witness.py`);
+  await cp(join(import.meta.dirname, '../support/witness.py'), `${lab.shared}/witness.py`);
   await chmod(`${lab.shared}/witness.py`, 0o755);
   await writeFile(`${lab.shared}/witnessed.log`, '');
   for (const node of lab.nodes) {

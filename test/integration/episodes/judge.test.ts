@@ -1,7 +1,7 @@
 /** The episode checks detect violations, and a scenario can be printed and parsed again. */
 import { expect, test } from 'vitest';
 import type { PowerEvent } from '#test/lab/lab.ts';
-import type { Run } from '../witnessed.ts';
+import type { Run } from '../support/witnessed.ts';
 import { printEpisode, randomEpisode, readEpisode } from './episode.ts';
 import { type Evidence, judgeHosts, judgeServices } from './judge.ts';
 

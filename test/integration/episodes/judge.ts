@@ -1,6 +1,6 @@
 /** Checks an episode against the log of the services and the power logs of the hosts, without trusting Picket. */
 import type { PowerEvent } from '#test/lab/lab.ts';
-import { overlaps, type Run } from '../witnessed.ts';
+import { overlaps, type Run } from '../support/witnessed.ts';
 
 export interface Evidence {
   readonly runs: readonly Run[];

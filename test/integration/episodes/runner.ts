@@ -7,7 +7,7 @@ import { proposedSteps } from '#src/api/types/proposed-steps.ts';
 import type { Step as Proposal, StepCondition } from '#src/conditions/step.ts';
 import type { Fault } from '#test/lab/faults.ts';
 import type { InterfaceState, NetworkName } from '#test/lab/network.ts';
-import { monotonicMs } from '../witnessed.ts';
+import { monotonicMs } from '../support/witnessed.ts';
 import type { Cluster } from './cluster.ts';
 import type { Episode } from './episode.ts';
 

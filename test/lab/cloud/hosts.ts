@@ -1,6 +1,6 @@
 /** Two hosts that `picket init` has set up, on which `picket guest create` boots the cloud images. */
 import { writeFile } from 'node:fs/promises';
-import { installPackages } from '#test/packages.ts';
+import { installPackages } from '#test/runner/packages.ts';
 import type { SshPlace } from '#test/vm/ssh.ts';
 import { ROOT } from '../install.ts';
 import { addDisk } from '../libvirt.ts';

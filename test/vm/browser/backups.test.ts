@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { serve } from '#test/api/serve.ts';
-import { cluster, command, HOUR, later, poll } from '#test/cluster/backups/commands.ts';
 import { statusOf } from '#test/cluster/support/cluster.ts';
+import { cluster, command, HOUR, later, poll } from '#test/reporting/backups/commands.ts';
 import { faultsOf, startWeb, useBrowser } from './visit.ts';
 import { PHONE } from './web.ts';
 

@@ -1,7 +1,7 @@
 /** The recorded responses of real BMCs. Each is a directory with an index.json for every URI. */
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { publicFile, type Repository } from '#test/public-files.ts';
+import { publicFile, type Repository } from '#test/runner/public-files.ts';
 import { type Resource, SERVICE_ROOT, type Tree } from './trees.ts';
 
 const libredfish = (name: string): readonly [Repository, string] => [

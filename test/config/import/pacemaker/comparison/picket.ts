@@ -8,7 +8,7 @@ import { happen } from '#src/sim/whatif/happen.ts';
 import { isNews } from '#src/sim/whatif/timeline.ts';
 import { awaited, bringUp, speaker } from '#src/sim/whatif/today.ts';
 import { usualTimes } from '#src/sim/whatif/usual-times.ts';
-import { thorough } from '#test/thorough.ts';
+import { thorough } from '#test/runner/full-length.ts';
 import type { Incident, Outcome } from './outcome.ts';
 
 /** What a primitive has become. A clone has one service for each node. */

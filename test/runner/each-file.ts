@@ -1,0 +1,56 @@
+/** Runs before each test file: seeds all property tests, and gives the reporter what it needs to decide on a rerun (rerun.ts). */
+import fc from 'fast-check';
+import { afterAll, beforeEach, expect } from 'vitest';
+import { finishAudits, hasMissedDeadline, missedDeadline } from './deadline.ts';
+import { unroutedPackets } from './offline.ts';
+
+fc.configureGlobal({ seed: Number(process.env['PICKET_SEED'] ?? 1) });
+
+/** Wraps the matchers of `expect.poll`, including those behind `.not`. They only fail when the timeout expires. */
+function markingTimeouts<T extends object>(matchers: T): T {
+  return new Proxy(matchers, {
+    get(target, name) {
+      const member: unknown = Reflect.get(target, name);
+      if (typeof member !== 'function') return member instanceof Object ? markingTimeouts(member) : member;
+      return (...args: unknown[]) =>
+        member(...args).catch((error: Error) => {
+          // The name of an AssertionError is read-only.
+          throw missedDeadline(new Error(error.message, { cause: error }));
+        });
+    },
+  });
+}
+
+// Test files that share a worker also share `expect`, so each file restores it.
+const { poll } = expect;
+expect.poll = (...args) => markingTimeouts(poll(...args));
+afterAll(() => {
+  expect.poll = poll;
+});
+
+beforeEach(({ signal, skip, task }) => {
+  // The other projects compute in simulated time, where a timeout indicates a hang.
+  if (!['loopback', 'programs', 'clusters'].includes(task.file.projectName ?? '')) return;
+  // An interrupted test leaves a shared cluster in an unknown state, and the resulting failures would prevent the rerun.
+  skip(hasMissedDeadline(task.file), 'an earlier test of this file missed a deadline');
+  // On a timeout, vitest aborts the signal with the error that fails the test.
+  signal.addEventListener('abort', () => {
+    if (signal.reason instanceof Error) missedDeadline(signal.reason);
+  });
+});
+
+if (process.env['PICKET_LOOPBACK_ONLY'] !== undefined) {
+  const before = unroutedPackets();
+  afterAll(() => {
+    if (unroutedPackets() > before)
+      throw new Error(
+        'This test file, or a concurrent one, tried to reach an address or a name server outside loopback',
+      );
+  });
+}
+
+// Hooks run in reverse order, so this one follows every teardown of the file.
+// biome-ignore lint/correctness/noEmptyPattern: vitest requires a destructuring pattern for the first argument
+afterAll(async ({}, file) => {
+  file.meta.findings = await finishAudits();
+});
