@@ -61,6 +61,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/types/',
     'api/operation.ts',
     'api/operations.ts',
+    'api/problem.ts',
     'libvirt/',
     'preflight/disks/',
     'preflight/drbd/stranded-copies.ts',
@@ -73,6 +74,18 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/',
     'resources/',
   ],
+  'reporting/': [
+    ...CORE,
+    'api/types/',
+    'api/operation.ts',
+    'api/operations.ts',
+    'libvirt/',
+    'preflight/',
+    'membership/',
+    'fencing/',
+    'resources/',
+    'cluster/',
+  ],
   'sim/': [
     ...CORE,
     'agents/',
@@ -83,6 +96,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/',
     'resources/',
     'cluster/',
+    'reporting/',
     'views/status/check.ts',
   ],
   'apps/daemon/': [''],
@@ -186,8 +200,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 /** A directory of src/cluster -> the siblings that it may import, in addition to `base`. node.ts and `wiring` connect them. */
 const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   health: ['ledger'],
-  alerts: ['ledger'],
-  backups: ['ledger'],
   services: ['ledger'],
   'fence-devices': ['ledger'],
   config: ['ledger', 'services'],
@@ -195,25 +207,23 @@ const CLUSTER_MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   quorum: ['ledger', 'fencing'],
   disks: ['ledger'],
   lockspaces: ['ledger'],
-  guests: ['ledger', 'disks', 'services', 'fence-devices', 'config', 'readiness'],
-  status: ['ledger', 'services', 'fencing'],
-  readiness: ['ledger', 'health', 'services', 'status', 'config', 'fence-devices'],
-  events: ['alerts', 'ledger', 'services', 'config', 'fencing'],
+  guests: ['ledger', 'disks', 'services', 'fence-devices', 'config', 'reporter'],
+  reporter: ['ledger', 'services', 'config', 'fence-devices', 'fencing'],
+  events: ['ledger', 'services', 'config', 'fencing'],
   operations: [
+    'health',
     'ledger',
     'services',
     'config',
-    'readiness',
+    'reporter',
     'fence-devices',
     'fencing',
     'quorum',
     'lockspaces',
   ],
-  web: ['ledger', 'events'],
   coordinator: ['ledger', 'health', 'services', 'config', 'fencing', 'quorum', 'operations'],
-  commands: ['ledger', 'services', 'fencing', 'readiness', 'operations', 'coordinator'],
+  commands: ['ledger', 'services', 'fencing', 'reporter', 'operations', 'coordinator'],
   drbd: ['ledger', 'fencing', 'commands'],
-  diagnostics: ['alerts', 'events', 'config', 'fence-devices', 'health'],
   calls: ['ledger', 'services', 'fencing', 'lockspaces', 'coordinator'],
 };
 
@@ -269,6 +279,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/capture.ts': 'accessSync fstatSync openSync readSync unlinkSync',
   'host/output-keeper.ts': 'closeSync fstatSync ftruncateSync openSync statSync',
   // The runtime directory, which is a tmpfs.
+  'apps/daemon/crashes.ts': 'appendFileSync',
   'host/files.ts': 'closeSync fstatSync ftruncateSync openSync readSync',
   'host/memory-files.ts':
     'closeSync fchmodSync lstatSync openSync readFileSync readdirSync renameSync statfsSync trySync unlinkSync writeFileSync',
@@ -341,6 +352,14 @@ function broken(rule: (source: Source) => readonly string[]): readonly string[] 
   return sources.flatMap((source) => rule(source).map((what) => `src/${source.path}: ${what}`));
 }
 
+function importedBy(program: string): readonly Source[] {
+  const byPath = new Map(sources.map((source) => [source.path, source]));
+  const loaded = new Set(sources.filter(({ path }) => path === program));
+  for (const source of loaded)
+    for (const name of source.imports) loaded.add(byPath.get(target(source, name) ?? '') ?? source);
+  return [...loaded];
+}
+
 describe('the architecture', () => {
   it('covers every file of src', () => {
     expect(sources.length).toBeGreaterThan(0);
@@ -371,6 +390,17 @@ describe('the architecture', () => {
         .filter((path) => path.startsWith('cluster/') && !allowed.some((prefix) => path.startsWith(prefix)));
     });
     expect(upward).toEqual([]);
+  });
+
+  it('keeps the reporting code out of picketd, and the running core out of the reporter', () => {
+    const among = (program: string, prefixes: readonly string[]) =>
+      importedBy(`apps/daemon/${program}.ts`)
+        .map(({ path }) => path)
+        .filter((path) => isBelow(path, prefixes));
+    expect(among('picketd', ['reporting/', 'views/', 'cluster/node.ts'])).toEqual(['cluster/node.ts']);
+    expect(among('picket-reporter', ['cluster/node.ts', 'cluster/wiring/', 'reporting/runner.ts'])).toEqual([
+      'reporting/runner.ts',
+    ]);
   });
 
   it('lets only select.ts import from the directory of a fence driver', () => {
@@ -410,13 +440,9 @@ describe('the architecture', () => {
   });
 
   it("allows only the listed blocking calls on the daemon's main thread", () => {
-    const byPath = new Map(sources.map((source) => [source.path, source]));
-    const loaded = new Set(['apps/daemon/picketd.ts']);
     const found: Record<string, string> = {};
-    for (const path of loaded) {
-      const source = byPath.get(path);
-      if (source === undefined) continue;
-      for (const name of source.imports) loaded.add(target(source, name) ?? name);
+    for (const source of importedBy('apps/daemon/picketd.ts')) {
+      const { path } = source;
       // Other code cannot import the modules that have such calls.
       const calls = isBelow(path, WORLDLY) ? withoutComments(source.text).match(BLOCKING) : null;
       if (calls !== null) found[path] = [...new Set(calls)].sort().join(' ');

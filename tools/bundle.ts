@@ -38,6 +38,7 @@ const { metafile } = await build({
     'spawn-thread': 'src/apps/daemon/spawn-thread.ts',
     'status-server': 'src/apps/daemon/status-server.ts',
     'picket-keeper': 'src/apps/daemon/picket-keeper.ts',
+    'picket-reporter': 'src/apps/daemon/picket-reporter.ts',
     'picket-witness': 'src/apps/witness/picket-witness.ts',
     'picket-web': 'src/apps/web/picket-web.ts',
     picket: 'src/apps/cli/picket.ts',

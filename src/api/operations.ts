@@ -769,7 +769,7 @@ interface EventSource {
 
 /** The interface that src/cluster/node.ts implements. */
 export interface ClusterControl extends Omit<Handlers<Operations>, 'status' | 'events'>, EventSource {
-  status(): StatusDocument;
+  status(): StatusDocument | Promise<StatusDocument>;
 }
 
 /** The handlers of one part of the node. */

@@ -8,7 +8,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
-import { ProblemError, problem } from './problem.ts';
+import { type Problem, ProblemError, problem } from './problem.ts';
 
 type Query = readonly [operation: string, args: readonly unknown[]];
 
@@ -20,7 +20,7 @@ interface Asked {
 type Notification =
   | { readonly events: readonly ClusterEvent[] }
   | { readonly id: number; readonly answer: unknown }
-  | { readonly id: number; readonly failed: string };
+  | { readonly id: number; readonly failed: string | Problem };
 
 const FOR_EVERYONE = OPERATIONS.filter(({ access }) => access === 'everyone');
 
@@ -60,7 +60,9 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
       // The catch also handles a response that cannot be sent to the other thread.
       answer
         .then((found) => notify({ id, answer: found }))
-        .catch((error: unknown) => notify({ id, failed: String(error) }));
+        .catch((error: unknown) =>
+          notify({ id, failed: error instanceof ProblemError ? error.problem : String(error) }),
+        );
     }),
   );
   const unsubscribe = control.onEvent((event) => {
@@ -93,8 +95,9 @@ export function remoteControl(channel: Channel): ReadControl {
     }
     const asked = open.get(notification.id);
     open.delete(notification.id);
-    if ('failed' in notification) asked?.reject(new Error(notification.failed));
-    else asked?.resolve(notification.answer);
+    if ('answer' in notification) asked?.resolve(notification.answer);
+    else if (typeof notification.failed === 'string') asked?.reject(new Error(notification.failed));
+    else asked?.reject(new ProblemError(notification.failed));
   });
   const ask = shared(async (query: Query) => {
     if (open.size >= MAX_PENDING)

@@ -55,6 +55,40 @@ export const WARNINGS = {
       remedies: [advise`check the journal on ${node}: ${run(node, 'journalctl', '-n', '200')}`],
     }),
   },
+  'daemon.core-only': {
+    area: 'daemon',
+    meaning: 'picketd has crashed repeatedly, and runs without its reporting features.',
+    title: ({ node }) => `picketd runs only its core on ${node}`,
+    impact: () =>
+      'failover works, but this node sends no alerts, and has no detailed status, doctor or backup tracking',
+    render: ({ node }: Named<'node'>) => ({
+      cause: 'it has crashed repeatedly',
+      remedies: [
+        advise`find the cause with ${run(node, 'journalctl', '-u', 'picket', '-p', 'err')}, and then run: ${run(node, 'picket', 'restart-daemon')}`,
+      ],
+    }),
+  },
+  'reporting.failed': {
+    area: 'daemon',
+    meaning:
+      'A reporting feature has failed, and has not yet run for five minutes since its automatic restart.',
+    render: ({ node, feature, cause }: Named<'node' | 'resource' | 'feature' | 'cause'>) => ({
+      summary: `${feature} failed on ${node} (${cause}), and is restarted automatically; failover is not affected`,
+      remedies: [
+        advise`if this recurs, report it with the output of: ${run(node, 'journalctl', '-u', 'picket', '-p', 'err')}`,
+      ],
+    }),
+  },
+  'status.incomplete': {
+    area: 'daemon',
+    meaning: 'The detailed status is unavailable, so other warnings, waits and fences are missing.',
+    render: ({ node }: Named<'node'>) => ({
+      summary: `the detailed status is unavailable on ${node}, so other problems may be missing here`,
+      remedies: [
+        advise`run picket status on another node, or read the events: ${run(node, 'picket', 'events')}`,
+      ],
+    }),
+  },
   'daemon.not-real-time': {
     severity: 'warning',
     area: 'daemon',

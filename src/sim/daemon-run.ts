@@ -14,7 +14,6 @@ import { createEventLog } from '#src/cluster/base/event-log.ts';
 import { runningConfig } from '#src/cluster/config/local-config.ts';
 import { watchStateDisk } from '#src/cluster/health/state-disk.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
-import { Node } from '#src/cluster/node.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
@@ -40,6 +39,7 @@ import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
 import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
+import { SimulatedNode } from './node.ts';
 import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
@@ -96,7 +96,11 @@ export const LEDGER = `${STATE}/ledger`;
 const PATH = '/etc/picket/cluster.xml';
 
 /** Calls `made` with the node before starting it. Rejects with HostError if the node cannot start. */
-export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Node) => void): Promise<void> {
+export async function runDaemon(
+  parts: DaemonParts,
+  life: Life,
+  made: (node: SimulatedNode) => void,
+): Promise<void> {
   const { self, timeline, dice, disk, processes, log } = parts;
   const clock = createClock(timeline, parts.wallAtStart, life);
   const files = createFiles({
@@ -123,7 +127,7 @@ export async function runDaemon(parts: DaemonParts, life: Life, made: (node: Nod
   });
   events.onEvent(parts.onEvent);
   const { agents = simulatedAgents } = parts;
-  const node = new Node({
+  const node = new SimulatedNode({
     version: VERSION,
     self,
     incarnation,

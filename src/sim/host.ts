@@ -3,7 +3,6 @@
  * simulated ports. Either the whole host or only its daemon can stall.
  */
 
-import type { Node } from '#src/cluster/node.ts';
 import { HostError, type Millis } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import type { KeyFile } from './action.ts';
@@ -13,6 +12,7 @@ import { createDisk, type Disk } from './disk.ts';
 import { runKeeper } from './keeper.ts';
 import { createLife, type Life } from './life.ts';
 import type { WorldLog } from './log.ts';
+import type { SimulatedNode } from './node.ts';
 import type { Powered } from './power.ts';
 import { createProcesses, type Processes } from './processes.ts';
 import { createStallGate, type StallGate } from './stall-gate.ts';
@@ -22,7 +22,7 @@ export interface SimHost extends Powered {
   readonly disk: Disk;
   readonly processes: Processes;
   /** The daemon, while one runs and has read its disk. */
-  readonly daemon: Node | undefined;
+  readonly daemon: SimulatedNode | undefined;
   /** Whether a daemon process exists. */
   readonly hasDaemon: boolean;
   /** When a daemon last ran on this host: the current time while one runs, or -Infinity before the first. */
@@ -80,7 +80,7 @@ export interface HostDeps extends WorldParts {
   readonly fact: (text: string) => void;
   readonly began: () => void;
   /** Called with each new daemon before it starts. */
-  readonly made: (daemon: Node) => void;
+  readonly made: (daemon: SimulatedNode) => void;
   /** The watchdog has expired, but nothing resets the host. A fence by timeout is then a false proof. */
   readonly resetMissed: () => void;
   /** The watchdog resets the host now. */
@@ -139,7 +139,7 @@ export function createHost(deps: HostDeps): SimHost {
   let daemonGate: StallGate | undefined;
   let life: Life | undefined;
   let keeperLife: Life | undefined;
-  let daemon: Node | undefined;
+  let daemon: SimulatedNode | undefined;
   let keyRead: KeyFile = 'shared';
 
   function note(text: string): void {
@@ -180,7 +180,7 @@ export function createHost(deps: HostDeps): SimHost {
       reboot: (byWatchdog: boolean) => void host.reboot(byWatchdog),
       exit: (poweroff: boolean) => (poweroff ? host.powerOff() : void stopped(daemon)),
     };
-    const made = (node: Node): void => {
+    const made = (node: SimulatedNode): void => {
       daemon = node;
       deps.made(node);
     };
@@ -206,7 +206,7 @@ export function createHost(deps: HostDeps): SimHost {
     });
   }
 
-  async function stopped(left: Node | undefined): Promise<void> {
+  async function stopped(left: SimulatedNode | undefined): Promise<void> {
     await left?.stop();
     if (left !== undefined && daemon === left) end('killed');
   }

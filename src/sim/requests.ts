@@ -3,13 +3,13 @@
  * daemon's interface, so it does not matter whether a scenario, a test or the end of a run sends them.
  */
 import type { CommandResult, FenceCommand, ServiceVerb } from '#src/api/types/commands.ts';
-import type { Node } from '#src/cluster/node.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from './host.ts';
+import type { SimulatedNode } from './node.ts';
 
 export interface Requests {
   /** Intercepts the requests to a new daemon. */
-  watch(host: SimHost, daemon: Node): void;
+  watch(host: SimHost, daemon: SimulatedNode): void;
   /** Call this several times per second. */
   sample(): void;
   /** When a stop or move of the service was last requested. This is now while a request may still take effect. */
@@ -83,7 +83,7 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
     return () => host.losses > losses;
   }
 
-  function watch(host: SimHost, daemon: Node): void {
+  function watch(host: SimHost, daemon: SimulatedNode): void {
     const { service, restrict, fence, leave, leaveWhenPossible } = daemon;
     const named = (name: string | undefined): SimHost => hosts().find((one) => one.name === name) ?? host;
 
@@ -158,46 +158,47 @@ export function createRequests({ hosts, now, left }: RequestsDeps): Requests {
       });
     }
 
-    const intercepted: Pick<Node, 'service' | 'restrict' | 'fence' | 'leave' | 'leaveWhenPossible'> = {
-      service(command) {
-        const result = service(command);
-        const isMove = MOVES.includes(command.verb);
-        const name = withoutKind(command.service);
-        if (isMove || command.verb === 'enable') {
-          disabled.delete(name);
-          if (isMove || command.node !== undefined) void record(`move ${name}`, result, () => false);
-        } else if (command.verb === 'disable') {
-          disabled.set(name, Infinity);
-          const done = ({ code }: CommandResult): void =>
-            void (code === 'SUCCESS' && isWhole() && disabled.has(name) && disabled.set(name, now()));
-          void result.then(done, () => {});
-        }
-        if (!isMove && !STOPS.includes(command.verb)) return result;
-        return record(command.service, result, (answer) => isMove && answer?.code === 'SUCCESS');
-      },
-      restrict(command) {
-        const result = restrict(command);
-        const target = named(command.node);
-        if (command.verb === 'online') {
-          standbyCommands.delete(target.id);
-          return lift(`node ${target.id}`, result);
-        }
-        if (command.verb === 'standby') {
-          const state = { hasSucceeded: false };
-          standbyCommands.set(target.id, state);
-          void result.then(
-            ({ code }) => (state.hasSucceeded = code === 'SUCCESS'),
-            () => {},
-          );
-          return evacuate(target, result, () => false);
-        }
-        const isReboot = command.verb === 'reboot' && target.powered;
-        return isReboot ? evacuate(target, result, powerCycle(target)) : result;
-      },
-      fence: requestFence,
-      leave: () => depart(leave()),
-      leaveWhenPossible: (stays) => depart(leaveWhenPossible(stays)),
-    };
+    const intercepted: Pick<SimulatedNode, 'service' | 'restrict' | 'fence' | 'leave' | 'leaveWhenPossible'> =
+      {
+        service(command) {
+          const result = service(command);
+          const isMove = MOVES.includes(command.verb);
+          const name = withoutKind(command.service);
+          if (isMove || command.verb === 'enable') {
+            disabled.delete(name);
+            if (isMove || command.node !== undefined) void record(`move ${name}`, result, () => false);
+          } else if (command.verb === 'disable') {
+            disabled.set(name, Infinity);
+            const done = ({ code }: CommandResult): void =>
+              void (code === 'SUCCESS' && isWhole() && disabled.has(name) && disabled.set(name, now()));
+            void result.then(done, () => {});
+          }
+          if (!isMove && !STOPS.includes(command.verb)) return result;
+          return record(command.service, result, (answer) => isMove && answer?.code === 'SUCCESS');
+        },
+        restrict(command) {
+          const result = restrict(command);
+          const target = named(command.node);
+          if (command.verb === 'online') {
+            standbyCommands.delete(target.id);
+            return lift(`node ${target.id}`, result);
+          }
+          if (command.verb === 'standby') {
+            const state = { hasSucceeded: false };
+            standbyCommands.set(target.id, state);
+            void result.then(
+              ({ code }) => (state.hasSucceeded = code === 'SUCCESS'),
+              () => {},
+            );
+            return evacuate(target, result, () => false);
+          }
+          const isReboot = command.verb === 'reboot' && target.powered;
+          return isReboot ? evacuate(target, result, powerCycle(target)) : result;
+        },
+        fence: requestFence,
+        leave: () => depart(leave()),
+        leaveWhenPossible: (stays) => depart(leaveWhenPossible(stays)),
+      };
     Object.assign(daemon, intercepted);
     const { all, drill } = daemon.reboots;
     daemon.reboots.all = (command) => {

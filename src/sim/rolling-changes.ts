@@ -1,9 +1,9 @@
 /** An operator whose command changes one node at a time. Like the CLI, it repeats its request until the change is done. */
 import type { StepResult } from '#src/api/types/rolling.ts';
-import type { Node } from '#src/cluster/node.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { configText } from './daemon-run.ts';
 import { sharedKeyFile } from './key-files.ts';
+import type { SimulatedNode } from './node.ts';
 import { asks } from './operators.ts';
 import type { World } from './world-type.ts';
 
@@ -38,7 +38,7 @@ function repeat(
   { world, after }: RollingParts,
   node: number,
   command: string,
-  request: (daemon: Node, started: boolean) => Promise<StepResult>,
+  request: (daemon: SimulatedNode, started: boolean) => Promise<StepResult>,
 ): boolean {
   const host = world.host(node);
   const { losses } = host;
@@ -46,7 +46,7 @@ function repeat(
   let started = false;
   let isOver = false;
   /** The daemon that owes a reply. */
-  let asked: Node | undefined;
+  let asked: SimulatedNode | undefined;
 
   function poll(): void {
     if (isOver || host.losses > losses || world.now > end) return;

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { atStake } from '#src/apps/cli/fencing/at-stake.ts';
-import { asLastKnown } from '#src/reporting/status/last-known.ts';
+import { asLastKnown } from '#src/cluster/reporter/last-known.ts';
 
 function service(name: string, owner: string | null, more: Partial<ServiceStatus> = {}): ServiceStatus {
   const state = owner === null ? 'stopped' : 'started';

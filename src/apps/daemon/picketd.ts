@@ -7,6 +7,7 @@ import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
 import { inSpawnTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
+import { recordCrash } from './crashes.ts';
 import { lockCode } from './lock-code.ts';
 import { watchNetwork } from './network-watch.ts';
 import { type DaemonOptions, readOptions, USAGE } from './options.ts';
@@ -135,6 +136,7 @@ function crash(error: unknown): never {
     { error, stack: error instanceof Error ? error.stack : undefined },
     'picketd encountered an internal error',
   );
+  recordCrash(chosen.run);
   process.exit(EXIT_SOFTWARE);
 }
 

@@ -283,7 +283,7 @@ export interface Caller {
   readonly epoch: Epoch | undefined;
 }
 
-/** Handlers report failures in their replies, and never reject. */
+/** Handlers report failures in their replies, and reject only with UnavailableError. */
 export type CallHandlers<Names extends CallName = CallName> = {
   readonly [Name in Names]: (
     argument: ArgumentOf<Name>,

@@ -1,16 +1,15 @@
 /** The dependencies that a node is created with. */
 
 import type { AgentRegistry, ManagedUnits } from '#src/agents/agent.ts';
-import type { GatherReport } from '#src/api/types/report.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
-import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { AgentCatalog } from '#src/fencing/agents/catalog.ts';
 import type { ReadBmcTimer } from '#src/fencing/bmc-watchdog.ts';
 import type { Drbd, Host } from '#src/host/ports.ts';
 import type { GuestInterface } from '#src/libvirt/guest-interfaces.ts';
 import type { MembershipDeps } from '#src/membership/membership-types.ts';
 import type { Incarnation } from '#src/membership/types.ts';
-import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ExtraChecks, RequirementsResult } from '#src/preflight/service-fitness.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
@@ -48,8 +47,6 @@ export interface NodeDeps
   readonly inSyncPath?: string;
   /** The file of drbd/survival.ts. */
   readonly survivalPath?: string;
-  /** File that records which alerts were delivered; absent if this is not stored. */
-  readonly alertsPath?: string;
   /** File that records the last watchdog drill; absent if such drills are unsupported. */
   readonly watchdogTestPath?: string;
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
@@ -57,14 +54,12 @@ export interface NodeDeps
   readonly drbd?: Drbd;
   /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */
   readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
-  /** The resource type of the guests on a simulated host, for the records of their backups. Defaults to `vm`. */
-  readonly guestType?: string;
   /** The guests' networks on a simulated host. By default, they are read from libvirt. */
   readonly guestNetworks?: GuestNetworks;
   /** The optional ports are absent on hosts that lack them or do not need them. */
   readonly ports: MembershipDeps['ports'] &
     Pick<Host, 'commands' | 'files' | 'https'> &
-    Partial<Pick<Host, 'webhooks' | 'probes' | 'lockManager' | 'watchdogs' | 'localBmc'>>;
+    Partial<Pick<Host, 'probes' | 'lockManager' | 'watchdogs' | 'localBmc'>>;
   /** Restarts this daemon after pending responses are sent; absent if unsupported. */
   readonly restart?: () => void;
   /** Returns the keys that a new daemon would use with that active version and file, or why it could not start. */
@@ -82,14 +77,12 @@ export interface NodeDeps
   readonly checkHost?: HostCheck;
   /** Finds what this host lacks in order to start the services; absent if unsupported. Never rejects or hangs. */
   readonly checkRequirements?: (config: ClusterConfig, extra: ExtraChecks) => Promise<RequirementsResult>;
-  /** Inspects this host for `picket doctor`; absent if unsupported. Never rejects or hangs. */
-  readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
-  /** Lists the TCP ports that the resources need on this host; absent if unsupported. Never rejects. */
-  readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
+  /** The slowest recent write to the state directory, for `picket doctor`. */
+  readonly slowestWrite?: () => HostFacts['slowest'];
+  /** After repeated crashes, the monitors that only give advice do not run. */
+  readonly isCoreOnly?: boolean;
   /** Describes the network to that host, unless it is private; absent if unsupported. Never rejects or hangs. */
   readonly sharedNetwork?: (host: string) => Promise<string | undefined>;
-  /** Collects this host's part of `picket report`; absent if unsupported. */
-  readonly gatherReport?: GatherReport;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */
   readonly guardUnits?: (units: ManagedUnits) => void;
   /** Rereads the key file; absent if the keys never change. */

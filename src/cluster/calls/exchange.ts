@@ -1,6 +1,6 @@
 /** Sends and answers the calls of base/calls.ts, and validates whatever arrives. */
 import { CommandResult } from '#src/api/types/commands.ts';
-import { CallError } from '#src/cluster/base/call-error.ts';
+import { CallError, UnavailableError } from '#src/cluster/base/call-error.ts';
 import {
   type ArgumentOf,
   CALLS,
@@ -39,9 +39,18 @@ export function createExchange(
   const { self, log } = deps;
   const view = () => deps.membership().agreement.activeView;
 
-  function run<Name extends CallName>(name: Name, argument: ArgumentOf<Name>, caller: Caller) {
+  async function run<Name extends CallName>(
+    name: Name,
+    argument: ArgumentOf<Name>,
+    caller: Caller,
+  ): Promise<ReplyOf<Name> | CallError> {
     const handler: CallHandlers[Name] = deps.handlers()[name];
-    return handler(argument, caller);
+    try {
+      return await handler(argument, caller);
+    } catch (error) {
+      if (error instanceof UnavailableError) return new CallError('no-response', error.message);
+      throw error;
+    }
   }
 
   async function call<Name extends CallName>(
@@ -100,7 +109,11 @@ export function createExchange(
       const argument = parseJson(request.argument);
       const path = invalidPath(CALLS[name].argument, argument);
       const caller = { from, epoch: isConfigure ? request.epoch : undefined };
-      if (path === undefined) return replyWith(await run(name, argument as ArgumentOf<CallName>, caller));
+      if (path === undefined) {
+        const reply = await run(name, argument as ArgumentOf<CallName>, caller);
+        if (!(reply instanceof CallError)) return replyWith(reply);
+        return isCommand ? replyWith(result('FAIL', reply.message)) : refuse(reply.message);
+      }
       log.warn({ peer: from.id, call: name, path }, 'refused an invalid request');
       const reason = `the request "${name}" is invalid (at argument${path})`;
       // Released versions would keep repeating a command after a refusal without a result.

@@ -7,13 +7,11 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { MovePlan, RebalanceCommand } from '#src/api/types/move-plans.ts';
-import type { StatusDocument } from '#src/api/types/status.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
-import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { OperationTracker } from '#src/cluster/operations/tracker.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -42,21 +40,16 @@ export interface PlannedMovesDeps extends NodeContext {
 export interface PlannedMoves extends Pick<ClusterControl, 'plans' | 'rebalance' | 'cancelRebalance'> {
   /** Removes a guest from the queue of the rebalance. Returns false if it is not queued. */
   skip(service: string, why: string): boolean;
-  /** The caller must have checked that services may start. */
-  suggestion(): StatusDocument['rebalance'];
   waits(): readonly Condition[];
 }
 
 const SHOWN = 5;
 const NOTHING = { moves: [], stays: [], warnings: [] };
-/** The plan also depends on the time, because the retry delays of placement expire. */
-const REUSE_MS: Millis = 60_000;
 
 export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
   const { clock, config, agents, membership, nodeName } = deps;
   let current: (Rebalance & { readonly command: string; readonly since: Millis }) | undefined;
   const forwarded = new Set<Condition>();
-  let cached: { readonly key: readonly unknown[]; readonly moves: number } | undefined;
 
   /** Tests the migration connections. A member that does not reply is assumed to have no fault. */
   async function contextOf(coordinator: Coordinator): Promise<PlanContext> {
@@ -207,16 +200,6 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     });
   }
 
-  /** The node that runs all services, if there are several and none of them is in transition. */
-  function soleOwner(): NodeId | undefined {
-    const owners = config().services.flatMap(({ id, only }) => {
-      const { state, owner = 0 } =
-        (only === undefined && serviceEntry(membership().agreement.ledger, id)) || {};
-      return owner === 0 ? [] : state === 'started' ? owner : 0;
-    });
-    return owners.length > 1 && owners.every((one) => one !== 0 && one === owners[0]) ? owners[0] : undefined;
-  }
-
   return {
     plans: {
       move: (command) => planned('move-plan', command, (context) => planMove(context, command)),
@@ -246,15 +229,6 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
       );
     },
     skip: (service, why) => current?.skip(service, why) ?? false,
-    suggestion() {
-      const { activeView: view, ledger } = membership().agreement;
-      const owner = view === undefined || view.members.length < 2 ? undefined : soleOwner();
-      if (view === undefined || owner === undefined || clusterObjection() !== undefined) return undefined;
-      const key = [ledger, view, config(), Math.floor(clock.now() / REUSE_MS)];
-      if (cached === undefined || cached.key.some((part, index) => part !== key[index]))
-        cached = { key, moves: planBalance(balanceInput(view)).moves.length };
-      return cached.moves === 0 ? undefined : { node: nodeName(owner), moves: cached.moves };
-    },
     waits() {
       if (current === undefined) return [...forwarded];
       const { command, since } = current;

@@ -81,6 +81,7 @@ export interface ConfigManager extends HandlersOf<'config'> {
   readonly path: string;
   /** Removes the secrets of every configuration that this daemon has used from a program's output. */
   readonly redact: Redactor['redact'];
+  readonly secrets: Redactor['secrets'];
   waits(): readonly Condition[];
   warnings(): readonly Condition[];
   stop(): void;
@@ -354,6 +355,7 @@ export function createConfigManager(deps: ConfigManagerDeps): ConfigManager {
       return localConfig.current.digest;
     },
     redact: redactor.redact,
+    secrets: redactor.secrets,
     waits: () => [
       ...(configCoordinator?.waits() ?? []),
       ...configWaits(committedLedger(deps.membership().agreement), localConfig.config),

@@ -15,8 +15,8 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export interface OwnWarnings extends Monitor {
-  /** When the warning with that text first appeared, in wall-clock ms; undefined if this node has not recorded it. */
-  sinceOf(text: string): Millis | undefined;
+  /** When each warning first appeared, by its text, in wall-clock ms. */
+  readonly since: ReadonlyMap<string, Millis>;
 }
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
@@ -66,7 +66,7 @@ export function createOwnWarnings(
   return {
     start: loop.start,
     follow: () => publisher.follow(),
-    sinceOf: (text) => since.get(text),
+    since,
     stop() {
       loop.stop();
       publisher.stop();

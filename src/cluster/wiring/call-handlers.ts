@@ -1,20 +1,19 @@
 /** Assigns a handler to each call in base/calls.ts. */
+import { invoke } from '#src/api/operation.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import { type CallsOf, PART_NAMES, PARTS, type PartName } from '#src/cluster/reporter/contract.ts';
 import type { NodeParts } from './parts.ts';
 
 export function callHandlers(control: ClusterControl, parts: NodeParts): CallHandlers {
   const { directives, drbd, reboots, shutdownCommands } = parts;
   return {
-    ...parts.backups.handlers,
+    ...reportingHandlers(parts),
     ...parts.configManager.handlers,
-    ...parts.doctor.handlers,
     ...parts.guests.handlers,
     ...parts.operations.handlers,
     ...parts.rolling.handlers,
     ...parts.watches.tests.handlers,
-    ...parts.webLinks.handlers,
-    alerts: parts.watches.alerts.receive,
     preview: parts.preview.answer,
     service: control.service,
     'migration-cancel': control.cancelMigration,
@@ -23,7 +22,6 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'rebalance-plan': control.plans.rebalance,
     rebalance: control.rebalance,
     'rebalance-cancel': control.cancelRebalance,
-    explain: ({ service }) => control.explain(service),
     fence: control.fence,
     'fence-test': control.fenceTest,
     'confirm-down': control.confirmDown,
@@ -55,7 +53,13 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'drbd-yield': drbd.yielded,
     'drbd-state': parts.replication.answer,
     lockspaces: parts.lockspaces.answer,
-    'notify-test': parts.notifyTest.answer,
-    report: parts.report.answer,
   };
+}
+
+function reportingHandlers({ reports }: NodeParts): CallHandlers<CallsOf<PartName>> {
+  return Object.fromEntries(
+    PART_NAMES.flatMap((name) =>
+      PARTS[name].calls.map((call) => [call, (...args: unknown[]) => invoke(reports.part(name), call, args)]),
+    ),
+  ) as CallHandlers<CallsOf<PartName>>;
 }

@@ -1,6 +1,5 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
 
-import type { StatusDocument } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
@@ -23,9 +22,11 @@ import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
+import { createPreview } from '#src/cluster/operations/rolling/preview.ts';
 import { createShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import { createShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
 import { createQuorumController, quorumDelegate } from '#src/cluster/quorum/controller.ts';
+import { createSupervisor } from '#src/cluster/reporter/supervisor.ts';
 import { createOrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { createRunningMigrations, migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -36,12 +37,6 @@ import { committedLedger } from '#src/membership/ledger.ts';
 import { Membership } from '#src/membership/membership.ts';
 import type { MembershipConfig, MembershipDelegate } from '#src/membership/membership-types.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
-import { createBackupTracker } from '#src/reporting/backups/tracker.ts';
-import { createNodeDoctor } from '#src/reporting/diagnostics/doctor.ts';
-import { createNotifyTest } from '#src/reporting/diagnostics/notify-test.ts';
-import { createReportExchange } from '#src/reporting/diagnostics/report-exchange.ts';
-import { createPreview } from '#src/reporting/readiness/preview.ts';
-import { createWebLinks } from '#src/reporting/web/links.ts';
 import type { LocalEvent } from '#src/resources/node/local-types.ts';
 import { createChanges } from '../base/changes.ts';
 import { type ClusterRpcDeps, createClusterRpc } from '../calls/transport.ts';
@@ -71,7 +66,6 @@ export interface NodeHooks {
   readonly configChanged: (config: ClusterConfig, digest: string, added: readonly string[]) => void;
   readonly handlers: ClusterRpcDeps['handlers'];
   readonly leave: NodeParts['departure']['leaveWhenPossible'];
-  readonly status: () => StatusDocument;
   readonly warn: (about: string, warning: Condition | undefined) => void;
   readonly warnings: () => Iterable<Condition>;
 }
@@ -101,8 +95,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     nextChange: () => changes.next(config().heartbeat.keepalive),
   };
   const operations = createOperationTracker({ ...context, node });
+  const reports = createSupervisor({
+    ...context,
+    nodeName: node.self.name,
+    redact: (text): string => configManager.redact(text),
+  });
   const shared = {
     ...context,
+    reports,
     node,
     operations,
     coordinator: hooks.coordinator,
@@ -293,17 +293,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const connections = wireMigrationWatch(context, node, configManager.redact);
   const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
-  const doctor = createNodeDoctor({
-    ...shared,
-    status: hooks.status,
-    configManager,
-    findStrays: strays.scan,
-    refreshConnections: connections?.refresh,
-    predictUnencrypted: unencrypted.predict,
-    refreshDevices: (limit) => watches.devices.refresh(limit),
-  });
   const replication = createReplication(shared, node.drbd);
-  const report = createReportExchange(shared);
   const departure = createDeparture({
     ...shared,
     local,
@@ -318,36 +308,27 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     leave: hooks.leave,
     evaluate: () => hooks.coordinator()?.services.evaluate(),
   });
-  const backups = createBackupTracker({
-    ...shared,
-    mayAct: quorum.mayAct,
-    configText: () => configManager.localConfig.current.text,
-  });
   const watches: NodeParts['watches'] = createWatches({
     ...shared,
     quorum,
-    departure,
     copies: drbd.copies,
     guests: guests.networks,
-    trials: guests.trials,
     storage: disks.storage,
     connections,
     strays,
     redact: configManager.redact,
-    status: hooks.status,
     ownWarnings: () => [
       ...hooks.warnings(),
       ...configManager.warnings(),
       ...rolling.warnings(),
-      ...backups.warnings(),
+      ...reports.faults(),
+      ...reports.warnings(),
       ...(connections?.warnings() ?? []),
       ...local.warnings().filter(isSharedResourceWarning),
     ],
   });
-  const { readiness } = watches;
   const reboots = createPlannedReboots({
     ...shared,
-    readiness: readiness.current,
     reboot: directives.reboots.execute,
     testFencing: watches.tests.run,
     hasLibvirt: connections !== undefined,
@@ -392,8 +373,6 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     daemon,
     preview,
     operations,
-    backups,
-    webLinks: createWebLinks({ ...shared, mayAct: quorum.mayAct }),
     rolling,
     operators,
     reboots,
@@ -403,15 +382,13 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     lockspaces,
     guests,
     disks,
-    doctor,
-    notifyTest: createNotifyTest(shared),
+    findStrays: strays.scan,
     replication,
-    report,
     departure,
     shutdown,
     shutdownCommands: createShutdownCommands({ ...shared, local, executor: shutdown }),
     watches,
-    readiness,
+    reports,
   };
 }
 

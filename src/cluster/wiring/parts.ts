@@ -3,17 +3,13 @@
 import type { PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
 import type { CpuWatch } from '#src/cluster/guests/cpu-watch.ts';
 import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
+import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
+import type { Actions } from '#src/cluster/reporter/contract.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import type { UnencryptedMigrations } from '#src/cluster/services/unencrypted-migrations.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import type { BackupTracker } from '#src/reporting/backups/tracker.ts';
-import type { NodeDoctor } from '#src/reporting/diagnostics/doctor.ts';
-import type { NotifyTest } from '#src/reporting/diagnostics/notify-test.ts';
-import type { ReportExchange } from '#src/reporting/diagnostics/report-exchange.ts';
-import type { Preview } from '#src/reporting/readiness/preview.ts';
-import type { ReadinessWatch } from '#src/reporting/readiness/watch.ts';
-import type { WebLinks } from '#src/reporting/web/links.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { Changes } from '../base/changes.ts';
 import type { ClusterRpc } from '../base/cluster-rpc.ts';
@@ -58,8 +54,6 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly daemon: DaemonControl;
   readonly preview: Preview;
   readonly operations: OperationTracker;
-  readonly backups: BackupTracker;
-  readonly webLinks: WebLinks;
   readonly rolling: RollingChanges;
   readonly operators: NodeCommands;
   readonly directives: DirectiveCommands;
@@ -72,13 +66,11 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   /** Absent on a node without libvirt. */
   readonly connections: (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined;
   readonly unencrypted: UnencryptedMigrations;
-  readonly doctor: NodeDoctor;
+  readonly findStrays: Actions['findStrays'];
   readonly replication: Replication;
-  readonly notifyTest: NotifyTest;
-  readonly report: ReportExchange;
   readonly departure: Departure;
   readonly shutdown: ShutdownExecutor;
   readonly shutdownCommands: ShutdownCommands;
   readonly watches: Watches;
-  readonly readiness: ReadinessWatch;
+  readonly reports: Supervisor;
 }

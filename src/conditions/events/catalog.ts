@@ -342,6 +342,14 @@ const CATALOG = {
     lost: clusterEvent('warning', 'the failure of one node would leave services down', 'services'),
     restored: clusterEvent('info', 'the cluster can survive the failure of any one node again'),
   },
+  reporting: {
+    failed: nodeEvent(
+      'warning',
+      'a reporting feature failed, and is restarted automatically',
+      'node',
+      'resource',
+    ),
+  },
   resource: {
     degraded: nodeEvent(
       'warning',

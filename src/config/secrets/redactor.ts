@@ -13,6 +13,7 @@ import { type Part, partsText, replaceParts } from './secret-parts.ts';
 import { MASK, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
 export interface Redactor {
+  secrets(): readonly string[];
   /** Adds secrets. They are never removed, because an operation that started with an old secret may still print it. */
   learn(secrets: readonly string[]): void;
   /** Hides secrets in the output of a program. */
@@ -55,6 +56,7 @@ export function createRedactor(secrets: readonly string[] = []): Redactor {
       }
     },
     redact: (text) => replaceParts(text, [...partsKnown(text), ...partsText(text)], MASK),
+    secrets: () => [...known.values()].flatMap((alike) => [...alike.secrets]),
     redactKnown: (text) => replaceParts(text, partsKnown(text), MASK),
   };
 

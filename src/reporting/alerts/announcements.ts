@@ -1,11 +1,12 @@
 /** What each target has received. It is stored, so that a restart neither repeats an alert nor loses an open incident. */
+
 import { type Announced, Announcements } from '#src/cluster/base/alert-report.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { AlertTarget } from '#src/config/model.ts';
 import { parseJson } from '#src/host/json.ts';
 import { createQueue } from '#src/host/queue.ts';
 import { checksum } from '#src/wire/checksum.ts';
+import type { PartContext } from '../part.ts';
 
 type ByKey = Readonly<Record<string, Announced>>;
 
@@ -30,7 +31,7 @@ export function createAnnouncementStore({
   log,
   config,
   path,
-}: Pick<NodeContext, 'ports' | 'log' | 'config'> & { readonly path: string | undefined }): AnnouncementStore {
+}: Pick<PartContext, 'ports' | 'log' | 'config'> & { readonly path: string | undefined }): AnnouncementStore {
   const known = new Map<string, Announced>();
   const writes = createQueue();
 

@@ -3,10 +3,11 @@
  * is not used, because alerts matter most when it cannot be written, and a coordinator of an older release would refuse
  * the record.
  */
+
 import type { AlertReport } from '#src/cluster/base/alert-report.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { sameMember } from '#src/membership/epoch.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
+import type { PartContext } from '../part.ts';
 
 export interface PeerReport extends AlertReport {
   readonly node: string;
@@ -22,12 +23,11 @@ export interface Members {
   reports(): readonly PeerReport[];
 }
 
-export function createMembers({ self, membership, rpc, nodeName }: NodeContext): Members {
+export function createMembers({ self, state, rpc, nodeName }: PartContext): Members {
   const received = new Map<NodeId, { readonly from: Member; readonly report: AlertReport }>();
   const sent = new Map<NodeId, string>();
   const busy = new Set<NodeId>();
-  const peers = (): readonly Member[] =>
-    membership().agreement.activeView?.members.filter(({ id }) => id !== self) ?? [];
+  const peers = (): readonly Member[] => state.view?.members.filter(({ id }) => id !== self) ?? [];
 
   async function send(to: Member, report: AlertReport): Promise<void> {
     const text = JSON.stringify([to, report]);

@@ -2,38 +2,28 @@
  * Sends alerts and pings. Every node evaluates its status and shares its problems with the other members. The member with
  * the lowest ID sends, and the next one takes over if that fails. A node without a view acts alone.
  */
+
 import type { AlertReport, Problem } from '#src/cluster/base/alert-report.ts';
-import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { targetName, targetsOf } from '#src/config/alerts.ts';
 import type { AlertTarget, PingTarget } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Part, PartContext } from '../part.ts';
 import { createAnnouncementStore } from './announcements.ts';
+import { deliver, ping } from './channels/deliver.ts';
 import type { ChannelFailure } from './channels/transport.ts';
 import { createMembers } from './members.ts';
-import { createObserver, type ObserverDeps } from './observer.ts';
-import { createPinger, type Pinger, type PingerDeps } from './pinger.ts';
-import { createRecipient, type Recipient, type RecipientDeps } from './recipient.ts';
+import { createObserver } from './observer.ts';
+import { createPinger, type Pinger } from './pinger.ts';
+import { createRecipient, type Recipient } from './recipient.ts';
 import { ROUND_MS } from './settling.ts';
 
-export interface AlertMonitorDeps
-  extends ObserverDeps,
-    Pick<RecipientDeps, 'deliver'>,
-    Pick<PingerDeps, 'ping'> {
-  /** The file for the delivered alerts; undefined if they are not stored. */
-  readonly path: string | undefined;
-}
-
-export interface AlertMonitor extends Monitor {
-  readonly receive: CallHandlers['alerts'];
-}
-
-export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
-  const { clock, config, log } = deps;
+export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
+  const { clock, config, ports } = deps;
   const observer = createObserver(deps);
   const members = createMembers(deps);
-  const store = createAnnouncementStore(deps);
+  const store = createAnnouncementStore({ ...deps, path: deps.alertsPath });
   const loop = createLoop(clock, round, ROUND_MS);
   /** The keys include all settings, so a corrected target is tried again immediately. */
   let recipients = new Map<string, Recipient>();
@@ -67,8 +57,12 @@ export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
 
   function evaluate(): void {
     const { alerts = [], pings = [] } = config();
-    recipients = retained(recipients, alerts, () => createRecipient({ ...deps, store, attempted: share }));
-    pingers = retained(pingers, pings, () => createPinger(deps));
+    recipients = retained(recipients, alerts, () =>
+      createRecipient({ ...deps, store, attempted: share, deliver: (...what) => deliver(ports, ...what) }),
+    );
+    pingers = retained(pingers, pings, () =>
+      createPinger({ ...deps, ping: (target) => ping(ports, target) }),
+    );
     if (alerts.length + pings.length === 0) return;
     const observation = observer.observe();
     own = observation.problems;
@@ -88,12 +82,7 @@ export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
   }
 
   function round(): Millis {
-    try {
-      evaluate();
-    } catch (error) {
-      // A fault in the alerts must not crash the daemon. It stops the pings, so it does not go unnoticed.
-      log.error({ error: String(error) }, 'cannot evaluate the alerts');
-    }
+    evaluate();
     return ROUND_MS;
   }
 
@@ -105,11 +94,14 @@ export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
     },
     reloaded: follow,
     follow: observer.follow,
-    peerChanged: observer.peerChanged,
-    receive(received, { from }) {
-      members.receive(from, received);
-      store.merge(received.announced);
-      return {};
+    peerCrashed: observer.peerCrashed,
+    event: observer.event,
+    methods: {
+      alerts(received, { from }) {
+        members.receive(from, received);
+        store.merge(received.announced);
+        return {};
+      },
     },
     warnings: () =>
       failures().map(([target, { message, remedy }]) =>
@@ -121,10 +113,7 @@ export function createAlertMonitor(deps: AlertMonitorDeps): AlertMonitor {
           remedy,
         }),
       ),
-    stop() {
-      loop.stop();
-      observer.stop();
-    },
+    stop: loop.stop,
   };
 }
 

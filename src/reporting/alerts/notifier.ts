@@ -8,33 +8,26 @@
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { EventLog } from '#src/cluster/base/event-log.ts';
-import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
-import { EVENTS, type EventName, type EventScope } from '#src/conditions/events/catalog.ts';
+import { EVENTS, type EventName } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { shownUrl } from '#src/config/notify.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import {
-  type ChannelPorts,
-  type Delivery,
-  jsonLine,
-  request,
-  runProgram,
-} from '#src/reporting/alerts/channels/transport.ts';
+import type { Part } from '../part.ts';
+import { type ChannelPorts, type Delivery, jsonLine, request, runProgram } from './channels/transport.ts';
 
 export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
   readonly nodeName: string;
-  readonly isCoordinator: () => boolean;
   /** The conditions in this node's status. */
   readonly conditions: () => readonly Condition[];
-  readonly events: Pick<EventLog, 'onEvent'>;
   readonly ports: ChannelPorts & { readonly clock: Clock };
 }
 
-export type Notifier = Required<Pick<Monitor, 'reloaded' | 'warnings' | 'stop'>>;
+export type Notifier = Required<
+  Pick<Part<'notifications'>, 'methods' | 'event' | 'reloaded' | 'localWarnings' | 'stop'>
+>;
 
 /** The maximum number of queued events for one target. */
 const LONGEST_QUEUE = 100;
@@ -119,10 +112,10 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     return receiver;
   }
 
-  function enqueue(event: ClusterEvent, scope: EventScope): void {
+  function enqueue({ event, scope, isCoordinator }: Parameters<Notifier['event']>[0]): void {
     // Sending events about notifications would cause an endless loop.
     if (stopped || event.name.startsWith('notify.')) return;
-    if (scope === 'cluster' && !deps.isCoordinator()) return;
+    if (scope === 'cluster' && !isCoordinator) return;
     for (const config of deps.config().notify ?? []) {
       if (!matches(config.events, event.name)) continue;
       const receiver = receiverOf(config);
@@ -137,7 +130,8 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     for (let event = receiver.queue.shift(); event !== undefined; event = receiver.queue.shift()) {
       const isProblem = codesOf(event).length > 0;
       const age = Math.max(0, deps.ports.clock.wall() - event.at);
-      if (isProblem && age < SETTLE_MS) await pause(deps.ports.clock, SETTLE_MS - age);
+      // Even a timer without a delay updates the core's observations.
+      if (isProblem) await pause(deps.ports.clock, Math.max(0, SETTLE_MS - age));
       if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
       const { dropped } = receiver;
       receiver.dropped = 0;
@@ -176,14 +170,14 @@ export function createNotifier(deps: NotifierDeps): Notifier {
     return problem?.message;
   }
 
-  const unsubscribe = deps.events.onEvent(enqueue);
-
   return {
+    methods: {},
+    event: enqueue,
     reloaded() {
       const wanted = new Set((deps.config().notify ?? []).map((config) => JSON.stringify(config)));
       for (const key of receivers.keys()) if (!wanted.has(key)) receivers.delete(key);
     },
-    warnings: () =>
+    localWarnings: () =>
       [...receivers.values()].flatMap(({ config, problem, dropped }) =>
         problem === undefined
           ? []
@@ -191,7 +185,6 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       ),
     stop() {
       stopped = true;
-      unsubscribe();
     },
   };
 }

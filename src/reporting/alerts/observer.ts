@@ -1,25 +1,17 @@
 /** Collects this node's problems in each round, from its status and from recent events. */
-import type { StatusDocument } from '#src/api/types/status.ts';
+
 import type { Problem } from '#src/cluster/base/alert-report.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { EventLog } from '#src/cluster/base/event-log.ts';
-import type { Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
+import type { Part, PartContext } from '../part.ts';
 import { blackout, daemonCrash, failover, OCCURRENCE_MS, recovery } from './occurrences.ts';
 import { TRANSITION_MS } from './planned-work.ts';
 import { type Observed, problemsOf } from './problems.ts';
 import { type Histories, settle } from './settling.ts';
 import { followsBlackout, wasStoppedCleanly } from './start-up.ts';
-
-export interface ObserverDeps extends NodeContext {
-  readonly events: Pick<EventLog, 'onEvent'>;
-  readonly status: () => StatusDocument;
-}
 
 export interface Observation {
   readonly problems: readonly Problem[];
@@ -28,7 +20,8 @@ export interface Observation {
   readonly isChecking: boolean;
 }
 
-export interface Observer extends Required<Pick<Monitor, 'start' | 'follow' | 'peerChanged' | 'stop'>> {
+export interface Observer
+  extends Required<Pick<Part<'alerts'>, 'start' | 'follow' | 'peerCrashed' | 'event'>> {
   /** Must be called once in each round. */
   observe(): Observation;
 }
@@ -36,8 +29,8 @@ export interface Observer extends Required<Pick<Monitor, 'start' | 'follow' | 'p
 /** This keeps a report small however many services fail. */
 const MAX_PROBLEMS = 200;
 
-export function createObserver(deps: ObserverDeps): Observer {
-  const { clock, config, ledger, membership, nodeName } = deps;
+export function createObserver(deps: PartContext): Observer {
+  const { clock, config, ledger, state, nodeName } = deps;
   const recent = new Map<string, { readonly one: Observed; readonly until: Millis }>();
   let histories: Histories = new Map();
   /** The ledger with which the daemon started, until its first view. */
@@ -85,12 +78,12 @@ export function createObserver(deps: ObserverDeps): Observer {
     observe,
     start() {
       const ids = config().nodes.map(({ id }) => id);
-      stored = ledger();
-      if (ids.every((id) => wasStoppedCleanly(ledger(), id)))
+      stored = state.initial;
+      if (ids.every((id) => wasStoppedCleanly(state.initial, id)))
         start = { until: clock.now() + TRANSITION_MS, missing: ids };
     },
     follow() {
-      const view = membership().agreement.activeView;
+      const { view } = state;
       if (view === undefined) return;
       const missing = config().nodes.flatMap(({ id }) =>
         view.members.some((one) => one.id === id) ? [] : id,
@@ -101,12 +94,7 @@ export function createObserver(deps: ObserverDeps): Observer {
       if (stored !== undefined && followsBlackout(stored, view)) record(blackout());
       stored = undefined;
     },
-    peerChanged({ id, from, renewed, planned }) {
-      if (!renewed || planned || from === 'unknown') return;
-      const { standing, incarnation } = nodeRecord(ledger(), id);
-      const isSameBoot = membership().peer(id)?.incarnation?.boot === incarnation?.boot;
-      if (isSameBoot && standing !== 'left') record(daemonCrash(nodeName(id)));
-    },
-    stop: deps.events.onEvent((event) => record(recovery(event))),
+    peerCrashed: (id) => record(daemonCrash(nodeName(id))),
+    event: ({ event }) => record(recovery(event)),
   };
 }

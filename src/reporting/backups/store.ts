@@ -1,7 +1,7 @@
 /** The coordinator's part: stores the members' updates, and removes the records of removed guests. */
+
 import type { BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import {
   type Backups,
@@ -16,38 +16,34 @@ import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { sameJson } from '#src/host/json.ts';
 import { changedKeys } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import type { PartContext } from '../part.ts';
 import { applyUpdates, dueGuests, rivalOf, type Services, withoutRemovedGuests } from './rules.ts';
-
-interface Deps extends Pick<NodeContext, 'config' | 'membership' | 'nodeName' | 'ports'> {
-  readonly mayAct: () => boolean;
-  readonly configText: () => string;
-}
 
 /** `read` adds the failures of interrupted backups. Nothing is awaited before the write, so a claim is atomic. */
 export async function storeUpdate(
-  { config, configText, membership, nodeName, mayAct, ports }: Deps,
+  { config, state, intendedLedger, write, nodeName, ports }: PartContext,
   read: (ledger: Ledger) => Backups,
   services: Services,
   update: BackupUpdate | undefined,
 ): Promise<ReplyOf<'backup'>> {
-  const { agreement } = membership();
-  if (!mayAct()) return result('QUORUM', 'the cluster has no quorum');
-  const ledger = agreement.intendedLedger;
+  if (!state.mayAct) return result('QUORUM', 'the cluster has no quorum');
+  const ledger = intendedLedger();
   const before = read(ledger);
   const updated = applyUpdates(before, update ? [update] : [], services);
   // A new coordinator may still lack the version of cluster.xml that has added a guest.
   const isCurrent = config().version >= (configRecord(ledger)?.version ?? 0);
-  const held = heldGuests(configText()).map(({ name }) => name);
+  const held = heldGuests(state.configText).map(({ name }) => name);
   const values = backupValues(isCurrent ? withoutRemovedGuests(updated, services, held) : updated);
   const changes = new Map(changedKeys(ledger, values).map((key) => [key, values.get(key)]));
-  const isComplete = agreement.activeView?.members.length === config().nodes.length;
+  const isComplete = state.view?.members.length === config().nodes.length;
   for (const key of backupValues(readBackups(ledger)).keys())
     if (!values.has(key)) changes.set(key, isComplete ? null : {});
   for (const { key, value } of isComplete ? ledger.values() : [])
     if (isBackupKey(key) && !values.has(key) && sameJson(value, {})) changes.set(key, null);
   if (update !== undefined && readClusterId(ledger) === undefined)
     changes.set(CLUSTER_ID, { id: Buffer.from(ports.random.bytes(8)).toString('hex') });
-  if (!(await agreement.replicate(changes))) return result('AGAIN', 'the membership has changed; try again');
+  if (update === undefined && changes.size === 0) return result('SUCCESS', 'recorded');
+  if (!(await write(changes))) return result('AGAIN', 'the membership has changed; try again');
   if (update?.kind !== 'claim') return result('SUCCESS', 'recorded');
   const schedule = before.schedules.get(update.run.target);
   const due = dueGuests(schedule, update);

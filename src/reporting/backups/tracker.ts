@@ -2,13 +2,9 @@
  * Tracks the backups that commands perform. The ledger gets only starts and results, and a command repeats a report that
  * cannot be stored. While a backup runs, every member polls its node. A backup excludes no other operation.
  */
-import type { HandlersOf } from '#src/api/operations.ts';
-import type { BackupsStatus } from '#src/api/types/backups.ts';
-import type { OperationStatus } from '#src/api/types/in-progress.ts';
+
 import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
-import type { CallHandlers, ReplyOf } from '#src/cluster/base/calls.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { type Backups, isBackupKey, readBackups } from '#src/cluster/ledger/backup-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -20,28 +16,10 @@ import { publicError, publicTarget } from '#src/config/secrets/backup-credential
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import type { Part, PartContext } from '../part.ts';
 import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
-import { backupsStatus } from './status.ts';
+import { backupsStatus, backupWarnings } from './status.ts';
 import { storeUpdate } from './store.ts';
-
-export interface BackupTrackerDeps extends NodeContext {
-  readonly node: Pick<NodeDeps, 'guestType'>;
-  readonly mayAct: () => boolean;
-  /** The text of the configuration in use. */
-  readonly configText: () => string;
-}
-
-export interface BackupTracker extends HandlersOf<'backups'> {
-  /** Undefined if the cluster has no record of any backup. */
-  status(): BackupsStatus | undefined;
-  /** The warnings about this node's own settings. */
-  warnings(): readonly Condition[];
-  /** The guests that a rollback has taken out of cluster.xml, unless its command is among these operations. */
-  interruptedRollbacks(operations: readonly OperationStatus[]): readonly Condition[];
-  readonly handlers: CallHandlers<'backup' | 'backup-running'>;
-  follow(): void;
-  stop(): void;
-}
 
 interface Failure {
   readonly at: Millis;
@@ -52,8 +30,8 @@ const POLL_MS: Millis = 2_000;
 /** The timer repeats the report every hour, so the warning ends after the timer has been disabled. */
 const MISCONFIGURED_MS: Millis = 90 * 60_000;
 
-export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
-  const { self, boot, clock, nodeName, mayAct } = deps;
+export function createBackupTracker(deps: PartContext): Part<'backups'> {
+  const { self, boot, clock, nodeName, state: core } = deps;
   const { alive } = deps.ports.commands;
   /** By activity. A failure is kept until it is stored, which a coordinator of an older version never does. */
   const polled = new Map<string, { readonly percent?: number | undefined; readonly failure?: Failure }>();
@@ -63,13 +41,13 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
   let parsed = { text: '', guests: [] as readonly HeldGuest[] };
 
   function held(): readonly HeldGuest[] {
-    const text = deps.configText();
+    const text = core.configText;
     if (text !== parsed.text) parsed = { text, guests: heldGuests(text) };
     return parsed.guests;
   }
 
   function services(): Services {
-    const { guestType = 'vm' } = deps.node;
+    const { guestType = 'vm' } = deps;
     const entries = deps
       .config()
       .services.flatMap(({ id, resources }) =>
@@ -92,7 +70,7 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
   }
 
   /** The records, with a failure for each backup that can no longer report its result. */
-  function current(ledger = deps.ledger(), withLost = mayAct()): Backups {
+  function current(ledger = deps.ledger(), withLost = core.mayAct): Backups {
     const stored = readBackups(ledger);
     const results = activities(stored).flatMap((activity) => {
       const failure = failureOf(activity, ledger, withLost);
@@ -105,7 +83,7 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
     storeUpdate(deps, (ledger) => current(ledger, false), services(), update);
 
   async function submit(update: BackupUpdate): Promise<ReplyOf<'backup'>> {
-    if (deps.membership().agreement.isCoordinator) return store(update);
+    if (core.isCoordinator) return store(update);
     const reply = await deps.rpc().forward('backup', update);
     return reply.code === 'INVAL' ? result('FAIL', OLDER_COORDINATOR) : reply;
   }
@@ -127,7 +105,7 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
   /** There is no timer unless a backup is running. */
   function follow(): void {
     if (stopped || !isUsed()) return;
-    if (deps.membership().agreement.isCoordinator) void store();
+    if (core.isCoordinator) void store();
     const recorded = recordedKeys();
     for (const key of polled.keys()) if (!recorded.includes(key)) polled.delete(key);
     if (timer !== undefined || activities(current()).length === 0) return;
@@ -143,7 +121,17 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
     return { node: self, boot, pid, startTicks, since, target: publicTarget(target) };
   }
 
-  return {
+  /** The guests that a rollback has taken out of cluster.xml, unless its command is still running. */
+  function interruptedRollbacks(): readonly Condition[] {
+    return held()
+      .filter(
+        ({ name, pid }) =>
+          !services().has(name) && !core.operations.some((one) => one.kind === 'storage' && one.pid === pid),
+      )
+      .map(({ name, service, args }) => condition('restore.interrupted', { resource: name, service, args }));
+  }
+
+  const methods: Part<'backups'>['methods'] = {
     async report(report) {
       const { guest, state, percent, consistency, error = 'the cause is unknown' } = report;
       const activity = { run: runOf(report), ...(guest !== undefined && { guest }) };
@@ -178,31 +166,33 @@ export function createBackupTracker(deps: BackupTrackerDeps): BackupTracker {
       if (reply.code !== 'SUCCESS') return reply;
       return result('SUCCESS', `scheduled backups to ${target} are no longer expected`);
     },
-    status: () =>
-      isUsed()
-        ? backupsStatus(current(), { services: services(), now: clock.wall(), nodeName, percentOf })
-        : undefined,
+    shown() {
+      const now = clock.wall();
+      const backups = isUsed()
+        ? backupsStatus(current(), { services: services(), now, nodeName, percentOf })
+        : undefined;
+      // Without quorum, the records may be outdated.
+      if (!core.mayAct) return { backups, warnings: [] };
+      return {
+        backups,
+        warnings: [...(backups ? backupWarnings(backups, now) : []), ...interruptedRollbacks()],
+      };
+    },
+    backup: store,
+    'backup-running': (activity) => ({
+      isRunning: activity.run.boot === boot && alive(activity.run),
+      percent: percentOf(activity),
+    }),
+  };
+
+  return {
+    methods,
     warnings: () =>
       misconfigured === undefined || clock.now() > misconfigured.at + MISCONFIGURED_MS
         ? []
         : [condition('backup.misconfigured', { node: nodeName(self), error: misconfigured.error })],
-    interruptedRollbacks: (operations) =>
-      held()
-        .filter(
-          ({ name, pid }) =>
-            !services().has(name) && !operations.some((one) => one.kind === 'storage' && one.pid === pid),
-        )
-        .map(({ name, service, args }) =>
-          condition('restore.interrupted', { resource: name, service, args }),
-        ),
-    handlers: {
-      backup: store,
-      'backup-running': (activity) => ({
-        isRunning: activity.run.boot === boot && alive(activity.run),
-        percent: percentOf(activity),
-      }),
-    },
     follow,
+    reloaded: follow,
     stop() {
       stopped = true;
       timer?.();

@@ -10,47 +10,24 @@ import type {
   DoctorResult,
   KeyFacts,
   MemberLook,
-  StrayCopy,
-  UnencryptedMigration,
 } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
-import type { ConfigManager } from '#src/cluster/config/manager.ts';
-import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
+import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
-import { keysOfPeers, peersCutOffBy } from '#src/membership/key-rotation.ts';
-import type { Membership } from '#src/membership/membership.ts';
+import { peersCutOffBy } from '#src/membership/key-rotation.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
+import type { PartContext } from '../part.ts';
 
-export interface NodeDoctorDeps extends Pick<NodeContext, 'config' | 'nodeName'> {
-  readonly node: Pick<NodeDeps, 'self' | 'drbd' | 'inspectHost' | 'neededPorts' | 'rereadKeys' | 'ports'>;
-  readonly configManager: Pick<ConfigManager, 'localConfig' | 'redact' | 'checkHost'>;
-  readonly membership: () => Pick<Membership, 'agreement' | 'peers' | 'keyOf'>;
-  readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-  readonly status: () => StatusDocument;
-  readonly findStrays: (
-    limit: Millis,
-  ) => Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
-  readonly refreshDevices: DeviceWatch['refresh'];
-  /** Tests the migration connections now. Absent on a node without libvirt. */
-  readonly refreshConnections?: (() => Promise<unknown>) | undefined;
-  readonly predictUnencrypted: () => Promise<readonly UnencryptedMigration[]>;
-}
-
-export interface NodeDoctor extends HandlersOf<'doctor'> {
-  readonly handlers: CallHandlers<'doctor' | 'check-devices' | 'ports'>;
-}
+type NodeDoctor = HandlersOf<'doctor'> & CallHandlers<'doctor' | 'check-devices' | 'ports'>;
 
 /**
  * The time limit for finding stray services. It is shorter than HOST_CHECK_MS. The periodic probes cover the services
@@ -65,10 +42,9 @@ const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 type Unchecked = readonly [area: Area, message: string];
 
-export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
-  const { node, configManager } = deps;
-  const { clock, commands, probes } = node.ports;
-  const began = clock.now();
+export function createNodeDoctor(deps: PartContext): NodeDoctor {
+  const { self, core, state: node } = deps;
+  const { clock, commands, probes } = deps.ports;
 
   async function answer(): Promise<MemberLook> {
     const came = clock.wall();
@@ -87,10 +63,7 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     }
     async function requirements(): Promise<MemberLook['problems'] | undefined> {
       const start = clock.now();
-      const found = await configManager.checkHost({
-        text: configManager.localConfig.current.text,
-        name: 'cluster.xml',
-      });
+      const found = await core.checkHost();
       const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
       if (clock.now() - start >= HOST_CHECK_MS) unchecked.push(['cluster.xml', late]);
       return found;
@@ -98,42 +71,47 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
     const { services, heartbeat } = deps.config();
     const [host = NO_FACTS, key, drbd, problems = [], { strays, isComplete }, unencrypted = []] =
       await Promise.all([
-        inTime('storage', 'the clock, the disks and the shared volumes', node.inspectHost?.(services)),
+        inTime('storage', 'the clock, the disks and the shared volumes', deps.inspectHost?.(services)),
         inTime('key file', heartbeat.auth, keyHere()),
-        inTime('storage', 'DRBD', node.drbd?.query()),
+        inTime('storage', 'DRBD', deps.drbd?.query()),
         inTime('cluster.xml', 'the requirements of cluster.xml', requirements()),
-        deps.findStrays(STRAY_SCAN_MS),
-        inTime('guests', 'the encryption of migrations', deps.predictUnencrypted()),
+        core.findStrays(STRAY_SCAN_MS),
+        inTime('guests', 'the encryption of migrations', core.predictUnencrypted()),
       ]);
     if (!isComplete)
       unchecked.push([
         'services',
         `cannot check every service for a second copy: timed out after ${STRAY_SCAN_MS / 1_000} s`,
       ]);
-    const started = clock.wall() - (clock.now() - began);
+    const [slowest, secrets] = await Promise.all([core.slowestWrite(), core.secrets()]);
     const hasDrbd = drbd !== undefined && !('missing' in drbd);
     const facts = {
       status,
-      host: withUnchecked(host, unchecked),
+      host: withUnchecked({ ...host, ...(slowest && { slowest }) }, unchecked),
       key: key ?? { path: heartbeat.auth, problem: '', foreign: [] },
       problems,
       ...(hasDrbd && { drbd }),
       ...(strays.length > 0 && { strays }),
       ...(unencrypted.length > 0 && { unencrypted }),
     };
-    return { came, started, ...mapTexts(facts, configManager.redact), left: clock.wall() };
+    return {
+      came,
+      started: node.startedAt,
+      ...mapTexts(facts, createRedactor(secrets).redact),
+      left: clock.wall(),
+    };
   }
 
   /** Checks whether a daemon started with the current key file could communicate with the other nodes. */
   async function keyHere(): Promise<KeyFacts> {
     const path = deps.config().heartbeat.auth;
-    const keys = await node.rereadKeys?.();
+    const keys = await deps.rereadKeys?.();
     if (keys === undefined) return { path, problem: '', foreign: [] };
     if ('problem' in keys) {
       const { problem, summary, steps } = keys;
       return { path, problem, summary, steps, foreign: [] };
     }
-    const foreign = peersCutOffBy(keys, keysOfPeers(deps.membership(), deps.nodeName));
+    const foreign = peersCutOffBy(keys, await core.peerKeys());
     return { path, problem: '', foreign };
   }
 
@@ -144,17 +122,17 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
       const offline = reply.kind === 'not-member' && { problem: 'it is offline' };
       return { node: name, ...reply.absent, ...offline, look: null, clock: null };
     }
-    const offset = id === node.self.id ? null : difference(sent, reply, clock.wall());
+    const offset = id === self ? null : difference(sent, reply, clock.wall());
     return { node: name, problem: '', look: reply, clock: offset };
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
-    const connections = deps.refreshConnections && waitAtMost(clock, DEVICES_MS, deps.refreshConnections());
-    const silent = (await deps.refreshDevices(DEVICES_MS)).map(
+    const connections = waitAtMost(clock, DEVICES_MS, core.refreshConnections());
+    const silent = (await core.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
     );
-    if (connections !== undefined) await connections;
+    await connections;
     return { silent };
   }
 
@@ -171,11 +149,12 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
 
   async function portsHere(): Promise<PortReply> {
     const [others = [], firewall] = await Promise.all([
-      node.neededPorts?.(deps.config()),
+      deps.neededPorts?.(deps.config()),
       detectFirewall(commands),
     ]);
-    const peers = deps.membership().peers();
-    const sessions = node.self.addresses.map(({ ip: host, port }, link): NeededPort => {
+    const { peers, config } = node;
+    const own = config.nodes.find(({ id }) => id === self)?.addresses ?? [];
+    const sessions = own.map(({ ip: host, port }, link): NeededPort => {
       // A link without heartbeats has its own finding.
       const sources = deps
         .config()
@@ -187,11 +166,11 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   async function portsOfMembers(): Promise<Pick<DoctorResult, 'ports'>> {
-    const members = deps.membership().agreement.activeView?.members ?? [];
+    const members = node.view?.members ?? [];
     if (probes === undefined || members.length < 2) return {};
     const byName = new Map(members.map((member) => [deps.nodeName(member.id), member.id]));
     async function askMember(name: string, request: PortRequest): Promise<PortReply | undefined> {
-      const reply = await deps.rpc().ask(byName.get(name) ?? node.self.id, 'ports', request);
+      const reply = await deps.rpc().ask(byName.get(name) ?? self, 'ports', request);
       if (!(reply instanceof Error)) return reply;
       return reply.kind === 'too-old' ? {} : undefined;
     }
@@ -200,7 +179,9 @@ export function createNodeDoctor(deps: NodeDoctorDeps): NodeDoctor {
   }
 
   return {
-    handlers: { doctor: answer, 'check-devices': answerDevices, ports: answerPorts },
+    doctor: answer,
+    'check-devices': answerDevices,
+    ports: answerPorts,
     async look() {
       const all = deps.config().nodes;
       // All members check the fence devices first, so that every member's status includes all results.

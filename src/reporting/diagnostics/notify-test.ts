@@ -2,32 +2,23 @@
  * The daemon side of `picket notify test`. Every daemon sends its own test, because any node may have to send an alert,
  * and a command in a login shell has a different environment.
  */
+
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { TestDelivery } from '#src/api/types/notify.ts';
 import type { ArgumentOf, ReplyOf } from '#src/cluster/base/calls.ts';
-import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { shownDestination, targetsOf } from '#src/config/alerts.ts';
-import type { Clock } from '#src/host/ports.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { deliver, ping } from '#src/reporting/alerts/channels/deliver.ts';
-import type { ChannelPorts, Delivery } from '#src/reporting/alerts/channels/transport.ts';
+import type { Delivery } from '#src/reporting/alerts/channels/transport.ts';
 import { type Notification, sendNotification, shownTarget } from '#src/reporting/alerts/notifier.ts';
-
-export interface NotifyTestDeps extends Pick<NodeContext, 'config'> {
-  readonly node: {
-    readonly self: { readonly name: string };
-    readonly ports: ChannelPorts & { readonly clock: Clock };
-  };
-  readonly rpc: () => Pick<ClusterRpc, 'ask'>;
-}
+import type { PartContext } from '../part.ts';
 
 export interface NotifyTest {
   readonly run: HandlersOf<'notifyTest'>;
   answer(request: ArgumentOf<'notify-test'>): Promise<ReplyOf<'notify-test'>>;
 }
 
-export function createNotifyTest({ config, node: { self, ports }, rpc }: NotifyTestDeps): NotifyTest {
+export function createNotifyTest({ config, self, nodeName, ports, rpc }: PartContext): NotifyTest {
   return {
     async run(request) {
       const nodes = config().nodes.map(async ({ id, name }) => {
@@ -40,7 +31,7 @@ export function createNotifyTest({ config, node: { self, ports }, rpc }: NotifyT
     },
     async answer({ name: wanted, events }) {
       const { name: cluster, notify = [] } = config();
-      const alert = testAlert(cluster, self.name, ports.clock.wall());
+      const alert = testAlert(cluster, nodeName(self), ports.clock.wall());
       const alerts = targetsOf(config())
         .filter(({ name }) => wanted === undefined || name === wanted)
         .map((target) =>

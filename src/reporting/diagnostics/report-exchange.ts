@@ -6,13 +6,13 @@
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { ReportAnswer, ReportRequest } from '#src/api/types/report.ts';
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type Cancel, type Clock, type Millis, pause } from '#src/host/ports.ts';
+import type { PartContext } from '../part.ts';
 
 export interface ReportExchangeDeps {
   /** `gatherReport` is absent if reports are unsupported. */
-  readonly node: Pick<NodeDeps, 'gatherReport'>;
+  readonly node: Pick<PartContext, 'gatherReport'>;
   readonly config: () => Pick<ClusterConfig, 'nodes'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly clock: Clock;

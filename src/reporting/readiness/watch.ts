@@ -1,38 +1,17 @@
 /** Keeps the failover readiness up to date, and reports lasting changes as events. */
 
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { EventLog } from '#src/cluster/base/event-log.ts';
-import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
+import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
-import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
-import type { OwnDevices } from '#src/reporting/status/fencing.ts';
+import type { Part, PartContext } from '../part.ts';
+import { ownDevices } from '../status/fencing.ts';
+import { afterChange } from './after-change.ts';
+import { createSuggestion } from './suggestion.ts';
 import { assessMembers, type Observations, type VerdictInput } from './verdict.ts';
-
-export interface ReadinessWatchDeps
-  extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'membership' | 'self'> {
-  readonly agents: AgentRegistry;
-  readonly events: Pick<EventLog, 'emit'>;
-  readonly devices: OwnDevices;
-  readonly trials: () => readonly GuestTrial[];
-  readonly reachesWitness: () => boolean;
-  readonly witnessFault: () => string | undefined;
-  /** The members that are leaving or waiting to leave. */
-  readonly leaving: () => readonly NodeId[];
-}
-
-export interface ReadinessWatch extends Monitor {
-  /** Undefined without a view, and in a cluster of one node. */
-  current(): Readiness | undefined;
-  /** The readiness after `change` has been applied to the present facts. Undefined in the same cases. */
-  predict(change: (now: VerdictInput) => VerdictInput): Readiness | undefined;
-}
 
 /** The time for the first checks of a daemon, and for any other result that is expected. */
 const EXPECTED_WITHIN_MS: Millis = 60_000;
@@ -42,8 +21,8 @@ const CHECK_INTERVAL_MS: Millis = 5_000;
 /** The result also depends on the time, because the retry delays of placement expire. */
 const REUSE_MS: Millis = 60_000;
 
-export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
-  const { self, clock, config, membership } = deps;
+export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
+  const { self, clock, config, state: core, peer } = deps;
   let seen: { readonly members: readonly Member[]; readonly version: number } = { members: [], version: 0 };
   let renewedAt: Millis = 0;
   let cached: { readonly key: readonly unknown[]; readonly nodes: readonly NodeReadiness[] } | undefined;
@@ -55,7 +34,7 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
   let announced = { problems: '', asCoordinator: false };
 
   function follow(): void {
-    const members = membership().agreement.activeView?.members ?? seen.members;
+    const members = core.view?.members ?? seen.members;
     const { version } = config();
     if (members === seen.members && version === seen.version) return;
     const isNew = ({ id, incarnation }: Member): boolean =>
@@ -67,49 +46,41 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
   function unsettled(id: NodeId, leaving: readonly NodeId[]): string | undefined {
     if (leaving.includes(id)) return 'is leaving the cluster';
     if (id === self) return undefined;
-    if (membership().held(id) !== undefined) return 'is restarting its daemon';
-    const { state, heartbeat } = membership().peer(id) ?? {};
+    if (core.holds.some(({ node }) => node === id)) return 'is restarting its daemon';
+    const { state, heartbeat } = peer(id) ?? {};
     if (state !== 'up') return 'has missed heartbeats';
     return heartbeat?.configVersion === config().version ? undefined : 'uses another version of cluster.xml';
   }
 
   function observe(view: View): Observations {
     const ids = view.members.map(({ id }) => id);
-    const leaving = deps.leaving();
+    const leaving = core.leavers;
     return {
       withoutWitness: ids.filter((id) =>
-        id === self ? !deps.reachesWitness() : membership().peer(id)?.heartbeat?.lacksWitness === true,
+        id === self ? core.lacksWitness : peer(id)?.heartbeat?.lacksWitness === true,
       ),
-      witnessFault: deps.witnessFault(),
-      unstored: ids.filter((id) =>
-        id === self ? membership().agreement.unstored() : membership().peer(id)?.heartbeat?.unstored,
-      ),
-      full: ids.filter((id) =>
-        id === self ? membership().agreement.disk.isFull : membership().peer(id)?.heartbeat?.diskFull,
-      ),
+      witnessFault: core.witness?.diskFault,
+      unstored: ids.filter((id) => (id === self ? core.unstored : peer(id)?.heartbeat?.unstored)),
+      full: ids.filter((id) => (id === self ? core.isDiskFull : peer(id)?.heartbeat?.diskFull)),
       unsettled: ids.flatMap((id) => {
         const state = unsettled(id, leaving);
         return state === undefined ? [] : [[id, state] as const];
       }),
-      ownTrials: [self, deps.trials()],
+      ownTrials: [self, core.trials],
       isEarly: clock.now() - renewedAt < EXPECTED_WITHIN_MS,
     };
   }
 
   function inputOf(view: View): VerdictInput {
-    const { agents, devices, log } = deps;
-    const { ledger } = membership().agreement;
+    const { agents, log } = deps;
+    const devices = ownDevices(core);
+    const { ledger } = core;
     return { ...observe(view), config: config(), view, ledger, self, agents, devices, ports: { clock, log } };
   }
 
   function assess(view: View): readonly NodeReadiness[] {
-    const { devices } = deps;
-    const { ledger } = membership().agreement;
-    const observed = observe(view);
-    const checked = config().nodes.map((node) =>
-      fenceDevices(node).every(({ label }) => devices.wasChecked(node.name, label)),
-    );
-    const local = JSON.stringify([observed, devices.faults, checked]);
+    const { devices, ledger } = core;
+    const local = JSON.stringify([observe(view), devices.faults, [...devices.checked]]);
     const key = [ledger, view, config(), local, Math.floor(clock.now() / REUSE_MS)];
     if (cached === undefined || cached.key.some((part, index) => part !== key[index]))
       cached = { key, nodes: assessMembers(inputOf(view)) };
@@ -117,7 +88,7 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
   }
 
   function current(): Readiness | undefined {
-    const view = membership().agreement.activeView;
+    const view = core.view;
     if (view === undefined || config().nodes.length < 2) return undefined;
     const isLate = pendingSince !== undefined && clock.now() - pendingSince >= EXPECTED_WITHIN_MS;
     const nodes = assess(view).map((one) =>
@@ -130,19 +101,19 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     const problems = problemsOf(readiness);
     if (problems !== latest.problems) latest = { problems, since: clock.now() };
     if (problems === announced.problems || clock.now() - latest.since < LASTING_MS) return;
-    const { isCoordinator } = membership().agreement;
+    const { isCoordinator } = core;
     const services = [...new Set(readiness.nodes.flatMap(({ down }) => down))];
     const message = readinessSummary(readiness);
-    if (problems !== '') deps.events.emit({ name: 'readiness.lost', message, data: { services } }, 'cluster');
+    if (problems !== '') deps.emit({ name: 'readiness.lost', message, data: { services } }, 'cluster');
     else {
       // A coordinator that has joined since the warning was sent does not know about it, so the sender follows it up.
-      deps.events.emit({ name: 'readiness.restored', message }, announced.asCoordinator ? 'node' : 'cluster');
+      deps.emit({ name: 'readiness.restored', message }, announced.asCoordinator ? 'node' : 'cluster');
     }
     announced = { problems, asCoordinator: isCoordinator };
   }
 
   function isMoving(): boolean {
-    const { ledger } = membership().agreement;
+    const { ledger } = core;
     return config().services.some(({ id }) =>
       ['starting', 'migrating'].includes(serviceEntry(ledger, id)?.state ?? ''),
     );
@@ -165,11 +136,16 @@ export function createReadinessWatch(deps: ReadinessWatchDeps): ReadinessWatch {
     ...createLoop(clock, check, CHECK_INTERVAL_MS),
     follow,
     reloaded: follow,
-    current,
-    predict(change) {
-      const view = membership().agreement.activeView;
-      const input = view && change(inputOf(view));
-      return input === undefined || input.config.nodes.length < 2 ? undefined : overall(assessMembers(input));
+    methods: {
+      current,
+      suggestion: createSuggestion(deps),
+      predict(...change) {
+        const view = core.view;
+        const input = view && afterChange(inputOf(view), ...change);
+        return input === undefined || input.config.nodes.length < 2
+          ? undefined
+          : overall(assessMembers(input));
+      },
     },
   };
 }

@@ -2,13 +2,7 @@
 
 import type { WatchdogStatus } from '#src/api/types/fencing-status.ts';
 import type { OperationKind } from '#src/api/types/in-progress.ts';
-import type {
-  NodeHealth,
-  NodeStatus,
-  ServiceStatus,
-  StatusDocument,
-  WitnessStatus,
-} from '#src/api/types/status.ts';
+import type { NodeHealth, NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { fenceHistory, fenceWaits, powerOnWarnings, recentFalseProofs } from '#src/cluster/fencing/status.ts';
@@ -16,12 +10,20 @@ import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
-import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
-import { isSpared, powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
 import { currentTerms, deviceTimeoutOf, testState } from '#src/cluster/ledger/watchdog-terms.ts';
 import { witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import { directiveReason } from '#src/cluster/reporter/directive-fields.ts';
+import { withLastKnown } from '#src/cluster/reporter/last-known.ts';
+import {
+  clusterFields,
+  heldNodes,
+  nodeFields,
+  type SummaryInput,
+  serviceFields,
+} from '#src/cluster/reporter/summary.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -29,7 +31,6 @@ import { condition, hasCode, textFields } from '#src/conditions/catalog.ts';
 import { rejoinAdvice } from '#src/conditions/remedies.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -38,20 +39,11 @@ import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
-import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { BUNDLED_COMMIT, UNANNOUNCED_VERSION } from '#src/wire/version.ts';
-import {
-  directiveFields,
-  directiveReason,
-  directiveWaits,
-  restrictionWarnings,
-  standbyField,
-} from './directives.ts';
+import { directiveWaits, restrictionWarnings } from './directives.ts';
 import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
 import { deviceWarnings, nodeFencing, type OwnDevices } from './fencing.ts';
 import { restartsField } from './flapping.ts';
-import { asLastKnown, lastChange } from './last-known.ts';
 import {
   drillField,
   finishingDrillField,
@@ -66,25 +58,19 @@ import { trialsField } from './trials.ts';
 
 export interface StatusInput
   extends StartUpInput,
+    SummaryInput,
     Pick<DrainEstimateInput, 'progress' | 'canMigrate'>,
     Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'canMigrate'> {
-  readonly version: string;
-  readonly configDigest?: string;
-  readonly leaving: boolean;
   /** See Heartbeat.contained. */
   readonly isContained?: boolean;
   /** The time since the node was confirmed off; undefined if it was not. */
   readonly offFor: (node: NodeId) => Millis | undefined;
-  readonly quorum: { readonly quorate: boolean; readonly reason: string };
   /** The links that this node cannot use yet, with the reasons. */
   readonly unbound?: ReadonlyMap<number, string>;
-  /** The nodes that are restarting their daemon. Times are wall-clock ms. */
-  readonly holds?: readonly { readonly node: NodeId; readonly since: Millis; readonly until: Millis }[];
   /** When this node's view became unconfirmed, wall-clock ms. */
   readonly doubtSince?: Millis | undefined;
   readonly leavers?: readonly Condition[];
   readonly waits?: readonly Condition[];
-  readonly witness?: WitnessStatus | undefined;
   /** The fence device faults that this node has detected. */
   readonly devices: OwnDevices;
   readonly configFile?: string;
@@ -99,46 +85,12 @@ export interface StatusInput
 }
 
 export function buildStatus(input: StatusInput): StatusDocument {
-  const { config, view, ledger } = input;
-  const lost = lostAmong(config.nodes, ledger).map(({ name }) => name);
-  const awaited = config.nodes.some(({ id }) => isSpared(ledger, id)) ? 'rejoin' : 'be fenced';
-  const held = heldNodes(input);
-  const { quorate } = input.quorum;
-  const blocked = quorate
-    ? lost.length === 0
-      ? held.length === 0
-        ? directiveReason(ledger)
-        : heldReason(held, ledger, (id) => nameOfNode(config.nodes, id))
-      : `waiting for ${lost.join(', ')} to ${awaited}`
-    : input.quorum.reason;
   const conditions = [...allWaits(input), ...allWarnings(input)];
   return {
-    version: input.version,
-    ...(BUNDLED_COMMIT ? { commit: BUNDLED_COMMIT } : {}),
-    cluster: config.name,
-    configVersion: config.version,
-    ...(input.configDigest !== undefined && { configDigest: input.configDigest }),
-    node: nameOfNode(config.nodes, input.self),
-    nodeId: input.self,
-    at: input.now,
-    state: input.leaving ? 'leaving' : view === undefined ? 'joining' : 'member',
-    view:
-      view === undefined
-        ? null
-        : {
-            epoch: view.epoch.number,
-            members: view.members.map(({ id }) => nameOfNode(config.nodes, id)),
-            coordinator: nameOfNode(config.nodes, view.epoch.proposer),
-            quorate,
-            mayStart: blocked === '',
-            reason: blocked === '' ? input.quorum.reason : blocked,
-          },
-    ...(view === undefined && input.viewEnded !== undefined && { viewEnded: input.viewEnded }),
-    nodes: config.nodes.map((node) => showNode(node, input)),
+    ...clusterFields(input),
+    nodes: input.config.nodes.map((node) => showNode(node, input)),
     services: showServices(input),
     fences: fenceHistory(input),
-    ...(input.witness && { witness: input.witness }),
-    ...directiveFields(input),
     ...rollingRebootField(input),
     conditions,
     ...textFields(conditions),
@@ -272,10 +224,8 @@ function versionWarnings({ config, peers }: StatusInput): readonly Condition[] {
 }
 
 function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
-  const { self, peers, ledger, config, now } = input;
-  const record = nodeRecord(ledger, node.id);
+  const { self, peers, ledger, config } = input;
   const peer = peers.find((one) => one.id === node.id);
-  const build = node.id === self ? { version: input.version, commit: BUNDLED_COMMIT } : peer?.heartbeat;
   const links = node.addresses.map(({ link, ip, port }, index) => {
     const seen = peer?.links[index];
     const address = port === config.heartbeat.port ? ip : `${ip}:${port}`;
@@ -296,16 +246,8 @@ function showNode(node: NodeConfig, input: StatusInput): NodeStatus {
   });
   const estimate = drainEstimate(input, node.id);
   return {
-    id: node.id,
-    name: node.name,
-    local: node.id === self,
-    standing: record.standing,
-    peer: node.id === self ? 'self' : (peer?.state ?? 'unknown'),
-    ...(build && { version: build.version ?? UNANNOUNCED_VERSION }),
-    ...(build?.commit ? { commit: build.commit } : {}),
-    since: record.since === 0 ? now : record.since,
+    ...nodeFields(node, input),
     ...offlineReason(node, input),
-    ...standbyField(ledger, node.id),
     ...(estimate && { drainEstimate: estimate }),
     ...finishingDrillField(ledger, node),
     ...drillField(ledger, node),
@@ -343,48 +285,30 @@ function offlineReason(
 }
 
 function showServices(input: StatusInput): readonly ServiceStatus[] {
-  const { config, view, ledger, quorum } = input;
+  const { config, view, ledger } = input;
   const trials = trialsField(config, ledger, view);
   const services = config.services
-    .map(({ id }) => showService(id, input))
+    .map((service) => showService(service, input))
     .map((one) => ({ ...one, ...trials(one) }));
-  const at = view === undefined || !quorum.quorate ? lastChange(ledger) : undefined;
-  if (at === undefined) return services;
-  // A service that needs a cleanup keeps its state and its remedy, because the cleanup does not require quorum.
-  const isKnown = ({ id, state }: ServiceStatus): boolean =>
-    !ledger.has(id) || (view !== undefined && (state === 'failed' || state === 'error'));
-  return services.map((service) => (isKnown(service) ? service : asLastKnown(service, at)));
+  return withLastKnown(services, input);
 }
 
-function showService(id: string, input: StatusInput): ServiceStatus {
+function showService(service: ServiceConfig, input: StatusInput): ServiceStatus {
   const { config, ledger, now } = input;
-  const service = config.services.find((one) => one.id === id);
-  const entry = serviceEntry(ledger, id) ?? (service && newEntry(service, now));
-  if (entry === undefined) throw new Error(`no service ${id}`);
-  const yieldedTo = service === undefined ? [] : yieldedIn(service, input);
+  const { id } = service;
+  const entry = serviceEntry(ledger, id) ?? newEntry(service, now);
+  const yieldedTo = yieldedIn(service, input);
   const why: ReturnType<typeof serviceWhy> =
     yieldedTo.length > 0
       ? { text: `yields to ${yieldedTo.join(', ')}; starts when a node is free`, steps: [] }
-      : serviceWhy(id, entry, service?.depend ?? [], input);
+      : serviceWhy(id, entry, service.depend, input);
   return {
-    id,
-    state: ledger.has(id) ? stateShown(entry) : 'uninitialized',
-    owner: entry.owner === 0 ? null : nameOfNode(config.nodes, entry.owner),
-    lastOwner: entry.lastOwner === 0 ? null : nameOfNode(config.nodes, entry.lastOwner),
-    frozen: entry.frozen,
-    ...(entry.frozen &&
-      entry.frozenBy && { frozenBy: { who: entry.frozenBy.who, since: entry.frozenBy.at } }),
-    ...(entry.state === 'disabled' &&
-      entry.told?.verb === 'disable' && { disabledBy: { who: entry.told.who, since: entry.told.at } }),
+    ...serviceFields(service, entry, input),
     ...(yieldedTo.length > 0 && { yieldedTo }),
-    ...(service?.only !== undefined && { only: nameOfNode(config.nodes, service.only) }),
-    ...([...guestsOf(config).values()].some((guest) => guest.service === id) && { hasGuest: true }),
-    ...(entry.partial && { partial: entry.partial }),
     ...migrationField(id, entry, input),
     ...displacedField(entry, config),
     ...failuresField(entry, config),
     ...restartsField(service, entry, now, (node) => nameOfNode(config.nodes, node)),
-    since: entry.since,
     why: why.text,
     ...(why.summary !== undefined && { summary: why.summary }),
     ...(why.steps.length > 0 && { steps: why.steps }),
@@ -418,13 +342,6 @@ function migrationWaits({ config, ledger, progress }: StatusInput): readonly Con
     const current = progress?.(service.id, entry.migration.since);
     return migrationWait(service.id, entry, current, (id) => nameOfNode(config.nodes, id)) ?? [];
   });
-}
-
-function heldNodes({ config, ledger, holds = [] }: StatusInput): readonly NodeId[] {
-  const ids = config.nodes.map(({ id }) => id);
-  return ids.filter(
-    (id) => nodeRecord(ledger, id).standing === 'held' || holds.some(({ node }) => node === id),
-  );
 }
 
 function holdWaits(input: StatusInput): readonly Condition[] {

@@ -1,6 +1,5 @@
 /** The directives in the status: who issued them and when, and what they are blocking. */
 
-import type { NodeStatus, Said, StatusDocument } from '#src/api/types/status.ts';
 import {
   type DirectiveRecord,
   directive,
@@ -10,10 +9,10 @@ import {
   rebootKey,
   standbyDirective,
 } from '#src/cluster/ledger/directive-records.ts';
-import { lockText, maintenanceText } from '#src/cluster/ledger/directives.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { resetAdvice } from '#src/cluster/ledger/reset-advice.ts';
 import { hasMigrations } from '#src/cluster/ledger/services-on.ts';
+import { issuedBy } from '#src/cluster/reporter/directive-fields.ts';
 import { heldByCancellation } from '#src/cluster/services/canceled-drain.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import type { Advice } from '#src/conditions/advise.ts';
@@ -22,7 +21,7 @@ import { estimateText } from '#src/conditions/estimate-text.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
-import type { Ledger, NodeId, NodeStanding } from '#src/membership/types.ts';
+import type { NodeId, NodeStanding } from '#src/membership/types.ts';
 import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { type DrainEstimateInput, drainEstimate } from './drain-estimate.ts';
@@ -31,43 +30,6 @@ export interface DirectiveStatusInput extends DrainEstimateInput {
   readonly self?: NodeId;
   /** The boot ID of this host. */
   readonly boot?: string;
-}
-
-/** Each field is absent unless its directive is active. */
-export function directiveFields({
-  ledger,
-}: Pick<DirectiveStatusInput, 'ledger'>): Pick<StatusDocument, 'locked' | 'maintenance'> {
-  const lock = directive(ledger, LOCK);
-  const maintenance = directive(ledger, MAINTENANCE);
-  return {
-    ...(lock && { locked: issuedBy(lock) }),
-    ...(maintenance && { maintenance: issuedBy(maintenance) }),
-  };
-}
-
-export function standbyField(ledger: Ledger, node: NodeId): Pick<NodeStatus, 'standby' | 'reboot'> {
-  const record = standbyDirective(ledger, node);
-  const reboot = directive(ledger, rebootKey(node));
-  return {
-    ...(record && { standby: issuedBy(record) }),
-    ...(reboot && {
-      reboot: {
-        ...issuedBy(reboot),
-        failed: reboot.reboot?.failed ?? null,
-        ...(reboot.reboot?.reset !== undefined && { reset: reboot.reboot.reset }),
-        ...(reboot.reboot?.drill && { drill: true }),
-        ...(reboot.reboot?.watchdog && { watchdog: true }),
-      },
-    }),
-  };
-}
-
-/** Why no services are started; empty if no directive prevents that. */
-export function directiveReason(ledger: Ledger): string {
-  const maintenance = directive(ledger, MAINTENANCE);
-  if (maintenance !== undefined) return maintenanceText(maintenance);
-  const lock = directive(ledger, LOCK);
-  return lock === undefined ? '' : lockText(lock);
 }
 
 export function directiveWaits(input: DirectiveStatusInput): readonly Condition[] {
@@ -179,10 +141,6 @@ function standbyWaits(
       condition('standby.blocked', { node: name, id: service, cause: why, end: ends, since }),
     ),
   ];
-}
-
-function issuedBy({ who, since }: DirectiveRecord): Said {
-  return { who, since };
 }
 
 function resetOf(node: NodeId, { config, ledger }: DirectiveStatusInput): Advice {

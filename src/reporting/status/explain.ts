@@ -5,6 +5,7 @@ import type { Readiness } from '#src/api/types/readiness.ts';
 import type { Explanation } from '#src/api/types/status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
+import type { Actions } from '#src/cluster/reporter/contract.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -17,43 +18,61 @@ import { noSuchService } from '#src/config/services/no-service.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { summaries } from '#src/resources/rules/placement.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
+import { newEntry } from '#src/resources/rules/service-record.ts';
+import type { PartContext } from '../part.ts';
 
 export interface ExplainDeps {
-  readonly services: Pick<ServiceController, 'index' | 'ranks' | 'unplaced' | 'stopWaits'>;
+  readonly services: readonly ServiceConfig[];
+  readonly placement: (service: string) => Promise<ReturnType<Actions['placement']>>;
   readonly domains: readonly FailoverDomain[];
   readonly nodes: readonly { readonly id: NodeId; readonly name: string }[];
   readonly ledger: Ledger;
   readonly readiness?: Readiness | undefined;
 }
 
+export async function explain(
+  { state, core, rpc, use }: PartContext,
+  service: string,
+): Promise<ExplainResult> {
+  if (!state.isCoordinator) return { explanations: [], ...(await rpc().forward('explain', { service })) };
+  const readiness = use('readiness', (part) => part.current());
+  return explainService(
+    { ...state.config, placement: core.placement, ledger: state.ledger, readiness },
+    service,
+  );
+}
+
 /** `service` is an ID, or a name that is tried as `service:NAME` and then as `vm:NAME`. */
-export function explainService(deps: ExplainDeps, service: string): ExplainResult {
+export async function explainService(deps: ExplainDeps, service: string): Promise<ExplainResult> {
   const { services, domains, nodes } = deps;
+  const index = createServiceIndex(services, (one) => newEntry(one, 0));
   const nodeName = (node: NodeId): string => nameOfNode(nodes, node);
   const id = service.includes(':') ? service : `service:${service}`;
-  const instances = services.index.instances(id);
-  const guest = id === service || instances.length > 0 ? undefined : services.index.find(`vm:${service}`);
-  const only = services.index.find(id) ?? guest;
+  const instances = index.instances(id);
+  const guest = id === service || instances.length > 0 ? undefined : index.find(`vm:${service}`);
+  const only = index.find(id) ?? guest;
   const found = only === undefined ? instances : [only];
   if (found.length === 0) {
-    const message = noSuchService(id, services.index.services);
+    const message = noSuchService(id, index.services);
     return { code: 'NOSERVICE', message, owner: null, explanations: [] };
   }
-  const explanations = found.map((one): Explanation => {
-    const entry = services.index.entry(one.id);
+  const placements = await Promise.all(found.map((one) => deps.placement(one.id)));
+  if (placements.includes(undefined))
+    return { code: 'AGAIN', message: 'the coordinator changed; try again', owner: null, explanations: [] };
+  const explanations = found.map((one, position): Explanation => {
+    const { entry, ranks = [], waits = null } = placements[position] ?? {};
     const owner = entry?.owner ?? 0;
     const why = entry === undefined ? advise`` : whyOf(one.id, entry, nodes);
-    // A running service would move together with its group, whereas a waiting one joins its group.
-    const ranks = services.ranks(one.id, { withGroup: owner !== 0 });
     return {
       service: one.id,
       state: entry?.state ?? 'uninitialized',
       owner: owner === 0 ? null : nodeName(owner),
       why: why.text,
       ...(why.steps.length > 0 && { steps: why.steps }),
-      waits: services.stopWaits(one.id) ?? services.unplaced(one.id) ?? null,
+      waits,
       ...failoverField(one.id, deps.readiness),
-      rules: rulesOf(one, services.index, domains, nodeName),
+      rules: rulesOf(one, index, domains, nodeName),
       nodes: ranks.map((rank) => {
         const { node, name, eligible, reasons } = rank;
         const findings = eligible && node !== owner ? findingsOn(deps.ledger, node, one.id) : [];

@@ -7,6 +7,7 @@ import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
 import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
 import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
@@ -19,6 +20,10 @@ import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 export interface OwnDevices {
   readonly faults: readonly DeviceFault[];
   readonly wasChecked: (node: string, label: string) => boolean;
+}
+
+export function ownDevices({ devices: { faults, checked } }: CoreState): OwnDevices {
+  return { faults, wasChecked: (node, label) => checked.get(node)?.includes(label) === true };
 }
 
 export interface FencingInput {

@@ -3,43 +3,35 @@
  * on every node and survives a restart. Only the ranking of nodes is requested from the coordinator.
  */
 
-import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { Explanation, Why } from '#src/api/types/status.ts';
-import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { serviceNear } from '#src/config/services/no-service.ts';
 import { nearest } from '#src/config/suggest.ts';
-import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
-import type { Membership } from '#src/membership/membership.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { migratableAmong } from '#src/resources/migratable.ts';
+import type { Part, PartContext } from '../part.ts';
+import { explain } from './explain.ts';
 import { interruptedRollbacks } from './why-backups.ts';
 import { type WhyInput, whyNode } from './why-node.ts';
 import { whyService } from './why-service.ts';
 
-/** `control` is the local node. */
-export async function answerWhy(
-  control: Pick<ClusterControl, 'status' | 'explain'>,
-  { agents, ports: { clock } }: { readonly agents: AgentRegistry; readonly ports: { readonly clock: Clock } },
-  { managed: config, path: configFile }: { readonly managed: ClusterConfig; readonly path: string },
-  membership: Pick<Membership, 'agreement' | 'peers'>,
-  watches: {
-    readonly powerObservations: () => Pick<
-      Observation,
-      'booting' | 'powered' | 'silent' | 'deaf' | 'firewall'
-    >;
-  },
-  name: string,
-): ReturnType<ClusterControl['why']> {
-  const { ledger, activeView: view } = membership.agreement;
-  const status = control.status();
-  const observations = {
-    self: status.nodeId,
-    peers: membership.peers(),
-    view,
-    ...watches.powerObservations(),
+export function createWhy(context: PartContext): Part<'why'> {
+  return {
+    methods: {
+      why: (name) => answerWhy(context, name),
+      explain: ({ service }) => explain(context, service),
+      explainService: (service) => explain(context, service),
+    },
   };
+}
+
+async function answerWhy(context: PartContext, name: string): ReturnType<ClusterControl['why']> {
+  const { self, agents, clock } = context;
+  const { config, configFile, ledger, view, peers } = context.state;
+  const status = context.status();
+  const observations = { self, peers, view, ...context.observe().power };
   const live = (service: ServiceConfig): boolean => migratableAmong(config.services, service, agents).can;
   const input: WhyInput = { ...observations, config, configFile, ledger, status, live };
   const held = interruptedRollbacks(status).find(({ resource }) => resource === name.replace(/^vm:/, ''));
@@ -52,7 +44,7 @@ export async function answerWhy(
   const asked =
     first === undefined || view === undefined
       ? undefined
-      : await waitAtMost(clock, TIMEOUT_MS, control.explain(first.instanceOf ?? first.id));
+      : await waitAtMost(clock, TIMEOUT_MS, explain(context, first.instanceOf ?? first.id));
   const explained = (id: string): Explanation | undefined =>
     asked?.explanations.find(({ service }) => service === id);
   const answers: readonly Why[] = [

@@ -2,12 +2,10 @@
  * Issues, lists and revokes the links to the web page that every node accepts. A node vouches for a link only while it
  * cannot have missed a revocation. picket-web compares the tokens; the daemon never receives one.
  */
-import type { HandlersOf } from '#src/api/operations.ts';
+
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterLink, ClusterLinks, RevokeResult } from '#src/api/types/web-links.ts';
-import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
+import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import {
   issuedKey,
@@ -20,33 +18,20 @@ import {
 } from '#src/cluster/ledger/web-records.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { toLedger } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { webEvent } from '#src/reporting/web/events.ts';
-
-export interface WebLinksDeps extends NodeContext {
-  readonly node: Pick<NodeDeps, 'initial' | 'events'>;
-  readonly mayAct: () => boolean;
-  readonly coordinator: () => { annotate(result: CommandResult): CommandResult } | undefined;
-}
-
-export interface WebLinks extends HandlersOf<'webLinks'> {
-  readonly handlers: CallHandlers<'web-issue' | 'web-revoke' | 'web-supported' | 'web-activity'>;
-  follow(): void;
-  viewEnded(): void;
-}
+import type { Part, PartContext } from '../part.ts';
+import { webEvent } from './events.ts';
 
 /** How long links permit reading after the loss of quorum, in addition to the two deadtimes that a witness may take. */
 const GRACE: Millis = 60_000;
 const CHANGED = 'the membership has changed; try again';
 
-export function createWebLinks(deps: WebLinksDeps): WebLinks {
-  const { self, clock, config, nodeName, mayAct } = deps;
-  const agreement = () => deps.membership().agreement;
-  const members = (): readonly NodeId[] => agreement().activeView?.members.map(({ id }) => id) ?? [];
+export function createWebLinks(deps: PartContext): Part<'web'> {
+  const { self, clock, config, nodeName, state, write, intendedLedger } = deps;
+  const members = (): readonly NodeId[] => state.view?.members.map(({ id }) => id) ?? [];
   const missing = () => config().nodes.filter(({ id }) => !members().includes(id));
   /** The ledger from before this daemon started, until it is known to contain every revocation. */
-  let unconfirmed: Ledger | undefined = toLedger(deps.node.initial.records);
+  let unconfirmed: Ledger | undefined = state.initial;
   let hasQuorum = false;
   let quorateAt = -Infinity;
 
@@ -55,7 +40,7 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
    * fence of the peer proves nothing, because the peer may have run since. Only a majority of the nodes ends the doubt.
    */
   function observe(): void {
-    hasQuorum = mayAct();
+    hasQuorum = state.mayAct;
     if (!hasQuorum) return;
     quorateAt = clock.now();
     if (members().length > missing().length) unconfirmed = undefined;
@@ -70,19 +55,20 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
     return clock.now() - quorateAt < GRACE + 2 * config().heartbeat.deadtime ? 'recent' : 'absent';
   }
 
-  function obsolete(): ReadonlyMap<string, unknown> {
-    return removals(agreement().intendedLedger, clock.wall(), missing().length === 0);
+  function removeObsolete(): void {
+    const obsolete = removals(intendedLedger(), clock.wall(), missing().length === 0);
+    if (obsolete.size > 0) void write(obsolete);
   }
 
   async function store(link: ClusterLink): Promise<CommandResult> {
-    if (!mayAct()) return result('QUORUM', 'the cluster has no quorum');
-    void agreement().replicate(obsolete());
-    const ledger = agreement().intendedLedger;
+    if (!state.mayAct) return result('QUORUM', 'the cluster has no quorum');
+    removeObsolete();
+    const ledger = intendedLedger();
     if (recordedLinks(ledger) >= MAX_LINKS)
       return result('FAIL', `the cluster already has ${MAX_LINKS} links (see picket web --list)`);
     if (ledger.has(issuedKey(link.id)) || ledger.has(revokedKey(link.id)))
       return result('FAIL', `the ID ${link.id} is already in use`);
-    const isStored = await agreement().replicate(new Map([[issuedKey(link.id), link]]));
+    const isStored = await write(new Map([[issuedKey(link.id), link]]));
     return isStored ? result('SUCCESS', `link ${link.id} was issued`) : result('AGAIN', CHANGED);
   }
 
@@ -95,11 +81,11 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
   /** A revocation needs no quorum, because it survives the merge with any other view. */
   async function revoke(request: ArgumentOf<'web-revoke'>): Promise<RevokeResult> {
     // The stored ledger is included, because a pending revocation of the same link may still fail.
-    const ledgers = [agreement().ledgerBeforeDoubt ?? agreement().ledger, agreement().intendedLedger];
+    const ledgers = [state.committed, intendedLedger()];
     const links = ledgers.flatMap((ledger) => selected(ledger, request));
-    if (!(await agreement().replicate(revocations(links, request.by)))) return result('AGAIN', CHANGED);
+    if (!(await write(revocations(links, request.by)))) return result('AGAIN', CHANGED);
     const done = result('SUCCESS', 'all members have stored the revocation');
-    const { message } = deps.coordinator()?.annotate(done) ?? done;
+    const message = await deps.core.annotate(done.message);
     const revoked = [...new Set(links.map(({ id }) => id))];
     return { ...done, revoked, ...(message !== done.message && { warning: message }) };
   }
@@ -113,7 +99,7 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
     return (await Promise.all(older)).flat();
   }
 
-  return {
+  const methods: Part<'web'>['methods'] = {
     async list() {
       observe();
       return {
@@ -125,15 +111,15 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
       };
     },
     async issue(request) {
-      if (!mayAct()) return result('QUORUM', `${nodeName(self)} has no quorum`);
+      if (!state.mayAct) return result('QUORUM', `${nodeName(self)} has no quorum`);
       const older = await olderMembers();
       if (older.length > 0) return result('FAIL', `Picket is not upgraded yet on ${listed(older)}`);
       const link = { ...request, node: nodeName(self), issued: clock.wall() };
-      return agreement().isCoordinator ? store(link) : deps.rpc().forward('web-issue', link);
+      return state.isCoordinator ? store(link) : deps.rpc().forward('web-issue', link);
     },
     async revoke(given) {
       const request = { ...given, from: nodeName(self) };
-      if (agreement().isCoordinator) return revoke(request);
+      if (state.isCoordinator) return revoke(request);
       const reply = await deps.rpc().forward('web-revoke', request);
       if (reply.code !== 'INVAL') return reply;
       return selected(deps.ledger(), request).length === 0
@@ -144,18 +130,20 @@ export function createWebLinks(deps: WebLinksDeps): WebLinks {
       // The other members report the event too, so that it outlasts this node.
       for (const id of new Set([self, ...members()])) void deps.rpc().ask(id, 'web-activity', activity);
     },
-    handlers: {
-      'web-issue': store,
-      'web-revoke': revoke,
-      'web-supported': () => ({ isSupported: true }),
-      'web-activity'(activity, { from }) {
-        deps.node.events.emit(webEvent(activity, nodeName(from.id)), 'cluster');
-        return { isSupported: true };
-      },
+    'web-issue': store,
+    'web-revoke': revoke,
+    'web-supported': () => ({ isSupported: true }),
+    'web-activity'(activity, { from }) {
+      deps.emit(webEvent(activity, nodeName(from.id)), 'cluster');
+      return { isSupported: true };
     },
+  };
+
+  return {
+    methods,
     follow() {
       observe();
-      if (hasQuorum && agreement().isCoordinator) void agreement().replicate(obsolete());
+      if (hasQuorum && state.isCoordinator) removeObsolete();
     },
     viewEnded() {
       if (hasQuorum) quorateAt = clock.now();

@@ -1,10 +1,10 @@
 /** Long operations exclude each other, delay no recovery, and leave no lock behind. */
 import { expect, test } from 'vitest';
 import type { ClientOperation, OperationKind } from '#src/api/types/in-progress.ts';
-import type { Node } from '#src/cluster/node.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import { sharedKeyFile } from '#src/sim/key-files.ts';
+import type { SimulatedNode } from '#src/sim/node.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
@@ -169,7 +169,7 @@ test.each([1, 2])('config apply on node %i keeps its record across all daemon re
   const undisturbed = watchServices(world);
   const operation = client(world, at, 'config-apply');
   const command = { ...change(world, 8_000), operation };
-  const operator = { at, request: ({ rolling }: Node) => rolling.applyConfig(command) };
+  const operator = { at, request: ({ rolling }: SimulatedNode) => rolling.applyConfig(command) };
   const since = new Set<number | undefined>();
   for (let steps = 0; steps < 4; steps++) {
     await operate(world, [operator], 1);

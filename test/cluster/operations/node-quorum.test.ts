@@ -1,11 +1,11 @@
 /** A node change does not cost the cluster its quorum, whichever client requests it. */
 import { expect, test } from 'vitest';
 import type { ConfigApplyCommand, ConfigApplyResult } from '#src/api/types/rolling.ts';
-import type { Node } from '#src/cluster/node.ts';
 import { nodeChangeObjection } from '#src/cluster/operations/rolling/mixed-settings.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { configText } from '#src/sim/daemon-run.ts';
+import type { SimulatedNode } from '#src/sim/node.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
@@ -20,7 +20,7 @@ function witnessed(nodes: number): ClusterPlan {
 }
 
 function change(next: ClusterConfig, fields: Partial<ConfigApplyCommand> = {}) {
-  return ({ rolling }: Node): Promise<ConfigApplyResult> =>
+  return ({ rolling }: SimulatedNode): Promise<ConfigApplyResult> =>
     rolling.applyConfig({ text: configText(next), who: 'root', why: '', operation, ...fields });
 }
 
@@ -74,7 +74,7 @@ test('if the witness fails after the first restart, the client is asked to start
   const world = await runningCluster(witnessed(2));
   await operate(world, [{ at: 1, request: change(GROWN) }], 2);
   world.apply({ kind: 'witness', up: false });
-  const request = async (daemon: Node): Promise<ConfigApplyResult> => {
+  const request = async (daemon: SimulatedNode): Promise<ConfigApplyResult> => {
     const result = await change(GROWN)(daemon);
     return result.needsDaemon === undefined ? result : { ...result, state: 'done' };
   };

@@ -1,13 +1,13 @@
 /** An operator who repeats the request of a rolling change, as the command line does. */
 import { expect } from 'vitest';
 import type { StepResult } from '#src/api/types/rolling.ts';
-import type { Node } from '#src/cluster/node.ts';
+import type { SimulatedNode } from '#src/sim/node.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 
 export interface Operator {
   readonly at: number;
-  readonly request: (daemon: Node, started: boolean) => Promise<StepResult>;
+  readonly request: (daemon: SimulatedNode, started: boolean) => Promise<StepResult>;
 }
 
 /** Runs the operators concurrently. Each one is killed after `limit` steps. Returns their last results. */
@@ -20,7 +20,7 @@ export async function operate(
     ...operator,
     steps: 0,
     last: undefined as StepResult | undefined,
-    awaits: undefined as Node | undefined,
+    awaits: undefined as SimulatedNode | undefined,
   }));
   for (let round = 0; round < 400; round++) {
     const open = runs.filter(

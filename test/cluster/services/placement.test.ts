@@ -323,12 +323,17 @@ test('an explanation lists the rules, the ranked nodes, and what the service wai
     domains: [prefers('first', 2, 1)],
   });
   const deps = {
-    services: made.controller,
+    services: made.controller.index.services,
+    placement: async (id: string) => ({
+      entry: made.controller.entry(id),
+      ranks: made.controller.ranks(id),
+      waits: made.controller.unplaced(id),
+    }),
     ledger: new Map(),
     domains: [prefers('first', 2, 1)],
     nodes: [1, 2].map((id) => ({ id, name: `node${id}` })),
   };
-  const { code, explanations } = explainService(deps, 'guest');
+  const { code, explanations } = await explainService(deps, 'guest');
   expect(code).toBe('SUCCESS');
   expect(explanations).toEqual([
     {
@@ -363,5 +368,5 @@ test('an explanation lists the rules, the ranked nodes, and what the service wai
       ],
     },
   ]);
-  expect(explainService(deps, 'nil')).toMatchObject({ code: 'NOSERVICE', explanations: [] });
+  expect(await explainService(deps, 'nil')).toMatchObject({ code: 'NOSERVICE', explanations: [] });
 });

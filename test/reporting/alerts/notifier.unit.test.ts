@@ -41,12 +41,11 @@ async function fixture(
   const notifier = createNotifier({
     nodeName: 'node1',
     config: () => config,
-    isCoordinator: () => isCoordinator,
     conditions: () => [],
-    events,
     emit: (event) => events.emit(event),
     ports: { clock, commands, webhooks: createWebhooks() },
   });
+  events.onEvent((event, scope) => notifier.event({ event, scope, isCoordinator }));
   onTestFinished(async () => {
     notifier.stop();
     await events.flush();
@@ -162,15 +161,15 @@ test('a failing program causes one warning and one event, and is not notified of
   await fileHas(`${directory}/received`, 2);
   await until(
     'it is known',
-    () => notifier.warnings()[0]?.text.includes('2 events were not delivered') === true,
+    () => notifier.localWarnings()[0]?.text.includes('2 events were not delivered') === true,
   );
-  expect(notifier.warnings().map(({ text }) => text)).toEqual([
+  expect(notifier.localWarnings().map(({ text }) => text)).toEqual([
     `cannot notify ${directory}/notify: the program exited with code 1; 2 events were not delivered`,
   ]);
   expect(names().filter((name) => name.startsWith('notify.'))).toEqual(['notify.failed']);
   await writeFile(`${directory}/fixed`, '');
   events.emit({ ...LOST, name: 'node.joined' });
-  await until('it works again', () => notifier.warnings().length === 0);
+  await until('it works again', () => notifier.localWarnings().length === 0);
   expect(await lines(`${directory}/received`)).toEqual(['node.lost 0', 'node.fenced 1', 'node.joined 2']);
   expect(names().at(-1)).toBe('notify.ok');
 });
@@ -197,7 +196,7 @@ test('a hanging program is killed with its children and blocks nothing', async (
   for (let count = 0; count < 150; count++) events.emit({ ...LOST, name: 'peer.up' });
   const received = await fileHas(`${directory}/received`, 101);
   expect(received.slice(0, 2)).toEqual(['peer.late 0', 'peer.up 51']);
-  await until('all events are delivered', () => notifier.warnings().length === 0);
+  await until('all events are delivered', () => notifier.localWarnings().length === 0);
   expect(await lines(`${directory}/received`)).toHaveLength(101);
 });
 
@@ -212,7 +211,7 @@ test('a webhook is sent by POST and retried on server errors, and its path is hi
   events.emit(LOST, 'cluster');
   await until('it has been told', () => received.length === 2);
   expect(received[1]).toMatchObject({ sender: 'node1', teller: 'node1', event: LOST });
-  expect(notifier.warnings()).toEqual([]);
+  expect(notifier.localWarnings()).toEqual([]);
 });
 
 test.each([
@@ -227,8 +226,8 @@ test.each([
     timeout: 30_000,
   }));
   events.emit(LOST);
-  await until('it is known', () => notifier.warnings().length > 0);
-  expect(notifier.warnings()[0]?.text).toBe(
+  await until('it is known', () => notifier.localWarnings().length > 0);
+  expect(notifier.localWarnings()[0]?.text).toBe(
     `cannot notify ${new URL(url).origin}/...: ${cause}; 1 event was not delivered`,
   );
   expect(received).toHaveLength(1);

@@ -7,7 +7,7 @@ import { heldComment } from '#src/config/edit/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { problemsOf } from '#src/reporting/alerts/problems.ts';
-import type { BackupTracker } from '#src/reporting/backups/tracker.ts';
+import type { Runner } from '#src/reporting/runner.ts';
 import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -302,7 +302,7 @@ function downgrade(world: World, node: number): void {
     const isNew = to.id === node && body.type === 'forward' && body.command.startsWith('backup');
     return request.call(this, to, isNew ? { ...body, command: 'unknown' } : body, ms);
   });
-  vi.spyOn(world.host(node).daemon?.backups as BackupTracker, 'follow').mockImplementation(() => {});
+  vi.spyOn(world.host(node).daemon?.reporter as Runner, 'notify').mockImplementation(() => {});
 }
 
 test('a killed command is not shown as running although an older coordinator cannot record its end', async () => {

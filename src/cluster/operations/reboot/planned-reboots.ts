@@ -7,6 +7,8 @@ import type { ArgumentOf, CallTo } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -25,8 +27,9 @@ import { advanceRollingReboot, beginRollingReboot, cancelRollingReboot } from '.
 
 export interface PlannedRebootsDeps
   extends NodeContext,
-    Pick<RebootContext, 'readiness' | 'operations' | 'reboot' | 'testFencing'> {
+    Pick<RebootContext, 'operations' | 'reboot' | 'testFencing'> {
   readonly self: NodeId;
+  readonly reports: Pick<Supervisor, 'query'>;
   readonly hasLibvirt: boolean;
   readonly coordinator: () => CoordinatorParts | undefined;
 }
@@ -52,6 +55,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
       ...deps,
       coordinator,
       ledger,
+      readiness: () => undefined,
       store: async (key, value) => isCurrent() && membership().agreement.replicate(new Map([[key, value]])),
       reboot: async (step) => (isCurrent() ? deps.reboot(step) : viewChanged()),
       resyncProgress: createResyncProgress(deps),
@@ -61,6 +65,12 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
         return clock.now() - since;
       },
     };
+  }
+
+  async function withReadiness(context: RebootContext): Promise<RebootContext> {
+    const unknown = () => unknownReadiness({ config: config(), view: context.coordinator.view });
+    const readiness = await deps.reports.query('readiness', (part) => part.current(), unknown);
+    return { ...context, readiness: () => readiness };
   }
 
   async function onCoordinator<Name extends CallTo<'coordinator'>>(
@@ -87,7 +97,9 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
             'INVAL',
             `This command requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`,
           )
-        : await onCoordinator(name, command, (context) => deps.operations.verify().then(() => work(context)));
+        : await onCoordinator(name, command, (context) =>
+            deps.operations.verify().then(async () => work(await withReadiness(context))),
+          );
     return { nodes: [], warnings: [], ...outcome };
   }
 
@@ -134,11 +146,12 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     const context = contextOf(coordinator);
     supervised = coordinator;
     while (deps.coordinator() === coordinator && isActive()) {
+      const informed = await withReadiness(context);
       await inTurn(async () => {
         if (deps.coordinator() !== coordinator || coordinator.decisionsBlocked() !== undefined) return;
         await Promise.all([
-          advanceRollingReboot(context),
-          ...config().nodes.map(({ id }) => advanceDrill(context, id)),
+          advanceRollingReboot(informed),
+          ...config().nodes.map(({ id }) => advanceDrill(informed, id)),
         ]);
       });
       await deps.nextChange();

@@ -5,6 +5,19 @@ import { isServiceKey } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeRecord } from '#src/membership/types.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { CoreState } from './view.ts';
+
+export function withLastKnown(
+  services: readonly ServiceStatus[],
+  { view, ledger, quorum }: Pick<CoreState, 'view' | 'ledger' | 'quorum'>,
+): readonly ServiceStatus[] {
+  const at = view === undefined || !quorum.quorate ? lastChange(ledger) : undefined;
+  if (at === undefined) return services;
+  // A service that needs a cleanup keeps its state and its remedy, because the cleanup does not require quorum.
+  const isKnown = ({ id, state }: ServiceStatus): boolean =>
+    !ledger.has(id) || (view !== undefined && (state === 'failed' || state === 'error'));
+  return services.map((service) => (isKnown(service) ? service : asLastKnown(service, at)));
+}
 
 /** Time of the last change in the ledger, wall-clock ms; undefined when the ledger has none. */
 export function lastChange(ledger: Ledger): Millis | undefined {

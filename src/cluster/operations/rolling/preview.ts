@@ -1,4 +1,5 @@
 /** Predicts what status would report after a change of cluster.xml. Failed tests of devices never refuse a change. */
+
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
@@ -10,6 +11,8 @@ import { nodeChanges } from '#src/cluster/config/restart-parts.ts';
 import { fenceTestResult } from '#src/cluster/fence-devices/fence-test-report.ts';
 import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import type { FitnessWatch } from '#src/cluster/health/fitness-watch.ts';
+import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
@@ -17,17 +20,20 @@ import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { ListedDevice } from '#src/fencing/agents/device-list.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/host/ports.ts';
 import { createWitnessClient } from '#src/membership/witness-client.ts';
-import { afterChange, changedDevices, stoppedDependents, strandedServices } from './after-change.ts';
-import type { ReadinessWatch } from './watch.ts';
+import {
+  changedDevices,
+  stoppedDependents,
+  strandedServices,
+} from '#src/reporting/readiness/after-change.ts';
 
 export interface PreviewDeps extends NodeContext {
   readonly node: NodeDeps;
+  readonly reports: Pick<Supervisor, 'query'>;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll'>;
   /** See GuestCommands.errorsOfAdded. */
   readonly guestErrors: (next: ClusterConfig) => Promise<readonly string[]>;
   readonly watches: () => {
     readonly fitness: Pick<FitnessWatch, 'predict'>;
-    readonly readiness: Pick<ReadinessWatch, 'predict'>;
     readonly tests: Pick<FenceTests, 'identities'>;
   };
 }
@@ -101,7 +107,7 @@ export function createPreview(deps: PreviewDeps): Preview {
       );
     },
     async of({ text, config: next }, name) {
-      const { tests, readiness } = deps.watches();
+      const { tests } = deps.watches();
       const members = deps.membership().agreement.activeView?.members ?? [];
       const ids = members.map(({ id }) => id);
       const nodes = next.nodes.filter(({ id }) => ids.includes(id));
@@ -143,7 +149,11 @@ export function createPreview(deps: PreviewDeps): Preview {
       const after =
         warnings.length > 0 || nodeChanges(active(), next).added.length > 0
           ? undefined
-          : readiness.predict((now) => afterChange(now, next, answers, fencing));
+          : await deps.reports.query(
+              'readiness',
+              (part) => part.predict(next, answers, fencing),
+              () => unknownReadiness({ config: next, view: deps.membership().agreement.activeView }),
+            );
       const change = { active: active(), next, ledger: deps.ledger(), agents: node.agents, members: ids };
       const outage = await outageReasons(change, async () => hosts);
       return { hosts, warnings, fencing, witness, ...(after && { readiness: after }), outage };

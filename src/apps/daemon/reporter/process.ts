@@ -1,0 +1,147 @@
+/**
+ * Starts picket-reporter, and kills it if it hangs or leaks. A thread would not do, because V8 aborts the whole process
+ * if a single allocation exceeds a thread's heap limit.
+ */
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import { type Culprit, PART_NAMES } from '#src/cluster/reporter/contract.ts';
+import { programFile } from '#src/host/installation.ts';
+import type { Host, LocalStream, Millis } from '#src/host/ports.ts';
+import type { DaemonOptions } from '../options.ts';
+import {
+  type Batch,
+  BUILD,
+  blameFile,
+  frame,
+  HEAP_LIMIT_MIB,
+  MEMORY_LIMIT_BYTES,
+  OUT_OF_MEMORY,
+  readFrames,
+  socketFile,
+  type ToCore,
+} from './protocol.ts';
+
+export type ProcessPorts = Pick<Host, 'clock' | 'commands' | 'files'>;
+
+export interface ProcessHandlers {
+  /** The process can take a batch. */
+  ready(): void;
+  receive(message: ToCore): void;
+  /** Called once, and last. */
+  ended(culprit: Culprit, cause: string): void;
+}
+
+export interface ReporterProcess {
+  /** Does nothing unless the process can take a batch. */
+  send(batch: () => Batch): void;
+  kill(cause: string): void;
+}
+
+const TICK_MS: Millis = 2_000;
+/** The limits count ticks instead of time, so that a stall of the whole host is no fault of the reporter. */
+const HANG_TICKS = 5;
+const START_TICKS = 30;
+/** An endless loop that logs or sends requests would otherwise keep the core busy. */
+const MESSAGES_PER_TICK = 2_000;
+
+export function startProcess(
+  { clock, commands, files }: ProcessPorts,
+  { config, state, run }: DaemonOptions,
+  handlers: ProcessHandlers,
+): ReporterProcess {
+  let connection: { readonly pid: string; readonly stream: LocalStream } | undefined;
+  let isBusy = true;
+  let isEnded = false;
+  let silentTicks = 0;
+  let allowance = MESSAGES_PER_TICK;
+
+  const read = async (path: string): Promise<string> =>
+    new TextDecoder().decode(await files.read(path).catch(() => undefined));
+
+  function kill(cause: string, sender?: Culprit): void {
+    if (isEnded) return;
+    isEnded = true;
+    loop.stop();
+    stop();
+    connection?.stream.end();
+    void read(blameFile(run)).then((text) => {
+      const part = connection && PART_NAMES.find((name) => name === text.trim());
+      handlers.ended(sender ?? part ?? 'reporter', cause);
+    });
+  }
+
+  /** No message may crash the core. */
+  function guarded(work: () => void): void {
+    try {
+      if (!isEnded) work();
+    } catch (error) {
+      kill(String(error));
+    }
+  }
+
+  function send(batch: () => Batch): void {
+    if (isBusy) return;
+    isBusy = true;
+    guarded(() => connection?.stream.send(frame(batch())));
+  }
+
+  function ready(): void {
+    isBusy = false;
+    silentTicks = 0;
+    handlers.ready();
+  }
+
+  const receive = readFrames<ToCore>((message) => {
+    if (isEnded) return;
+    if ((message.kind === 'request' || message.kind === 'log') && --allowance < 0)
+      return kill('too many requests', message.kind === 'request' ? message.part : undefined);
+    handlers.receive(message);
+    if (message.kind === 'done') ready();
+  });
+
+  function connect(pid: string): void {
+    if (connection !== undefined) return;
+    // A closed connection is followed by an exit, which has the better explanation, or is detected as a hang.
+    connection = {
+      pid,
+      stream: commands.dial(
+        socketFile(run),
+        (bytes) => guarded(() => receive(bytes)),
+        () => {},
+      ),
+    };
+    ready();
+  }
+
+  async function tick(): Promise<Millis> {
+    allowance = MESSAGES_PER_TICK;
+    if (!isBusy) send(() => ({ messages: [] }));
+    else if (++silentTicks >= (connection ? HANG_TICKS : START_TICKS))
+      kill(`no response for ${(silentTicks * TICK_MS) / 1_000} s`);
+    else if (connection !== undefined) {
+      // The reporter cannot check its own memory during an endless loop.
+      const kib = /^VmRSS:\s*(\d+)/m.exec(await read(`/proc/${connection.pid}/status`))?.[1];
+      if (Number(kib) * 1024 > MEMORY_LIMIT_BYTES) kill(OUT_OF_MEMORY);
+    }
+    return TICK_MS;
+  }
+
+  // Large pages would make a private copy of Node.js.
+  const options = process.execArgv.filter((option) => !option.startsWith('--use-largepages'));
+  const { NOTIFY_SOCKET: _, ...env } = process.env as Record<string, string>;
+  const args = [
+    ...options,
+    `--max-old-space-size=${HEAP_LIMIT_MIB}`,
+    programFile('daemon/picket-reporter'),
+    BUILD,
+    config,
+    state,
+    run,
+  ];
+  // V8 aborts at the heap limit, and the shell around the process reports that signal as 134.
+  const stop = commands.follow({ file: process.execPath, args, env }, connect, (how) =>
+    kill(/\b134\b/.test(how) ? OUT_OF_MEMORY : how),
+  );
+  const loop = createLoop(clock, tick, TICK_MS);
+  loop.start();
+  return { send, kill };
+}

@@ -1,0 +1,39 @@
+/** Copies the core's state to the reporter. Unchanged values are not sent, and keep their identity, on which caches rely. */
+import type { CoreState } from '#src/cluster/reporter/view.ts';
+import { applyChanges } from '#src/membership/ledger.ts';
+import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
+
+const LEDGERS = ['initial', 'ledger', 'committed'] as const;
+
+export interface StateUpdate {
+  readonly values: Partial<CoreState>;
+  /** The changes of each ledger in LEDGERS. */
+  readonly records: readonly (readonly LedgerRecord[])[];
+}
+
+export function stateUpdate(before: CoreState | undefined, now: CoreState): StateUpdate {
+  const values = Object.entries(now).filter(
+    ([name, value]) => !LEDGERS.some((one) => one === name) && value !== before?.[name as keyof CoreState],
+  );
+  return {
+    values: Object.fromEntries(values),
+    records: LEDGERS.map((name) => changes(before?.[name] ?? new Map(), now[name])),
+  };
+}
+
+function changes(before: Ledger, now: Ledger): readonly LedgerRecord[] {
+  if (before === now) return [];
+  const removed = [...before.values()].filter(({ key }) => !now.has(key));
+  return [
+    ...removed.map((record) => ({ ...record, value: null })),
+    ...[...now.values()].filter((record) => before.get(record.key) !== record),
+  ];
+}
+
+export function applyUpdate(copy: Partial<CoreState>, { values, records }: StateUpdate): void {
+  Object.assign(copy, values);
+  for (const [index, name] of LEDGERS.entries()) {
+    const [before = new Map(), changed = []] = [copy[name], records[index]];
+    Object.assign(copy, { [name]: changed.length === 0 ? before : applyChanges(before, changed) });
+  }
+}

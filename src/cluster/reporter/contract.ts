@@ -1,0 +1,187 @@
+/**
+ * Everything that passes between the core and the reporting parts (src/reporting). On a host, the parts run in another
+ * process, so all arguments and results must be plain data.
+ */
+import type { HandlersOf } from '#src/api/operations.ts';
+import type { BackupsStatus } from '#src/api/types/backups.ts';
+import type { StrayCopy, UnencryptedMigration } from '#src/api/types/doctor.ts';
+import type { Readiness } from '#src/api/types/readiness.ts';
+import type { ConfigPreview } from '#src/api/types/rolling.ts';
+import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import type { CallError } from '#src/cluster/base/call-error.ts';
+import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
+import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
+import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { ConfigManager } from '#src/cluster/config/manager.ts';
+import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
+import { CLUSTER_ID, isBackupKey } from '#src/cluster/ledger/backup-records.ts';
+import { isWebKey } from '#src/cluster/ledger/web-records.ts';
+import type { ServiceController } from '#src/cluster/services/controller.ts';
+import type { EventScope } from '#src/conditions/events/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { PeerKeys } from '#src/membership/key-rotation.ts';
+import type { Epoch, Member, NodeId } from '#src/membership/types.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { CoreState, Observations } from './view.ts';
+
+export interface PartRules {
+  /** The name of the feature in messages. */
+  readonly feature: string;
+  /** The calls between nodes that the part answers. It may send no others. */
+  readonly calls: readonly CallName[];
+  /** Selects the ledger records that the part may write. */
+  readonly owns?: (key: string) => boolean;
+}
+
+export const PARTS = {
+  status: { feature: 'detailed status', calls: [] },
+  why: { feature: 'picket why', calls: ['explain'] },
+  notifications: { feature: 'event notification', calls: [] },
+  readiness: { feature: 'the readiness check', calls: [] },
+  alerts: { feature: 'alerting', calls: ['alerts'] },
+  diagnostics: {
+    feature: 'diagnostics (doctor and report)',
+    calls: ['doctor', 'check-devices', 'ports', 'notify-test', 'report'],
+  },
+  backups: {
+    feature: 'backup tracking',
+    calls: ['backup', 'backup-running'],
+    owns: (key) => isBackupKey(key) || key === CLUSTER_ID,
+  },
+  web: {
+    feature: 'web link management',
+    calls: ['web-issue', 'web-revoke', 'web-supported', 'web-activity'],
+    owns: isWebKey,
+  },
+} as const satisfies Record<string, PartRules>;
+
+export type PartName = keyof typeof PARTS;
+export const PART_NAMES = Object.keys(PARTS) as readonly PartName[];
+export type CallsOf<Name extends PartName> = (typeof PARTS)[Name]['calls'][number];
+/** `reporter` is the process of the parts. It is blamed for a fault that no part has caused. */
+export type Culprit = PartName | 'reporter';
+
+interface OwnMethods {
+  readonly status: {
+    document(): StatusDocument;
+    firstWait(): StatusDocument['waits'][number] | undefined;
+  };
+  readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };
+  readonly notifications: object;
+  readonly readiness: {
+    /** Undefined without a view, and in a cluster of one node. */
+    current(): Readiness | undefined;
+    /** The readiness after a change of cluster.xml. */
+    predict(
+      next: ClusterConfig,
+      answers: readonly (MemberPreview & { readonly from: NodeConfig })[],
+      fencing: ConfigPreview['fencing'],
+    ): Readiness | undefined;
+    /** The caller must have checked that services may start. */
+    suggestion(): StatusDocument['rebalance'];
+  };
+  readonly alerts: object;
+  readonly diagnostics: HandlersOf<'doctor'> &
+    HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'> };
+  readonly backups: HandlersOf<'backups'> & {
+    /** `backups` is undefined if the cluster has no record of any backup. */
+    shown(): { readonly backups: BackupsStatus | undefined; readonly warnings: readonly Condition[] };
+  };
+  readonly web: HandlersOf<'webLinks'>;
+}
+
+/** What the core and the other parts can request from a part. */
+export type Methods<Name extends PartName> = OwnMethods[Name] & CallHandlers<CallsOf<Name>>;
+
+export interface Fault {
+  readonly cause: string;
+  readonly stack?: string | undefined;
+  /** The fault ended the process, which interrupted the other parts too. */
+  readonly isFatal?: boolean;
+}
+
+/** What a part can request from the core. None of these starts, stops or fences anything. */
+export interface Actions {
+  readonly emit: EventLog['emit'];
+  /** As the coordinator of that view, stores the part's own records. */
+  write(epoch: Epoch | undefined, values: ReadonlyMap<string, unknown>): Promise<boolean>;
+  ask(
+    to: Member | NodeId,
+    name: CallTo<'member'>,
+    argument: unknown,
+    timeout?: Millis,
+  ): Promise<{ readonly reply: unknown } | Pick<CallError, 'kind' | 'detail'>>;
+  forward(name: CallTo<'coordinator'>, argument: unknown): Promise<unknown>;
+  /** Adds the coordinator's warning about absent nodes to the message of a successful command. */
+  annotate(message: string): string;
+  /** Undefined except on the coordinator. */
+  placement(service: string):
+    | {
+        readonly entry: ServiceEntry | undefined;
+        readonly ranks: ReturnType<ServiceController['ranks']>;
+        readonly waits: string | undefined;
+      }
+    | undefined;
+  /** The texts that must not appear in any output. */
+  secrets(): readonly string[];
+  peerKeys(): readonly PeerKeys[];
+  slowestWrite(): HostFacts['slowest'];
+  checkHost(): ReturnType<ConfigManager['checkHost']>;
+  findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
+  readonly refreshDevices: DeviceWatch['refresh'];
+  refreshConnections(): Promise<void>;
+  predictUnencrypted(): Promise<readonly UnencryptedMigration[]>;
+}
+
+/** A notice may arrive together with a later state, so it includes the facts that applied when it was sent. */
+export type Notice =
+  /** See Monitor. */
+  | { readonly kind: 'start' | 'reloaded' | 'follow' | 'viewEnded' }
+  /** A peer's daemon has restarted without an announcement or a reboot. */
+  | { readonly kind: 'peerCrashed'; readonly node: NodeId }
+  | {
+      readonly kind: 'event';
+      readonly event: ClusterEvent;
+      readonly scope: EventScope;
+      readonly isCoordinator: boolean;
+    };
+
+/** The core, as the reporter sees it. */
+export interface Core {
+  readonly state: CoreState;
+  observe(): Observations;
+  events(): readonly ClusterEvent[];
+  act(part: PartName, action: string, args: readonly unknown[]): Promise<unknown>;
+  /** The culprit stays stopped until the core enables it again. */
+  failed(culprit: Culprit, fault: Fault): void;
+}
+
+/** The reporter, as the core sees it. No method throws or blocks. */
+export interface Reporter {
+  enable(culprit: Culprit): void;
+  notify(notice: Notice): void;
+  /** Rejects if the part fails or is stopped. */
+  call(part: PartName, method: string, args: readonly unknown[]): Promise<unknown>;
+  /** The parts' warnings that the other members must show too. */
+  warnings(): readonly Condition[];
+  stop(): void | Promise<void>;
+}
+
+export type Remote<T> = {
+  readonly [Name in keyof T]: T[Name] extends (...args: infer Args) => infer Result
+    ? (...args: Args) => Promise<Awaited<Result>>
+    : never;
+};
+
+/** Returns an object that passes each call of a method to `send`. */
+export function remote<T>(send: (method: string, args: readonly unknown[]) => Promise<unknown>): Remote<T> {
+  return new Proxy({} as Remote<T>, {
+    get:
+      (_, method) =>
+      (...args: readonly unknown[]) =>
+        send(String(method), args),
+  });
+}

@@ -1,0 +1,122 @@
+/** Restarts failed reporting parts with a backoff, raises their conditions, and gives the core access to the others. */
+import { UnavailableError } from '#src/cluster/base/call-error.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { type Cancel, type Millis, waitAtMost } from '#src/host/ports.ts';
+import {
+  type Core,
+  type Culprit,
+  type Fault,
+  type Methods,
+  PART_NAMES,
+  PARTS,
+  type PartName,
+  type Remote,
+  type Reporter,
+  remote,
+} from './contract.ts';
+
+export interface SupervisorDeps extends Pick<NodeContext, 'clock' | 'log' | 'emit'> {
+  readonly nodeName: string;
+  readonly redact: (text: string) => string;
+}
+
+export interface Supervisor extends Pick<Reporter, 'notify' | 'warnings' | 'stop'>, Pick<Core, 'failed'> {
+  /** Without this call, the core runs alone. */
+  attach(reporter: Reporter): void;
+  /** The methods reject with UnavailableError, so they are for requests that an operator or a peer has sent. */
+  part<Name extends PartName>(name: Name): Remote<Methods<Name>>;
+  /** Resolves with `unknown()` if the part fails or does not respond in time. Never rejects. */
+  query<Name extends PartName, T>(
+    name: Name,
+    ask: (part: Remote<Methods<Name>>) => Promise<T>,
+    unknown: () => T,
+    limit?: Millis,
+  ): Promise<T>;
+  faults(): readonly Condition[];
+}
+
+interface Failure {
+  readonly warning: Condition;
+  readonly count: number;
+  readonly isStopped: boolean;
+  readonly cancel: Cancel;
+}
+
+/** The delays before successive restarts. The last one repeats. */
+const DELAYS: readonly Millis[] = [1_000, 5_000, 15_000, 60_000];
+/** These are longer, so that the other parts have time to send an alert before they are interrupted again. */
+const FATAL_DELAYS: readonly Millis[] = [30_000, 300_000, 1_800_000];
+/** The condition and the backoff end when a restarted part has run for this long. */
+const STABLE_MS: Millis = 300_000;
+const QUERY_MS: Millis = 15_000;
+const LONGEST_CAUSE = 200;
+
+export function createSupervisor({ clock, log, emit, nodeName: node, redact }: SupervisorDeps): Supervisor {
+  const failures = new Map<Culprit, Failure>();
+  const coreOnly = condition('daemon.core-only', { node, since: clock.wall() });
+  let reporter: Reporter | undefined;
+  let isStopped = false;
+
+  function failed(culprit: Culprit, { cause: text, stack, isFatal }: Fault): void {
+    const last = failures.get(culprit);
+    if (isStopped || last?.isStopped) return;
+    last?.cancel();
+    const feature = culprit === 'reporter' ? 'the reporting process' : PARTS[culprit].feature;
+    const cause = redact(text).replaceAll(/\s+/g, ' ').slice(0, LONGEST_CAUSE);
+    const since = last?.warning.since ?? clock.wall();
+    const warning = condition('reporting.failed', { node, resource: culprit, feature, cause, since });
+    const count = (last?.count ?? 0) + 1;
+    const delay = Math.max(...(isFatal && culprit !== 'reporter' ? FATAL_DELAYS : DELAYS).slice(0, count));
+    const restart = (): void => {
+      const cancel = clock.after(STABLE_MS, () => failures.delete(culprit));
+      failures.set(culprit, { warning, count, isStopped: false, cancel });
+      reporter?.enable(culprit);
+    };
+    failures.set(culprit, { warning, count, isStopped: true, cancel: clock.after(delay, restart) });
+    const message = `${feature} failed on ${node}: ${cause}`;
+    log.error(
+      { part: culprit, stack: stack && redact(stack) },
+      `${message}; restarting it in ${delay / 1_000} s`,
+    );
+    if (count === 1) emit({ name: 'reporting.failed', node, message, data: { resource: culprit } });
+  }
+
+  function obstacle(name: PartName): Condition | undefined {
+    if (reporter === undefined) return coreOnly;
+    return [failures.get('reporter'), failures.get(name)].find((one) => one?.isStopped)?.warning;
+  }
+
+  function part<Name extends PartName>(name: Name): Remote<Methods<Name>> {
+    const refuse = (): never => {
+      const interrupted = `${PARTS[name].feature} was interrupted on ${node}. Try again`;
+      throw new UnavailableError(obstacle(name)?.text ?? interrupted);
+    };
+    return remote(async (method, args) =>
+      obstacle(name) === undefined ? reporter?.call(name, method, args).catch(refuse) : refuse(),
+    );
+  }
+
+  return {
+    attach(given) {
+      reporter = given;
+      for (const culprit of ['reporter', ...PART_NAMES] as const) given.enable(culprit);
+    },
+    failed,
+    part,
+    async query(name, ask, unknown, limit = QUERY_MS) {
+      const answer = await waitAtMost(clock, limit, Promise.all([ask(part(name))])).catch(() => undefined);
+      return answer === undefined ? unknown() : answer[0];
+    },
+    notify: (notice) => reporter?.notify(notice),
+    warnings: () => reporter?.warnings() ?? [],
+    faults: () =>
+      reporter === undefined ? [coreOnly] : [...failures.values()].map(({ warning }) => warning),
+    stop() {
+      isStopped = true;
+      for (const { cancel } of failures.values()) cancel();
+      return reporter?.stop();
+    },
+  };
+}

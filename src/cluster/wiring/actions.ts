@@ -1,0 +1,50 @@
+/** Implements the requests of a reporting part, and confines the part to its own calls and records. */
+import type { CallName } from '#src/cluster/base/calls.ts';
+import { result } from '#src/cluster/base/result.ts';
+import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { type Actions, PARTS, type PartName, type PartRules } from '#src/cluster/reporter/contract.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import { keysOfPeers } from '#src/membership/key-rotation.ts';
+import type { NodeParts } from './parts.ts';
+
+export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordinator | undefined): Actions {
+  const { node, membership, configManager, rpc } = parts;
+  const { calls, owns }: PartRules = PARTS[part];
+
+  function own<Name extends CallName>(name: Name): Name {
+    if (!calls.includes(name)) throw new Error(`${part} must not send the call ${name}`);
+    return name;
+  }
+
+  return {
+    emit: (event, scope) => node.events.emit(event, scope),
+    async write(epoch, values) {
+      const foreign = [...values.keys()].find((key) => owns?.(key) !== true);
+      if (foreign !== undefined) throw new Error(`${part} must not write the record ${foreign}`);
+      return sameEpoch(parts.epoch(), epoch) && membership.agreement.replicate(values);
+    },
+    async ask(to, name, argument, timeout) {
+      const reply = await rpc.ask(to, own(name), argument as never, timeout);
+      return reply instanceof Error ? { kind: reply.kind, detail: reply.detail } : { reply };
+    },
+    forward: (name, argument) => rpc.forward(own(name), argument as never),
+    annotate: (message) => coordinator?.annotate(result('SUCCESS', message)).message ?? message,
+    placement(id) {
+      if (coordinator === undefined) return undefined;
+      const { services } = coordinator;
+      const entry = services.index.entry(id);
+      // A running service would move together with its group, whereas a waiting one joins its group.
+      const ranks = services.ranks(id, { withGroup: (entry?.owner ?? 0) !== 0 });
+      return { entry, ranks, waits: services.stopWaits(id) ?? services.unplaced(id) };
+    },
+    secrets: configManager.secrets,
+    peerKeys: () => keysOfPeers(membership, parts.nodeName),
+    slowestWrite: () => node.slowestWrite?.(),
+    checkHost: () =>
+      configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
+    findStrays: parts.findStrays,
+    refreshDevices: (limit) => parts.watches.devices.refresh(limit),
+    refreshConnections: async () => void (await parts.connections?.refresh()),
+    predictUnencrypted: parts.unencrypted.predict,
+  };
+}

@@ -1,0 +1,60 @@
+/** Builds the context of one run of a reporting part. */
+import { CallError } from '#src/cluster/base/call-error.ts';
+import type { Actions, Core, Remote } from '#src/cluster/reporter/contract.ts';
+import { summary } from '#src/cluster/reporter/summary.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
+import { sameEpoch } from '#src/membership/epoch.ts';
+import { applyChanges } from '#src/membership/ledger.ts';
+import type { Epoch, LedgerRecord } from '#src/membership/types.ts';
+import type { OtherParts, PartContext, ReportingHost } from './part.ts';
+
+export function createContext(
+  host: ReportingHost,
+  { state, observe, events }: Core,
+  core: Remote<Actions>,
+  others: OtherParts,
+): PartContext {
+  const { clock } = host.ports;
+  const pending = new Set<{ readonly epoch: Epoch; readonly records: readonly LedgerRecord[] }>();
+  const rpc: ReturnType<PartContext['rpc']> = {
+    async ask(...call) {
+      const answer = await core.ask(...call);
+      return 'reply' in answer ? (answer.reply as never) : new CallError(answer.kind, answer.detail);
+    },
+    forward: (...call) => core.forward(...call) as Promise<never>,
+  };
+  return {
+    ...host,
+    ...others,
+    state,
+    observe,
+    events,
+    core,
+    clock,
+    self: state.self.id,
+    boot: state.self.incarnation.boot,
+    config: () => state.config,
+    ledger: () => state.ledger,
+    nodeName: (id) => nameOfNode(state.config.nodes, id),
+    peer: (id) => state.peers.find((peer) => peer.id === id),
+    rpc: () => rpc,
+    emit: (event, scope) => void core.emit(event, scope),
+    // The spread evaluates the getters, so that the status part is blamed for their faults.
+    status: () =>
+      others.use('status', (status) => ({ ...status.document() })) ?? summary(state, clock.wall()),
+    async write(values) {
+      const epoch = state.view?.epoch;
+      if (epoch === undefined) return false;
+      const stamp = { epoch, version: 0 };
+      const write = { epoch, records: [...values].map(([key, value]) => ({ key, stamp, value })) };
+      pending.add(write);
+      return core.write(epoch, values).finally(() => pending.delete(write));
+    },
+    intendedLedger() {
+      const changes = [...pending].flatMap(({ epoch, records }) =>
+        sameEpoch(epoch, state.view?.epoch) ? records : [],
+      );
+      return changes.length === 0 ? state.ledger : applyChanges(state.ledger, changes);
+    },
+  };
+}

@@ -1,0 +1,68 @@
+/** What a reporting part is, and everything that it can access. */
+import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { GatherReport } from '#src/api/types/report.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Monitor } from '#src/cluster/base/monitor.ts';
+import type { Actions, Core, Methods, Notice, PartName, Remote } from '#src/cluster/reporter/contract.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { KeyProblem } from '#src/config/key-file.ts';
+import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { Drbd, Host, Log } from '#src/host/ports.ts';
+import type { PeerView } from '#src/membership/peer-view.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
+import type { ClusterKeys } from '#src/wire/keys.ts';
+
+/** The parts' own access to the host. A simulated host lacks most of the optional entries. */
+export interface ReportingHost {
+  readonly ports: Pick<Host, 'clock' | 'random' | 'commands' | 'files'> &
+    Partial<Pick<Host, 'webhooks' | 'probes'>>;
+  readonly log: Log;
+  readonly agents: AgentRegistry;
+  /** The file that records which alerts were delivered. */
+  readonly alertsPath: string;
+  /** The resource type of the guests, for the records of their backups. Defaults to `vm`. */
+  readonly guestType?: string;
+  readonly drbd?: Drbd;
+  /** Inspects this host for `picket doctor`. Never rejects or hangs. */
+  readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;
+  /** Lists the TCP ports that the resources need on this host. Never rejects. */
+  readonly neededPorts?: (config: ClusterConfig) => Promise<readonly NeededPort[]>;
+  readonly gatherReport?: GatherReport;
+  readonly rereadKeys?: () => Promise<ClusterKeys | KeyProblem>;
+}
+
+export interface OtherParts {
+  /** Calls another part. Returns undefined if that part is stopped or fails. */
+  use<Name extends PartName, T>(name: Name, call: (methods: Methods<Name>) => T): T | undefined;
+  /** The warnings of all parts. */
+  warnings(): readonly Condition[];
+}
+
+export interface PartContext
+  extends ReportingHost,
+    OtherParts,
+    Pick<Core, 'state' | 'observe' | 'events'>,
+    Pick<NodeContext, 'self' | 'boot' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
+  readonly core: Remote<Actions>;
+  readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward'>;
+  readonly emit: Actions['emit'];
+  peer(id: NodeId): PeerView | undefined;
+  /** The status document, or the core's summary while the status part is stopped. */
+  status(): StatusDocument;
+  /** As the coordinator, stores the part's own records. Resolves with false if the view has ended. */
+  write(values: ReadonlyMap<string, unknown>): Promise<boolean>;
+  /** The ledger as it will be once the part's pending writes are stored. */
+  intendedLedger(): Ledger;
+}
+
+/** A part is created again after a fault, so it can start at any time in the life of the daemon. */
+export interface Part<Name extends PartName> extends Omit<Monitor, 'peerChanged' | 'waits'> {
+  readonly methods: Methods<Name>;
+  /** Unlike `warnings`, these are not published to the other members. */
+  localWarnings?(): readonly Condition[];
+  peerCrashed?(node: NodeId): void;
+  event?(notice: Omit<Extract<Notice, { kind: 'event' }>, 'kind'>): void;
+}

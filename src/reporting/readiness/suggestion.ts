@@ -1,0 +1,43 @@
+/** Suggests a rebalance if one node runs all services. */
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { migratableAmong } from '#src/resources/migratable.ts';
+import type { PartContext } from '../part.ts';
+import { planBalance } from './balance.ts';
+import { createSurvey } from './survey.ts';
+
+/** The plan also depends on the time, because the retry delays of placement expire. */
+const REUSE_MS: Millis = 60_000;
+
+export function createSuggestion(context: PartContext): () => StatusDocument['rebalance'] {
+  const { state, agents, clock } = context;
+  let cached: { readonly key: readonly unknown[]; readonly moves: number } | undefined;
+
+  /** The node that runs all services, if there are several and none of them is in transition. */
+  function soleOwner(): NodeId | undefined {
+    const owners = state.config.services.flatMap(({ id, only }) => {
+      const { state: its, owner = 0 } = (only === undefined && serviceEntry(state.ledger, id)) || {};
+      return owner === 0 ? [] : its === 'started' ? owner : 0;
+    });
+    return owners.length > 1 && owners.every((one) => one !== 0 && one === owners[0]) ? owners[0] : undefined;
+  }
+
+  return () => {
+    const { config, view, ledger } = state;
+    const owner = view === undefined || view.members.length < 2 ? undefined : soleOwner();
+    if (view === undefined || owner === undefined || state.operations.length > 0) return undefined;
+    if (nodesWithout('live-only-migration', config.nodes, context).length > 0) return undefined;
+    const key = [ledger, view, config, Math.floor(clock.now() / REUSE_MS)];
+    if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
+      const { moves } = planBalance({
+        survey: createSurvey({ config, view, ledger, agents, ports: context }),
+        migratable: (service) => migratableAmong(config.services, service, agents),
+      });
+      cached = { key, moves: moves.length };
+    }
+    return cached.moves === 0 ? undefined : { node: context.nodeName(owner), moves: cached.moves };
+  };
+}

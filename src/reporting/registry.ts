@@ -1,0 +1,27 @@
+/** The implementation of each part in cluster/reporter/contract.ts. */
+import type { PartName } from '#src/cluster/reporter/contract.ts';
+import { createAlertMonitor } from './alerts/monitor.ts';
+import { createNotifier } from './alerts/notifier.ts';
+import { createBackupTracker } from './backups/tracker.ts';
+import { createDiagnostics } from './diagnostics/part.ts';
+import type { Part, PartContext } from './part.ts';
+import { createReadinessWatch } from './readiness/watch.ts';
+import { createStatus } from './status/part.ts';
+import { createWhy } from './status/why.ts';
+import { createWebLinks } from './web/links.ts';
+
+export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => Part<Name> } = {
+  status: createStatus,
+  why: createWhy,
+  notifications: (context) =>
+    createNotifier({
+      ...context,
+      nodeName: context.nodeName(context.self),
+      conditions: () => context.status().conditions ?? [],
+    }),
+  readiness: createReadinessWatch,
+  alerts: createAlertMonitor,
+  diagnostics: createDiagnostics,
+  backups: createBackupTracker,
+  web: createWebLinks,
+};

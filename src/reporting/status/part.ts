@@ -1,0 +1,130 @@
+/** The reporting part that collects the status from the core and the other parts. builder.ts builds the document. */
+
+import type { DegradedStatus, StatusDocument } from '#src/api/types/status.ts';
+import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
+import { publishedStates } from '#src/conditions/derived/states.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { nodesWithout } from '#src/membership/peer-view.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { migratableAmong } from '#src/resources/migratable.ts';
+import type { Degraded } from '#src/resources/node/local-types.ts';
+import type { Part, PartContext } from '../part.ts';
+import { buildStatus } from './builder.ts';
+import { expectedFailovers } from './failover-times.ts';
+import { ownDevices } from './fencing.ts';
+import { lastFailover } from './last-failover.ts';
+import { failedWatchdogs } from './planned-reboots.ts';
+import { speedups } from './speedups.ts';
+import { timingStatus } from './timing.ts';
+
+export function createStatus(context: PartContext): Part<'status'> {
+  return { methods: { document: () => nodeStatus(context), firstWait: () => nodeStatus(context).waits[0] } };
+}
+
+function nodeStatus(context: PartContext): StatusDocument {
+  const { self, boot, state, clock, nodeName, use } = context;
+  const { version, config, configDigest, configFile, view, viewEnded, ledger, quorum, peers } = state;
+  const { leaving, holds, witness, unstored, operations } = state;
+  const observed = context.observe();
+  const { leavers, waits, watchdog, isContained, unbound, doubtSince, placement, degraded, lockspaces } =
+    observed;
+  const { backups, warnings = [] } = use('backups', (part) => part.shown()) ?? {};
+  const document = buildStatus({
+    self,
+    boot,
+    version,
+    config,
+    configDigest,
+    configFile,
+    view,
+    viewEnded,
+    ledger,
+    quorum,
+    peers,
+    leaving,
+    holds,
+    witness,
+    unstored,
+    leavers,
+    waits,
+    watchdog,
+    isContained,
+    unbound,
+    doubtSince,
+    ...observed.power,
+    now: clock.wall(),
+    running: operations.map(({ kind }) => kind),
+    progress: (service) => observed.progress.get(service),
+    canMigrate: (service) => migratableAmong(config.services, service, context.agents).can,
+    offFor: (node) => observed.offFor.get(node),
+    startUp: { decision: observed.decision, since: state.startedAt },
+    left: placement && ((node) => placement.left.get(node) ?? { moving: [], stays: [] }),
+    stopWaits: (service) => placement?.delays.get(service)?.stop,
+    unplaced: (service) => placement?.delays.get(service)?.unplaced,
+    keptByStandby: (service) => placement?.delays.get(service)?.keptByStandby ?? [],
+    nextTry: (service) => placement?.delays.get(service)?.nextTry,
+    devices: ownDevices(state),
+    sinceOf: (text) => observed.warnedSince.get(text),
+    warnings: [
+      ...observed.warnings,
+      ...failedWatchdogs(config.nodes, ledger),
+      ...state.faults,
+      ...context.warnings(),
+      ...warnings,
+    ],
+  });
+  let conditions: readonly Condition[] | undefined;
+  return {
+    ...document,
+    operations,
+    eventsAfter: state.eventsAfter,
+    ...(degraded.length > 0 && { degraded: degraded.map(degradedStatus) }),
+    ...(lockspaces.length > 0 && { lockspaces }),
+    ...(backups && { backups }),
+    // Computed only on access.
+    get conditions() {
+      conditions ??= [
+        ...(document.conditions ?? []),
+        ...publishedStates({ ...document, readiness: this.readiness, lastFailover: this.lastFailover }),
+      ];
+      return conditions;
+    },
+    get timing() {
+      const { links, traffic, feedsBmc: isFeeding } = observed.timing;
+      const feedsBmc = (id: NodeId): boolean =>
+        id === self ? isFeeding : context.peer(id)?.heartbeat?.feedsBmc === true;
+      const isAbsent = (id: NodeId): boolean =>
+        id !== self && view?.members.some((member) => member.id === id) !== true;
+      const input = { config, ledger, feedsBmc };
+      return {
+        ...timingStatus({ heartbeat: config.heartbeat, links, traffic, nodeName }),
+        failover: expectedFailovers({ ...input, isAbsent }),
+        speedups: speedups(
+          input,
+          nodesWithout('fast-failover', config.nodes, context),
+          nodesWithout('bmc-timer', config.nodes, context),
+        ),
+      };
+    },
+    get readiness() {
+      return use('readiness', (part) => part.current()) ?? unknownReadiness(state);
+    },
+    get rebalance() {
+      const suggestion =
+        document.view?.mayStart === true ? use('readiness', (part) => part.suggestion()) : undefined;
+      const isBroken = document.conditions?.some(
+        (one) =>
+          ['migration.unreachable', 'migration.cpu-differs'].includes(one.code) &&
+          one.node === suggestion?.node,
+      );
+      return isBroken ? undefined : suggestion;
+    },
+    get lastFailover() {
+      return lastFailover(ledger, context.events(), nodeName, view !== undefined);
+    },
+  };
+}
+
+function degradedStatus({ service, resource, reason, progress }: Degraded): DegradedStatus {
+  return { service, resource, why: reason, percent: progress?.percent ?? null };
+}
