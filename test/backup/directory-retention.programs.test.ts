@@ -1,4 +1,4 @@
-/** `--keep` with a real directory. restic-store.test.ts covers restic. */
+/** `--keep` with a real directory. restic-store.long.programs.test.ts covers restic. */
 import { existsSync, readdirSync, readFileSync, renameSync, truncateSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { Description } from '#src/apps/backup/manifest.ts';

@@ -1,4 +1,4 @@
-/** In a two-node cluster, a node that can reach nothing does not fence. Uses real agents; ping.test.ts covers the real ping. */
+/** In a two-node cluster, a node that can reach nothing does not fence. Uses real agents; ping.programs.test.ts covers the real ping. */
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { findIsolation, pingOnce } from '#src/fencing/isolation.ts';
 import { createCommands } from '#src/host/commands.ts';

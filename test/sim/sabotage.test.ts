@@ -1,4 +1,4 @@
-/** The sabotages of tools/sabotage still apply to the code. sabotage-runs.test.ts runs them. */
+/** The sabotages of tools/sabotage still apply to the code. sabotage-runs.long.simulation.test.ts runs them. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { stripTypeScriptTypes } from 'node:module';

@@ -1,4 +1,4 @@
-/** `disk attach`, `disk create --attach` and `guest cdrom` on the model. crashes.test.ts interrupts them. */
+/** `disk attach`, `disk create --attach` and `guest cdrom` on the model. crashes.simulation.test.ts interrupts them. */
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { serialOf } from '#src/apps/storage/guest-drives.ts';

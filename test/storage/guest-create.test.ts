@@ -1,4 +1,4 @@
-/** The drives and the cloud-init data of a new guest. test/integration/create runs the real virt-install. */
+/** The drives and the cloud-init data of a new guest. test/integration/guest-commands runs the real virt-install. */
 import { describe, expect, test } from 'vitest';
 import { freeTarget } from '#src/apps/storage/guest-drives.ts';
 import { parsePublicKeys } from '#src/apps/storage/guest-ssh-keys.ts';

@@ -1,4 +1,4 @@
-/** `picket guest import` in the model. crashes.test.ts interrupts it, and import-disks.test.ts uses real images. */
+/** `picket guest import` in the model. crashes.simulation.test.ts interrupts it, and import-disks.programs.test.ts uses real images. */
 import { expect, test } from 'vitest';
 import { withoutDisks } from '#src/apps/storage/copies/definition.ts';
 import { readTree, renderTree } from '#src/config/xml/tree.ts';

@@ -1,4 +1,4 @@
-/** `picket guest restore` as a rollback, a clone and a recovery. crashes.test.ts interrupts it. */
+/** `picket guest restore` as a rollback, a clone and a recovery. crashes.simulation.test.ts interrupts it. */
 import { describe, expect, test } from 'vitest';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';

@@ -1,4 +1,4 @@
-/** With fast_failover, evidence from the BMC replaces the deadtime. fast-failover-faults has the longer cases. */
+/** With fast_failover, evidence from the BMC replaces the deadtime. faults.lab.test.ts has the longer cases. */
 import { expect, test } from 'vitest';
 import { labMissing } from '#test/lab/lab.ts';
 import { failOver, ONLY_EVIDENCE, withCluster } from './fixture.ts';

@@ -1,4 +1,4 @@
-/** A host whose BMC has only Redfish dies, and the built-in driver fences it. fencing-redfish-faults has the longer cases. */
+/** A host whose BMC has only Redfish dies, and the built-in driver fences it. redfish-faults.lab.test.ts has the longer cases. */
 import { expect, test } from 'vitest';
 import { powerOrders, takenOver } from '../support/fence-fixture.ts';
 import { bootBoth, freshHosts } from '../support/hosts.ts';

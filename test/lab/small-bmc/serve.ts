@@ -1,6 +1,6 @@
 /**
  * A small BMC with features that ipmi_sim lacks: cipher suite 17, a working watchdog, and a session limit. Like a real BMC, it
- * handles one request at a time and ignores unknown sessions. small-bmc.test.ts verifies it with ipmitool.
+ * handles one request at a time and ignores unknown sessions. small-bmc.programs.test.ts verifies it with ipmitool.
  */
 import { createSocket } from 'node:dgram';
 import { existsSync } from 'node:fs';

@@ -1,4 +1,4 @@
-/** The failures from test/integration in a browser. Each page must show the cause, time and commands without scrolling. */
+/** The failures from test/integration/status in a browser. Each page must show the cause, time and commands without scrolling. */
 import type { Page } from 'playwright-core';
 import { afterAll, describe } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
