@@ -29,7 +29,7 @@
  * | SETTLE            | cluster/services/controller.ts settleDoubt |
  * | OBEY              | order-executor.ts perform, agreement.ts obeys; resources/node/local-services.ts start |
  * | SEND_OFF, FENCED  | cluster/fencing/controller.ts, fencing/fencer.ts; a status check first (lookFirst) is FENCED without SEND_OFF |
- * | CONFIRM           | cluster/fencing/controller.ts confirmDown |
+ * | CONFIRM           | cluster/fencing/run/proofs.ts confirmDown |
  * | VOUCH, VOUCHED    | cluster/commands/confirm-down.ts confirmAtStartUp, seen; its validity in a merge |
  * | forget            | membership/ledger-store.ts load: the file is missing or corrupt |
  * | LEAVE, STAY, LEFT | cluster/operations/departure.ts, coordinator.ts recordLeft |

@@ -161,7 +161,7 @@ export const FENCING: readonly Sabotage[] = [
     what: 'A fence that began in one view continues in the next view, and its result is accepted there.',
     rules: ['L2', 'S1', 'S2', 'S8'],
     patches: [
-      { file: 'cluster/fencing/controller.ts', find: 'if (stopped && progress.type', replace: 'if (!run && progress.type' },
+      { file: 'cluster/fencing/run/progress.ts', find: 'if (ended.aborted && progress.type', replace: 'if (!run && progress.type' },
       {
         file: 'cluster/fencing/controller.ts',
         find: 'await Promise.all(open.map(async ({ job }) => job?.cancel()));',

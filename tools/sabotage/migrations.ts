@@ -213,7 +213,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
     rules: ['L1'],
     patches: [
       {
-        file: 'cluster/services/relocation.ts',
+        file: 'cluster/services/moves/leaving.ts',
         find: 'const LEAVE_TIMEOUT_MS: Millis = 30_000;',
         replace: 'const LEAVE_TIMEOUT_MS: Millis = 0;',
       },

@@ -4,9 +4,9 @@ import type { CommandResult, ConfirmDownCommand } from '#src/api/types/commands.
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
-import { mayBeConfirmed } from '#src/cluster/fencing/controller.ts';
 import type { FenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import type { HostWatch } from '#src/cluster/fencing/host-watch.ts';
+import { mayBeConfirmed } from '#src/cluster/fencing/run/proofs.ts';
 import { type SignOfLife, signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import {
   type DownConfirmation,

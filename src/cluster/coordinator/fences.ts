@@ -3,14 +3,11 @@
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
-import {
-  createFenceController,
-  type FenceController,
-  type FenceControllerDeps,
-} from '#src/cluster/fencing/controller.ts';
+import { createFenceController, type FenceController } from '#src/cluster/fencing/controller.ts';
 import { isFencedAgain } from '#src/cluster/fencing/false-fence.ts';
 import { delayKeptEvent } from '#src/cluster/fencing/messages.ts';
 import { createRaceController, type RaceController } from '#src/cluster/fencing/race-controller.ts';
+import type { FenceControllerDeps } from '#src/cluster/fencing/run/deps.ts';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import type { Submit } from '#src/cluster/ledger/directive-effects.ts';
 import { fenceId } from '#src/cluster/ledger/records.ts';

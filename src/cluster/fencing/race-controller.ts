@@ -21,7 +21,6 @@ import {
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
-import type { Delay, Turns } from './controller.ts';
 import type { CutOff } from './cut-off.ts';
 import { inSeconds } from './messages.ts';
 import { sharedPace, sharedTiming } from './race-terms.ts';
@@ -33,6 +32,7 @@ import {
   silenceOf,
   sinceLoss,
 } from './race-weights.ts';
+import type { Delay, Turns } from './run/deps.ts';
 
 export interface RaceControllerDeps
   extends Pick<NodeContext, 'clock' | 'config'>,

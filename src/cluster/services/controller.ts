@@ -33,11 +33,12 @@ import { needsCleanup } from './clean-up.ts';
 import { DUPLICATE_ATTEMPTS, pauseDuplicates } from './duplicates.ts';
 import { createMemoryBudget, type MemoryBudget, type MemoryFacts } from './memory-budget.ts';
 import { type Perform, withRetries } from './migration-runner.ts';
+import type { MovingDeps } from './moves/mover.ts';
 import { oncePerBurst } from './once-per-burst.ts';
 import { pendingOrder } from './order-outcome.ts';
 import { createOrderRunner } from './order-runner.ts';
 import { createPlacement, type NodeFacts, type Placement } from './placer.ts';
-import { createRelocation, type MovingDeps, type Relocation } from './relocation.ts';
+import { createRelocation, type Relocation } from './relocation.ts';
 
 /** Restrictions that an operator sets with these events. */
 const RESTRICTS: Readonly<Partial<Record<ServiceEvent['type'], Restricts>>> = {

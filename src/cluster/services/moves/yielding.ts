@@ -5,7 +5,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { colocated, stopWaves } from '#src/resources/rules/dependents.ts';
 import { displacedBy, stuckYielder, yieldsOn } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import type { Placement, PlacingDeps } from './placer.ts';
+import type { Placement, PlacingDeps } from '../placer.ts';
 
 export interface YieldMovesDeps extends Pick<PlacingDeps, 'index' | 'members' | 'apply'> {
   readonly nodeName: (node: NodeId) => string;

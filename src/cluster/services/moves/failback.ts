@@ -1,0 +1,86 @@
+/** Moves services back to a preferred node. */
+import { stableSince } from '#src/cluster/ledger/network-records.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { keepsGroupAway } from '#src/resources/rules/dependents.ts';
+import {
+  type FailbackInput,
+  failbackMove,
+  nextFailbackAt,
+  wouldReturn,
+} from '#src/resources/rules/failback.ts';
+import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { Mover, MovingDeps } from './mover.ts';
+
+export interface FailbackMoves {
+  /** Makes at most one move. */
+  failBack(): void;
+  /** When the service's failback is due, in wall-clock ms. */
+  failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined;
+}
+
+export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMoves {
+  const { index } = deps;
+  const { runs, canMove, canMigrate, retryAt, moveRanks, move } = mover;
+
+  function failBack(): void {
+    for (const service of index().services.toSorted(index().compare)) {
+      const entry = index().entry(service.id);
+      if (!runs(entry) || !canMove(service)) continue;
+      const found = failbackMove(failbackInput(service, entry));
+      if (found === undefined || isHeldBack(service, entry.owner, found.node)) continue;
+      move(service.id, { target: found.node, why: found.why });
+      return;
+    }
+  }
+
+  /**
+   * Whether another service in the keep_together group would cause this one to move back, in an endless loop. That can
+   * be a failed service, one that has just failed to migrate, or one that starts earlier and prefers `from`.
+   */
+  function isHeldBack(service: ServiceConfig, from: NodeId, to: NodeId): boolean {
+    const { domains } = deps.config();
+    return index()
+      .together(service)
+      .some((other) => {
+        const entry = index().entry(other.id);
+        const isThere = entry?.owner === from;
+        if (keepsGroupAway(index(), other, to, deps.memberSince.get(to) ?? 0) !== undefined) return true;
+        if (!runs(entry)) return isThere;
+        if ((retryAt(entry, to) ?? 0) > deps.clock.wall()) return true;
+        return index().compare(other, service) < 0 && wouldReturn(other, domains, from, to);
+      });
+  }
+
+  /** Since when each member has been fit for the service. A member whose network is not stable is omitted. */
+  function fitSince(service: ServiceConfig): ReadonlyMap<NodeId, Millis> {
+    return new Map(
+      [...deps.memberSince].flatMap(([id, joined]) => {
+        const stable = stableSince(deps.networks?.(id, service) ?? []);
+        return stable === undefined ? [] : [[id, Math.max(joined, stable, deps.healthySince(id, service))]];
+      }),
+    );
+  }
+
+  function failbackInput(service: ServiceConfig, entry: ServiceEntry): FailbackInput {
+    return {
+      service,
+      domains: deps.config().domains,
+      entry,
+      // This is computed lazily, because most services stay where they are for simpler reasons.
+      get ranks() {
+        return moveRanks(service.id);
+      },
+      get live() {
+        return canMigrate(service);
+      },
+      get memberSince() {
+        return fitSince(service);
+      },
+      now: deps.clock.wall(),
+    };
+  }
+
+  return { failBack, failbackAt: (service, entry) => nextFailbackAt(failbackInput(service, entry)) };
+}
