@@ -44,7 +44,15 @@ test('contains only the programs, their addon and their licenses', async () => {
       'koffi.node',
       'network-thread.mjs',
     ],
-    ...['page', 'picket-keeper.mjs', 'picket-web.mjs', 'picket-witness.mjs', 'picket.mjs', 'picketd.mjs'],
+    ...[
+      'page',
+      'picket-keeper.mjs',
+      'picket-reporter.mjs',
+      'picket-web.mjs',
+      'picket-witness.mjs',
+      'picket.mjs',
+      'picketd.mjs',
+    ],
     ...['spawn-thread.mjs', 'status-server.mjs'],
   ]);
 });
