@@ -3,7 +3,14 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, it } from 'vitest';
 
-const BASE = ['host/ports.ts', 'host/json.ts', 'host/queue.ts', 'host/usual-path.ts', 'conditions/'];
+const BASE = [
+  'host/ports.ts',
+  'host/json.ts',
+  'host/queue.ts',
+  'host/time-slices.ts',
+  'host/usual-path.ts',
+  'conditions/',
+];
 const CORE = [...BASE, 'agents/agent.ts', 'config/', 'wire/'];
 
 /** A path below src -> the paths that it may import, in addition to its own. The longest matching path applies. */

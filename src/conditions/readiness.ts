@@ -57,3 +57,8 @@ export function outcomeText(
   const impact = down.length === 0 ? 'no service can be recovered' : `${names} ${fate}`;
   return `If ${node} fails, ${impact}${cause === undefined ? '' : `: ${cause}`}`;
 }
+
+/** The reason for a command that has received no result from the node's readiness part. */
+export function readinessUnavailable(node: string): string {
+  return `the readiness check is unavailable on ${node} (see picket status)`;
+}

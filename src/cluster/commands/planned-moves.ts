@@ -13,25 +13,27 @@ import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import type { OperationTracker } from '#src/cluster/operations/tracker.ts';
+import type { MoveObstacle, RebalancePlan } from '#src/cluster/reporter/predictions.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { readinessUnavailable } from '#src/conditions/readiness.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { mapInSlices } from '#src/host/time-slices.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
-import type { NodeId, View } from '#src/membership/types.ts';
-import { type BalanceInput, planBalance } from '#src/reporting/readiness/balance.ts';
-import { createSurvey } from '#src/reporting/readiness/survey.ts';
-import { canMoveExternally, migratableAmong } from '#src/resources/migratable.ts';
+import { canMoveExternally } from '#src/resources/migratable.ts';
 import { type PlanContext, planMove, planStandby } from './move-plans.ts';
 import { beginRebalance, guestCount, type Rebalance } from './rebalance.ts';
 
 export interface PlannedMovesDeps extends NodeContext {
   readonly agents: AgentRegistry;
+  readonly reports: Pick<Supervisor, 'query'>;
   readonly hasLibvirt: boolean;
   readonly operations: Pick<OperationTracker, 'current'>;
   readonly coordinator: () => Coordinator | undefined;
@@ -95,14 +97,6 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     return { ...NOTHING, ...(isCurrent ? outcome : result('AGAIN', 'the membership changed; try again')) };
   }
 
-  function balanceInput(view: View): BalanceInput {
-    const { ledger } = membership().agreement;
-    return {
-      survey: createSurvey({ config: config(), view, ledger, agents, ports: deps }),
-      migratable: (service) => migratableAmong(config().services, service, agents),
-    };
-  }
-
   /** An older node that takes over as the coordinator could restart a guest whose migration has failed. */
   function clusterObjection(): string | undefined {
     const old = nodesWithout('live-only-migration', config().nodes, membership());
@@ -117,35 +111,25 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
     return why === undefined ? undefined : result('FAIL', `Cannot rebalance: ${why}`);
   }
 
-  function planRebalance({ coordinator, migrationFault, oneWay }: PlanContext): MovePlan {
-    const faults = new Set<string>();
-    const affected = new Set<string>();
-    function brokenPath(id: string, from: NodeId, to: NodeId): string | undefined {
-      const fault = migrationFault(id, from, to);
-      if (fault === undefined) return undefined;
-      faults.add(fault);
-      affected.add(id);
-      return `live migration from ${nodeName(from)} would fail`;
-    }
-    const planWith = (pathObstacle?: BalanceInput['obstacle']): ReturnType<typeof planBalance> =>
-      planBalance({
-        ...balanceInput(coordinator.view),
-        obstacle: (id, from, to) =>
-          coordinator.services
-            .moveRanks(id)
-            .find(({ node }) => node === to)
-            ?.objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message ??
-          pathObstacle?.(id, from, to),
-      });
-    const { moves, stays, misplaced } = planWith(brokenPath);
+  async function planRebalance(context: PlanContext): Promise<MovePlan> {
+    const { coordinator, oneWay } = context;
+    const obstacles = await mapInSlices(
+      clock,
+      config().services,
+      ({ id }) => [id, obstaclesOf(context, id)] as const,
+    );
+    const predicted = await deps.reports.query<'readiness', RebalancePlan | string>(
+      'readiness',
+      (part) => part.planRebalance(coordinator.view, new Map(obstacles)),
+      () => readinessUnavailable(nodeName(deps.self)),
+    );
+    if (typeof predicted === 'string')
+      return { ...NOTHING, ...result('FAIL', `Cannot rebalance: ${predicted}`) };
+    const { moves, stays, faults: causes, blocked } = predicted;
     const message = moves.length === 0 ? 'Nothing to migrate' : `Would migrate ${guestCount(moves.length)}`;
     const absent = config().nodes.filter((one) => !coordinator.view.members.some(({ id }) => id === one.id));
     const warnings = absent.map(({ name }) => `${name} is offline, so it gets no guests`);
-    const causes = [...faults];
-    // A broken path has no effect if another guest moves instead, or if the guest could not have moved anyway.
-    const blocked = misplaced.filter((id) => affected.has(id));
-    const isPrevented =
-      blocked.length > 0 && planWith().moves.some(({ service }) => blocked.includes(service));
+    const isPrevented = blocked.length > 0;
     if (isPrevented && moves.length === 0)
       return { ...result('FAIL', `Cannot rebalance: ${causes.join('. ')}`), moves, stays, warnings };
     // The plan itself succeeds, so that a client executes the remaining moves.
@@ -243,4 +227,16 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
       ];
     },
   };
+}
+
+function obstaclesOf(
+  { coordinator: { services }, migrationFault }: PlanContext,
+  id: string,
+): readonly MoveObstacle[] {
+  const owner = services.entry(id)?.owner ?? 0;
+  return (owner === 0 ? [] : services.moveRanks(id)).flatMap(({ node, objections }) => {
+    const unready = objections.find(({ kind, passing }) => kind === 'ready' && !passing)?.message;
+    const fault = migrationFault(id, owner, node);
+    return (unready ?? fault) === undefined ? [] : { node, unready, fault };
+  });
 }

@@ -12,8 +12,8 @@ import { by, firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { groupOf, whyAvoided, whyFixed } from '#src/reporting/readiness/balance.ts';
 import { isMigrating } from '#src/resources/rules/migrating.ts';
+import { groupOf, whyAvoided, whyFixed } from '#src/resources/rules/optional-moves.ts';
 import { isOnItsWay } from '#src/resources/rules/relations.ts';
 
 export interface RebalanceDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName' | 'nextChange'> {

@@ -12,7 +12,9 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { readinessUnavailable } from '#src/conditions/readiness.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -25,17 +27,20 @@ import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
 import type { CpuNotes } from '#src/libvirt/running-cpu.ts';
-import { committedLedger } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
 import { findPeers, fitsHere } from '#src/preflight/guests/fit-check.ts';
-import type { GuestFinding, GuestReport, HostGuest, HostGuests } from '#src/preflight/guests/guest-types.ts';
+import {
+  type GuestFinding,
+  type GuestReport,
+  type HostGuest,
+  type HostGuests,
+  warning,
+} from '#src/preflight/guests/guest-types.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
-import { memoryWarnings } from '#src/reporting/readiness/new-guest.ts';
-import { createSurvey } from '#src/reporting/readiness/survey.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import type { DeviceCheck } from './device-check.ts';
@@ -45,6 +50,7 @@ export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
     Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
+  readonly reports: Pick<Supervisor, 'query'>;
   readonly standby: Pick<StandbyCheck, 'adopt'>;
   readonly devices: Pick<DeviceCheck, 'amend'>;
   readonly disks: Pick<DiskManager, 'checker'>;
@@ -92,29 +98,32 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   /** Adds a warning to the report about a new guest for each node whose failure would cause a lack of memory. */
-  function withMemory(report: GuestReport, definition: string, added: GuestAddCommand): GuestReport {
-    const { agreement } = deps.membership();
-    const view = agreement.activeView;
+  async function withMemory(
+    report: GuestReport,
+    definition: string,
+    added: GuestAddCommand,
+  ): Promise<GuestReport> {
+    const view = deps.membership().agreement.activeView;
     const size = parseDomain(definition);
     if (view === undefined || size === undefined) return report;
-    const config = deps.config();
-    const ports = { clock, log: deps.log };
-    const survey = createSurvey({
-      config,
-      view,
-      ledger: committedLedger(agreement),
-      agents: deps.agents,
-      ports,
-    });
     const running = report.on.find(({ state }) => state !== 'off')?.node;
-    const runsOn = config.nodes.find(({ name }) => name === running)?.id;
+    const runsOn = deps.config().nodes.find(({ name }) => name === running)?.id;
+    const { name, memoryKiB, hugePages } = size;
+    const shortages = await deps.reports.query(
+      'readiness',
+      (part) => part.memoryWarnings(view, { name, memoryKiB, hugePages, domain: added.domain, runsOn }),
+      () => undefined,
+    );
     // An existing guest is better off with protection, but a planned one should be made smaller.
     const severity = added.definition === undefined ? 'warning' : 'error';
-    const shortages = memoryWarnings(survey, { ...size, domain: added.domain, runsOn });
-    return {
-      ...report,
-      findings: [...report.findings, ...shortages.map((one): GuestFinding => ({ ...one, severity }))],
-    };
+    const findings = shortages?.map((one): GuestFinding => ({ ...one, severity })) ?? [
+      warning(
+        'start',
+        `the memory for a failover was not checked, because ${readinessUnavailable(deps.nodeName(deps.self))}`,
+        'verify that the other nodes have enough memory for this guest',
+      ),
+    ];
+    return { ...report, findings: [...report.findings, ...findings] };
   }
 
   /** `added` describes guests that are not in cluster.xml yet. Without names, it applies to all of them. */
@@ -164,6 +173,22 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       conflicts.set(name, await checkDisks(name, definition, earlier));
       if (added !== undefined) earlier.set(name, definition);
     }
+    async function reportOn(name: string): Promise<GuestReport> {
+      const definition = definedBy(name, hosts)?.definition ?? '';
+      const alone = judge(name, services.get(name)?.service ?? null, hosts, fits, stored.get(name));
+      const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
+      if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
+      const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
+      return {
+        ...report,
+        ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
+        ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
+        ...(onlyWarns && domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
+      };
+    }
+    // Concurrent predictions for many guests would make the reporter appear to hang.
+    const reports: GuestReport[] = [];
+    for (const name of wanted) reports.push(await reportOn(name));
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,
@@ -171,20 +196,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
         ...(absence && { absence }),
         findings: host,
       })),
-      guests: wanted.map((name) => {
-        const definition = definedBy(name, hosts)?.definition ?? '';
-        const alone = judge(name, services.get(name)?.service ?? null, hosts, fits, stored.get(name));
-        const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
-        if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
-        const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
-        return {
-          ...report,
-          ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
-          ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
-          ...(onlyWarns &&
-            domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
-        };
-      }),
+      guests: reports,
     };
   }
 

@@ -22,9 +22,11 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
-import type { Epoch, Member, NodeId } from '#src/membership/types.ts';
+import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
+import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
 import type { CoreState, Observations } from './view.ts';
 
 export interface PartRules {
@@ -82,6 +84,9 @@ interface OwnMethods {
     ): Readiness | undefined;
     /** The caller must have checked that services may start. */
     suggestion(): StatusDocument['rebalance'];
+    planRebalance(view: View, obstacles: ObstaclesByService): RebalancePlan;
+    /** A warning for each node whose failure would cause a lack of memory once the guest is added. */
+    memoryWarnings(view: View, guest: NewGuest): readonly GuestFinding[];
   };
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &

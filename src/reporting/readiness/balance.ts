@@ -1,14 +1,13 @@
 /** Plans a rebalance by running the placement on a copy of the services. It uses only the ledger, so any member can. */
 import type { PlannedMove, PlannedStay } from '#src/api/types/move-plans.ts';
-import { inState } from '#src/conditions/format.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { fallsBack, type Migratable } from '#src/resources/migratable.ts';
-import { colocated } from '#src/resources/rules/dependents.ts';
+import type { Migratable } from '#src/resources/migratable.ts';
 import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';
 import { memoryShortage, shortageText } from '#src/resources/rules/memory.ts';
-import { CRITERIA, type NodeRank, preferenceOf, summaries } from '#src/resources/rules/placement.ts';
+import { type Group, groupOf, whyAvoided, whyFixed } from '#src/resources/rules/optional-moves.ts';
+import { preferenceOf } from '#src/resources/rules/placement.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import type { Survey } from './survey.ts';
 import { placementOn } from './takeover.ts';
@@ -19,9 +18,6 @@ export interface BalanceInput {
   /** An obstacle that the ledger does not show. */
   readonly obstacle?: (service: string, from: NodeId, to: NodeId) => string | undefined;
 }
-
-/** Services that share a node, and can only move together. */
-export type Group = readonly ServiceConfig[];
 
 interface Unit {
   readonly group: Group;
@@ -41,45 +37,6 @@ interface Improvement {
   readonly preference: number;
   /** Half of the decrease in the sum of the squared loads. */
   readonly load: number;
-}
-
-/** The service and those that share its node, except the ones that are not running. */
-export function groupOf(index: ServiceIndex, service: ServiceConfig): Group {
-  return colocated(index, service).filter(({ id }) => (index.entry(id)?.owner ?? 0) !== 0);
-}
-
-/** Why the group cannot move without the risk of a stop. */
-export function whyFixed(
-  index: ServiceIndex,
-  group: Group,
-  migratable: BalanceInput['migratable'],
-): string | undefined {
-  for (const service of group) {
-    const subject = group.length === 1 ? 'it' : service.id;
-    const entry = index.entry(service.id);
-    if (entry === undefined) continue;
-    if (entry.frozen) return `${subject} is frozen`;
-    if (entry.state !== 'started') return `${subject} ${inState(entry.state)}`;
-    const dependent = index.dependents(service.id).find((one) => group.includes(one));
-    if (dependent !== undefined) return `${dependent.id} depends on ${service.id}, and would be restarted`;
-    const live = migratable(service);
-    if (!live.can) return `${subject} cannot migrate live: ${live.why}`;
-    // After a partial failure, Picket reunites the group with ordinary migrations.
-    if (group.length > 1 && fallsBack(service))
-      return `${subject} has migrate="fallback", so a failed migration of its keep_together group could restart it`;
-    if (group.some(({ id }) => index.entry(id)?.owner !== entry.owner))
-      return 'its keep_together group is split';
-  }
-  return undefined;
-}
-
-/** Why a move that is not necessary avoids the node. */
-export function whyAvoided(rank: NodeRank): string | undefined {
-  if (!rank.eligible) return summaries(rank).join('; ');
-  if (rank.displaces.length > 0) return `${rank.displaces.join(', ')} would have to yield`;
-  return rank.score[CRITERIA.indexOf('company')] === 0
-    ? undefined
-    : 'it prefers a node without other services';
 }
 
 /**

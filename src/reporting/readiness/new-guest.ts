@@ -1,19 +1,14 @@
 /** Predicts whether the cluster would still have the memory to survive a node failure with one more guest. */
+
+import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import { SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type GuestFinding, warning } from '#src/preflight/guests/guest-types.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
 import type { Survey } from './survey.ts';
 import { takeover } from './takeover.ts';
-
-export interface NewGuest extends Pick<DomainDefinition, 'name' | 'memoryKiB' | 'hugePages'> {
-  readonly domain: string | undefined;
-  /** The node on which the guest is already running. */
-  readonly runsOn: NodeId | undefined;
-}
 
 export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestFinding[] {
   const { config, members } = survey;

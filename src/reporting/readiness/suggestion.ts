@@ -4,16 +4,14 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { migratableAmong } from '#src/resources/migratable.ts';
 import type { PartContext } from '../part.ts';
-import { planBalance } from './balance.ts';
-import { createSurvey } from './survey.ts';
+import { planRebalance } from './rebalance-plan.ts';
 
 /** The plan also depends on the time, because the retry delays of placement expire. */
 const REUSE_MS: Millis = 60_000;
 
 export function createSuggestion(context: PartContext): () => StatusDocument['rebalance'] {
-  const { state, agents, clock } = context;
+  const { state, clock } = context;
   let cached: { readonly key: readonly unknown[]; readonly moves: number } | undefined;
 
   /** The node that runs all services, if there are several and none of them is in transition. */
@@ -32,10 +30,7 @@ export function createSuggestion(context: PartContext): () => StatusDocument['re
     if (nodesWithout('live-only-migration', config.nodes, context).length > 0) return undefined;
     const key = [ledger, view, config, Math.floor(clock.now() / REUSE_MS)];
     if (cached === undefined || cached.key.some((part, index) => part !== key[index])) {
-      const { moves } = planBalance({
-        survey: createSurvey({ config, view, ledger, agents, ports: context }),
-        migratable: (service) => migratableAmong(config.services, service, agents),
-      });
+      const { moves } = planRebalance(context, view, new Map());
       cached = { key, moves: moves.length };
     }
     return cached.moves === 0 ? undefined : { node: context.nodeName(owner), moves: cached.moves };

@@ -10,7 +10,10 @@ import type { Member, NodeId, View } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
 import { ownDevices } from '../status/fencing.ts';
 import { afterChange } from './after-change.ts';
+import { memoryWarnings } from './new-guest.ts';
+import { planRebalance } from './rebalance-plan.ts';
 import { createSuggestion } from './suggestion.ts';
+import { createSurvey } from './survey.ts';
 import { assessMembers, type Observations, type VerdictInput } from './verdict.ts';
 
 /** The time for the first checks of a daemon, and for any other result that is expected. */
@@ -139,6 +142,9 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     methods: {
       current,
       suggestion: createSuggestion(deps),
+      planRebalance: (view, obstacles) => planRebalance(deps, view, obstacles),
+      memoryWarnings: (view, guest) =>
+        memoryWarnings(createSurvey({ ...inputOf(view), ledger: core.committed }), guest),
       predict(...change) {
         const view = core.view;
         const input = view && afterChange(inputOf(view), ...change);

@@ -5,7 +5,10 @@ import { addGuestToCluster } from '#src/cluster/guests/add.ts';
 import { addSeveralToCluster } from '#src/cluster/guests/add-several.ts';
 import { createGuestCommands } from '#src/cluster/guests/commands.ts';
 import { memoryKey } from '#src/cluster/ledger/memory-records.ts';
+import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import { memoryWarnings } from '#src/reporting/readiness/new-guest.ts';
+import { createSurvey } from '#src/reporting/readiness/survey.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 
 const base = clusterConfig({ nodes: 2, services: [{ name: 'a' }] });
@@ -123,7 +126,12 @@ const definitionWith = (gib: number): string =>
   `<domain type="kvm"><name>web</name><uuid>00000000-0000-4000-8000-000000000001</uuid><memory unit="KiB">${gib * 2 ** 20}</memory></domain>`;
 
 /** A dry run with the real inspection. node1 has 8 GiB for guests and node2 has 4 GiB, and both report `guests`. */
-function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly object[] = [], online = [1, 2]) {
+function inspectAndAdd(
+  command: Partial<GuestAddCommand>,
+  guests: readonly object[] = [],
+  online = [1, 2],
+  hasReadiness = true,
+) {
   const members = online.map((id) => ({ id, incarnation: { boot: 'boot' } }));
   const ledger = new Map(
     members.map(({ id }) => [memoryKey(id), { value: { capacityMiB: 8192 / id, needs: {} } }]),
@@ -131,13 +139,23 @@ function inspectAndAdd(command: Partial<GuestAddCommand>, guests: readonly objec
   const offline = Object.assign(new Error(), { absent: { problem: 'it is offline', absence: 'offline' } });
   const ask = async (member: number, question: string) =>
     online.includes(member) ? { guests: question === 'guests-here' ? guests : [] } : offline;
+  const ports = { clock: { now: () => 0, wall: () => 0 }, files: { read: async () => undefined } };
+  const readiness = {
+    memoryWarnings: (view: unknown, guest: NewGuest) =>
+      memoryWarnings(createSurvey({ ...depsWith([]), config, view, ledger, ports } as never), guest),
+  };
   // Without `self`, both nodes are queried through `ask`.
   const deps = {
     ...depsWith([]),
     membership: () => ({ agreement: { activeView: { members, epoch: { proposer: 1 } }, ledger } }),
     rpc: () => ({ ask }),
     disks: { checker: async () => async () => [] },
-    ports: { clock: { now: () => 0, wall: () => 0 }, files: { read: async () => undefined } },
+    ports,
+    nodeName: (id = 1) => `node${id}`,
+    reports: {
+      query: async (_: string, use: (part: object) => unknown, unknown: () => unknown) =>
+        hasReadiness ? use(readiness) : unknown(),
+    },
   };
   return createGuestCommands(deps as never).add({
     name: 'web',
@@ -175,6 +193,13 @@ test('a memory shortage requires --force for a planned guest, and is a warning f
   expect(await inspectAndAdd({ definition })).toMatchObject({ ok: false, problems: [text] });
   expect(await inspectAndAdd({ definition, force: true })).toMatchObject({ ok: true, problems: [text] });
   const { ok, report } = await inspectAndAdd({}, [{ name: 'web', uuid: 'u', state: 'off', definition }]);
+  expect(ok).toBe(true);
+  expect(report?.findings).toContainEqual(expect.objectContaining({ severity: 'warning', text }));
+});
+
+test('without the readiness part, a guest is accepted with a warning', async () => {
+  const { ok, report } = await inspectAndAdd({ definition: definitionWith(6) }, [], [1, 2], false);
+  const text = expect.stringContaining('the memory for a failover was not checked');
   expect(ok).toBe(true);
   expect(report?.findings).toContainEqual(expect.objectContaining({ severity: 'warning', text }));
 });

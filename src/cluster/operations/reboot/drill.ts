@@ -20,7 +20,7 @@ import { whyNoDrill } from '#src/fencing/drillable.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Incarnation, NodeId } from '#src/membership/types.ts';
 import { migrationRisks, nodePlan, soleNodeRisk, strictObjection } from './plan.ts';
-import type { RebootContext } from './plan-context.ts';
+import { type RebootContext, withReadiness } from './plan-context.ts';
 
 export async function beginDrill(
   context: RebootContext,
@@ -42,19 +42,19 @@ export async function beginDrill(
     nodes,
     warnings: [],
   });
-  const objection = (): string | undefined =>
+  const objection = (now: RebootContext): string | undefined =>
     (watchdog ? watchdogObjection(context, node) : whyNoDrill(node)) ??
     context.operations.objection('drill') ??
-    strictObjection(context, id) ??
-    (allowRestart === true ? undefined : restartObjection(context, nodePlan(context, id)));
-  const before = objection();
+    strictObjection(now, id) ??
+    (allowRestart === true ? undefined : restartObjection(now, nodePlan(now, id)));
+  const before = objection(context);
   if (before !== undefined) return refuse(before);
   const risks = watchdog
     ? [`${name} is reset without a shutdown, along with everything on it that Picket does not manage.`]
     : await powerOffRisks(context, name, who);
   if (typeof risks === 'string') return refuse(risks);
   // The test takes a while.
-  const after = objection();
+  const after = objection(await withReadiness(context));
   const target = context.coordinator.view.members.find((member) => member.id === id)?.incarnation;
   if (after !== undefined || target === undefined) return refuse(after ?? 'it is not a member');
   const warnings = [...risks, ...migrationRisks(context, nodes), ...soleNodeRisk(context)];

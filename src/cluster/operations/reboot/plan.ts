@@ -12,6 +12,7 @@ import { remains } from '#src/cluster/services/directive-messages.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf, inState } from '#src/conditions/format.ts';
+import { readinessUnavailable } from '#src/conditions/readiness.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -155,11 +156,16 @@ function migrationProblems(
 }
 
 function causesOf({ readiness, nodeName }: RebootContext, node: NodeId): readonly ReadinessCause[] {
-  return readiness()?.nodes.find((one) => one.node === nodeName(node))?.causes ?? [];
+  if (typeof readiness !== 'object') return [];
+  return readiness.nodes.find((one) => one.node === nodeName(node))?.causes ?? [];
 }
 
 /** The faults that placement does not detect in advance, so that the drain would fail halfway. */
 function targetFaults(context: RebootContext, node: NodeId): readonly string[] {
+  if (typeof context.readiness !== 'object')
+    return [
+      `the other nodes were not checked, because ${readinessUnavailable(context.nodeName(context.self))}`,
+    ];
   return causesOf(context, node)
     .filter(({ kind, pending, unknown }) => kind === 'memory' || (kind === 'host' && (!pending || unknown)))
     .map(

@@ -7,8 +7,6 @@ import type { ArgumentOf, CallTo } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import { openDrill, rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
-import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
-import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { viewChanged } from '#src/cluster/services/directive-messages.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -21,15 +19,19 @@ import type { Ability } from '#src/wire/types.ts';
 import type { CoordinatorParts } from '../coordinator-parts.ts';
 import { advanceDrill, beginDrill } from './drill.ts';
 import { planReboot } from './plan.ts';
-import type { RebootContext } from './plan-context.ts';
+import { type RebootContext, withReadiness } from './plan-context.ts';
 import { createResyncProgress } from './resync-progress.ts';
-import { advanceRollingReboot, beginRollingReboot, cancelRollingReboot } from './rolling-reboot.ts';
+import {
+  advanceRollingReboot,
+  beginRollingReboot,
+  cancelRollingReboot,
+  needsReadiness,
+} from './rolling-reboot.ts';
 
 export interface PlannedRebootsDeps
   extends NodeContext,
-    Pick<RebootContext, 'operations' | 'reboot' | 'testFencing'> {
+    Pick<RebootContext, 'operations' | 'reboot' | 'testFencing' | 'reports'> {
   readonly self: NodeId;
-  readonly reports: Pick<Supervisor, 'query'>;
   readonly hasLibvirt: boolean;
   readonly coordinator: () => CoordinatorParts | undefined;
 }
@@ -55,7 +57,6 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
       ...deps,
       coordinator,
       ledger,
-      readiness: () => undefined,
       store: async (key, value) => isCurrent() && membership().agreement.replicate(new Map([[key, value]])),
       reboot: async (step) => (isCurrent() ? deps.reboot(step) : viewChanged()),
       resyncProgress: createResyncProgress(deps),
@@ -67,10 +68,15 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     };
   }
 
-  async function withReadiness(context: RebootContext): Promise<RebootContext> {
-    const unknown = () => unknownReadiness({ config: config(), view: context.coordinator.view });
-    const readiness = await deps.reports.query('readiness', (part) => part.current(), unknown);
-    return { ...context, readiness: () => readiness };
+  /** The wait for the reporter precedes the turn, so that it delays no running reboot or drill. */
+  async function informedTurn(context: RebootContext, work: Work): Promise<CommandResult> {
+    const informed = await withReadiness(context);
+    return inTurn(async () => {
+      await deps.operations.verify();
+      return deps.coordinator() === context.coordinator
+        ? work(informed)
+        : result('AGAIN', 'the membership changed; try again');
+    });
   }
 
   async function onCoordinator<Name extends CallTo<'coordinator'>>(
@@ -79,9 +85,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     work: Work,
   ): Promise<CommandResult> {
     const coordinator = deps.coordinator();
-    return coordinator === undefined
-      ? deps.rpc().forward(name, command)
-      : inTurn(() => work(contextOf(coordinator)));
+    return coordinator === undefined ? deps.rpc().forward(name, command) : work(contextOf(coordinator));
   }
 
   async function planned<Name extends CallTo<'coordinator'>>(
@@ -97,9 +101,7 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
             'INVAL',
             `This command requires a newer version of Picket on ${old.join(', ')}. Finish the upgrade first`,
           )
-        : await onCoordinator(name, command, (context) =>
-            deps.operations.verify().then(async () => work(await withReadiness(context))),
-          );
+        : await onCoordinator(name, command, (context) => informedTurn(context, work));
     return { nodes: [], warnings: [], ...outcome };
   }
 
@@ -146,12 +148,12 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     const context = contextOf(coordinator);
     supervised = coordinator;
     while (deps.coordinator() === coordinator && isActive()) {
-      const informed = await withReadiness(context);
+      const informed = needsReadiness(context) ? await withReadiness(context) : context;
       await inTurn(async () => {
         if (deps.coordinator() !== coordinator || coordinator.decisionsBlocked() !== undefined) return;
         await Promise.all([
           advanceRollingReboot(informed),
-          ...config().nodes.map(({ id }) => advanceDrill(informed, id)),
+          ...config().nodes.map(({ id }) => advanceDrill(context, id)),
         ]);
       });
       await deps.nextChange();
@@ -182,7 +184,8 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
         ),
       );
     },
-    cancel: () => onCoordinator('rolling-reboot-cancel', {}, cancelRollingReboot),
+    cancel: () =>
+      onCoordinator('rolling-reboot-cancel', {}, (context) => inTurn(() => cancelRollingReboot(context))),
     follow() {
       const coordinator = deps.coordinator();
       if (coordinator !== undefined && coordinator !== supervised && isActive()) void supervise(coordinator);

@@ -102,6 +102,13 @@ export async function cancelRollingReboot({
   return result('SUCCESS', `The rolling reboot is canceled${rest}`);
 }
 
+/** Whether the next step takes down a node. No other step uses the readiness. */
+export function needsReadiness({ config, ledger }: RebootContext): boolean {
+  const record = rollingReboot(ledger());
+  if (record?.state !== 'running' || record.begun === record.nodes.length) return false;
+  return rollingObstacle(config(), ledger(), record) === undefined;
+}
+
 /** Takes the next step, if it is due. */
 export async function advanceRollingReboot(context: RebootContext): Promise<void> {
   const record = rollingReboot(context.ledger());
@@ -139,13 +146,15 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
   }
   if (begun === record.nodes.length) return void (await update({ state: 'done' }));
   const next = context.coordinator.view.members.find(({ id }) => id === record.nodes[begun]?.id);
-  if (next === undefined) return;
+  const { readiness } = context;
+  if (next === undefined || readiness === undefined) return;
   const node = context.nodeName(next.id);
   if (isOutdated) return fail(`it was interrupted for too long to reboot ${node} automatically`);
   const objection =
     context.operations.objection('rolling-reboot', ({ kind }) => kind === 'rolling-reboot') ??
     strictObjection(context, next.id);
-  const isUncertain = objection !== undefined || context.readiness()?.state === 'checking';
+  const isUncertain =
+    objection !== undefined || readiness === 'unavailable' || readiness.state === 'checking';
   if (begun > 0 && isUncertain && elapsed('checks') < FIRST_CHECKS_MS) return;
   if (objection !== undefined) return fail(`cannot reboot ${node}: ${objection}`);
   // The step is stored first, because an empty coordinator leaves as soon as it has the directive.

@@ -20,11 +20,7 @@ import { type DeviceTest, testDevice } from '#src/fencing/agents/calls.ts';
 import type { ListedDevice } from '#src/fencing/agents/device-list.ts';
 import { type Millis, NO_LOG, pause, waitAtMost } from '#src/host/ports.ts';
 import { createWitnessClient } from '#src/membership/witness-client.ts';
-import {
-  changedDevices,
-  stoppedDependents,
-  strandedServices,
-} from '#src/reporting/readiness/after-change.ts';
+import { changedDevices, stoppedDependents, strandedServices } from './change-effects.ts';
 
 export interface PreviewDeps extends NodeContext {
   readonly node: NodeDeps;
