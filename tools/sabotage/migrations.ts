@@ -242,8 +242,8 @@ export const MIGRATIONS: readonly Sabotage[] = [
     patches: [
       {
         file: 'resources/rules/memory.ts',
-        find: 'return mayRunOn(entry).includes(node) ||',
-        replace: 'return mayRunOn(entry)[0] === node ||',
+        find: 'const nodes = mayRunOn(entry);',
+        replace: 'const nodes = mayRunOn(entry).slice(0, 1);',
       },
       {
         file: 'cluster/services/memory-budget.ts',

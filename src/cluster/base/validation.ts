@@ -22,6 +22,17 @@ export function conforms<T>(schema: Schema<T>, value: unknown): value is T {
   return invalidPath(schema, value) === undefined;
 }
 
+/** Like `conforms`, for large values that never change and are read often. Each is validated only once. */
+export function cachedCheck<T extends object>(schema: Schema<T>): (value: unknown) => value is T {
+  const valid = new WeakSet<object>();
+  return (value): value is T => {
+    if (valid.has(value as object)) return true;
+    if (!conforms(schema, value)) return false;
+    valid.add(value);
+    return true;
+  };
+}
+
 /** Returns the path of the first invalid field, such as `.guests.0.name`. It has no values, which may be secret. */
 export function invalidPath(schema: Schema, value: unknown): string | undefined {
   const node = schema as Node;

@@ -23,7 +23,8 @@ export interface MemoryBudget {
   appliesTo(service: string): boolean;
   /** Whether the service itself has guests, and their memory is enforced. */
   needsMemory(service: string): boolean;
-  objections(service: ServiceConfig, node: NodeId): readonly Objection[];
+  /** The result is valid until an entry changes. */
+  objections(service: ServiceConfig): (node: NodeId) => readonly Objection[];
   /** Whether a start of the waiting service on the node would leave no room for the guests that must run with it. */
   isCrowded(service: ServiceConfig, node: NodeId): boolean;
   /** Whether another member lacks the room for all guests on the node. */
@@ -49,11 +50,11 @@ export function createMemoryBudget(
   function shortage(
     node: NodeId,
     services: readonly string[],
-    entry: ServiceIndex['entry'] = index().entry,
+    holders = index().memoryHolders(node),
     memory = deps.memory(node),
   ): ReturnType<typeof memoryShortage> {
     const { overcommit } = deps.config();
-    return memoryShortage({ index: { entry }, node, memory, overcommit }, services);
+    return memoryShortage({ holders, memory, overcommit }, services);
   }
 
   /** The node to which the service is moving or on which it stays, or 0 if that is not known. */
@@ -75,30 +76,43 @@ export function createMemoryBudget(
   }
 
   /**
-   * The entries as if the services that are on their way had arrived on the node. A `rival` that is waiting yields only
+   * The services that hold memory on each node, or that are on their way there. A `rival` that is waiting yields only
    * to more important services, and only to those that are running or have a claim.
    */
-  function expectedOn(node: NodeId, rival?: ServiceConfig): ServiceIndex['entry'] {
-    return (id) => {
+  function expected(rival?: ServiceConfig): (node: NodeId) => readonly string[] {
+    const arrivals = new Map<NodeId, Set<string>>();
+    const arrives = (id: string, node: NodeId): void =>
+      void arrivals.set(node, (arrivals.get(node) ?? new Set<string>()).add(id));
+    for (const [id, node] of homes) {
       const entry = index().entry(id);
-      const service = index().find(id);
-      if (entry === undefined || service === undefined || entry.owner === node) return entry;
-      const isHome = homes.get(id) === node && wantsStart(entry);
+      if (entry !== undefined && wantsStart(entry)) arrives(id, node);
+    }
+    // Any other service already holds memory on its destination.
+    const waiting =
+      rival === undefined ? index().waiting() : [...claims.keys()].flatMap((id) => index().find(id) ?? []);
+    for (const service of [...index().dependent, ...waiting]) {
+      const { id, priority } = service;
       const isAhead =
-        rival === undefined || (service.priority > rival.priority && (entry.owner !== 0 || claims.has(id)));
-      const arrives = isHome || (isAhead && destination(service) === node);
-      return arrives ? { ...entry, owner: node, state: 'starting' } : entry;
+        rival === undefined ||
+        (priority > rival.priority && (index().entry(id)?.owner !== 0 || claims.has(id)));
+      if (isAhead) arrives(id, destination(service));
+    }
+    return (node) => {
+      const holders = index().memoryHolders(node);
+      return arrivals.has(node) ? [...new Set([...holders, ...(arrivals.get(node) ?? [])])] : holders;
     };
   }
 
   /** A migration transfers the running size of a guest, which only its owner knows. The definition may be smaller. */
-  function withRunningSizes(memory: NodeMemory | undefined): NodeMemory | undefined {
-    if (memory === undefined) return undefined;
-    const needs = Object.entries(memory.needs).map(([id, need]) => {
-      const running = deps.memory(index().entry(id)?.owner ?? 0)?.needs[id] ?? 0;
-      return [id, Math.max(need, running)] as const;
+  function withRunningSizes(node: NodeId, services: readonly string[]): NodeMemory | undefined {
+    const memory = deps.memory(node);
+    const larger = services.flatMap((id) => {
+      const owner = index().entry(id)?.owner ?? 0;
+      const running = owner === node ? 0 : (deps.memory(owner)?.needs[id] ?? 0);
+      return running > (memory?.needs[id] ?? Infinity) ? [[id, running] as const] : [];
     });
-    return { ...memory, needs: Object.fromEntries(needs) };
+    if (memory === undefined || larger.length === 0) return memory;
+    return { ...memory, needs: { ...memory.needs, ...Object.fromEntries(larger) } };
   }
 
   /** After a shutdown, a node may run again what it ran before, unless it has taken over a guest of another node. */
@@ -109,40 +123,36 @@ export function createMemoryBudget(
       .every(({ id }) => !needsMemory(id) || index().entry(id)?.lastOwner === node);
   }
 
-  function objections(service: ServiceConfig, node: NodeId): readonly Objection[] {
+  function objections(service: ServiceConfig): (node: NodeId) => readonly Objection[] {
     const own = index().entry(service.id);
-    if (!isEnforced() || own === undefined || own.owner === node || resumesOn(own, node)) return [];
+    if (!isEnforced() || own === undefined) return () => [];
     if (own.owner === 0 && own.lastOwner === 0 && deps.awaitsMemory(service))
-      return [
+      return () => [
         { kind: 'memory', message: 'the memory of the guest has not been reported yet', passing: true },
       ];
     // The dependents of an instance that run on other nodes have their own instances, and stay there.
-    const moving = (service.only === undefined ? colocated(index(), service) : [service])
-      .map(({ id }) => id)
-      .filter((id) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0);
+    const group = (service.only === undefined ? colocated(index(), service) : [service]).filter(
+      ({ id }) => id === service.id || (index().entry(id)?.owner ?? 0) !== 0,
+    );
+    const moving = group.map(({ id }) => id);
     // A running service can stay where it is, so it yields to all services that are already on their way.
     const isRunning = own.owner !== 0;
-    const present = expectedOn(node, isRunning ? undefined : service);
-    const yielding = displacedBy(
-      index(),
-      moving.flatMap((id) => index().find(id) ?? []),
-      node,
-    );
-    const expected: ServiceIndex['entry'] = (id) =>
-      yielding.some((one) => one.id === id) ? undefined : present(id);
-    const memory = isRunning ? withRunningSizes(deps.memory(node)) : deps.memory(node);
-    // The services in question are not treated as present merely because they are expected.
-    const others: ServiceIndex['entry'] = (id) =>
-      moving.includes(id) && homes.get(id) !== node ? index().entry(id) : expected(id);
-    const found = shortage(node, moving, others, memory);
-    if (found === undefined) return [];
-    const staying: ServiceIndex['entry'] = (id) => {
-      const entry = index().entry(id);
-      const isGone = entry !== undefined && (isLeaving(entry, node) || yielding.some((one) => one.id === id));
-      return isGone ? undefined : entry;
+    const expectedOn = expected(isRunning ? undefined : service);
+    return (node) => {
+      if (own.owner === node || resumesOn(own, node)) return [];
+      const holders = index().memoryHolders(node);
+      const yielding = displacedBy(index(), group, node).map(({ id }) => id);
+      // The services in question are not treated as present merely because they are expected.
+      const others = expectedOn(node).filter((id) =>
+        moving.includes(id) && homes.get(id) !== node ? holders.includes(id) : !yielding.includes(id),
+      );
+      const memory = isRunning ? withRunningSizes(node, [...others, ...moving]) : deps.memory(node);
+      const found = shortage(node, moving, others, memory);
+      if (found === undefined) return [];
+      const staying = holders.filter((id) => !isLeaving(index().entry(id), node) && !yielding.includes(id));
+      const passing = shortage(node, moving, staying, memory) === undefined;
+      return [{ kind: 'memory', message: shortageText(found), passing }];
     };
-    const passing = shortage(node, moving, staying, memory) === undefined;
-    return [{ kind: 'memory', message: shortageText(found), passing }];
   }
 
   function isCrowded(service: ServiceConfig, node: NodeId): boolean {
@@ -152,8 +162,8 @@ export function createMemoryBudget(
       return entry !== undefined && wantsStart(entry) ? id : [];
     });
     if (waiting.length < 2) return false;
-    const expected = expectedOn(node);
-    return shortage(node, waiting, (id) => (waiting.includes(id) ? undefined : expected(id))) !== undefined;
+    const others = expected()(node).filter((id) => !waiting.includes(id));
+    return shortage(node, waiting, others) !== undefined;
   }
 
   function renew(): void {
@@ -195,7 +205,8 @@ export function createMemoryBudget(
 }
 
 /** Whether an operation in progress will release the service's memory on the node. */
-function isLeaving({ owner, state, after }: ServiceEntry, node: NodeId): boolean {
-  if (owner !== node) return false;
+function isLeaving(entry: ServiceEntry | undefined, node: NodeId): boolean {
+  if (entry?.owner !== node) return false;
+  const { state, after } = entry;
   return state === 'migrating' || ((state === 'stopping' || state === 'recovering') && after !== 'restart');
 }

@@ -318,6 +318,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       .together(service)
       .filter((other) => isWaiting(other));
     const { needs } = withInherited(index().services, service);
+    const memoryOn = budget.objections(service);
     const yieldingOn = claims.around(service, options);
     const around = (at: NodeId): Surroundings => {
       const yielding = yieldingOn(at);
@@ -326,7 +327,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       if (withGroup && node !== undefined) found.push(...groupObjections(service, node));
       const together = withGroup ? undefined : togetherObjection(about, service, at);
       if (together !== undefined) found.push(together);
-      found.push(...yielding.objections, ...budget.objections(service, at));
+      found.push(...yielding.objections, ...memoryOn(at));
       if (options.anyNetwork !== true)
         found.push(...networkObjections([service, ...(withGroup ? index().together(service) : [])], at));
       const fault = networks(at, service).find(isDown);

@@ -70,9 +70,10 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
   function memoryObstacle({ group, at }: Unit, to: NodeId): string | undefined {
     if (config.overcommit !== undefined) return undefined;
     const ids = group.map(({ id }) => id);
-    const entry: ServiceIndex['entry'] = (id) => (ids.includes(id) ? undefined : index.entry(id));
+    const others = (node: NodeId): readonly string[] =>
+      index.memoryHolders(node).filter((id) => !ids.includes(id));
     const [here, there] = [at, to].map((node) =>
-      memoryShortage({ index: { entry }, node, memory: survey.memory(node) }, ids),
+      memoryShortage({ holders: others(node), memory: survey.memory(node) }, ids),
     );
     return there !== undefined && there.shortMiB > (here?.shortMiB ?? 0) ? shortageText(there) : undefined;
   }

@@ -7,6 +7,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type GuestFinding, warning } from '#src/preflight/guests/guest-types.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import type { Survey } from './survey.ts';
 import { takeover } from './takeover.ts';
 
@@ -25,7 +26,7 @@ export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestF
   };
   const needed = Math.ceil(guest.memoryKiB / 1024);
 
-  function memory(node: NodeId): NodeMemory | undefined {
+  function withGuest(node: NodeId): NodeMemory | undefined {
     const known = survey.memory(node);
     if (known?.capacityMiB === undefined) return undefined;
     // The node that runs the guest has deducted it as an unmanaged guest.
@@ -38,10 +39,14 @@ export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestF
     };
   }
 
-  const entries = new Map(config.services.map((one) => [one.id, survey.entry(one)]));
-  const index = { entry: (one: string) => entries.get(one) };
+  const index = createServiceIndex(config.services, survey.entry);
+  const figures = new Map(members.map((node) => [node, withGuest(node)]));
+  const memory: Survey['memory'] = (node) => figures.get(node);
   const hasRoom = (node: NodeId): boolean =>
-    memoryShortage({ index, node, memory: memory(node), overcommit: config.overcommit }, [id]) === undefined;
+    memoryShortage(
+      { holders: index.memoryHolders(node), memory: memory(node), overcommit: config.overcommit },
+      [id],
+    ) === undefined;
   const allowed = members.filter(
     (node) => domain?.restricted !== true || domain.members.some((member) => member.node === node),
   );

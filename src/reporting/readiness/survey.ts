@@ -83,8 +83,11 @@ export function createSurvey(input: SurveyInput): Survey {
   const stored = clusterTrials(ledger, view);
   const trials = stored.size === 0 && ownTrials !== undefined ? new Map([ownTrials]) : stored;
   const guests = guestsOf(config);
+  const byService = new Map(
+    [...trials].map(([node, all]) => [node, Map.groupBy(all, ({ guest }) => guests.get(guest)?.service)]),
+  );
   const trialsOn = (node: NodeId, { id }: ServiceConfig): readonly GuestTrial[] =>
-    (trials.get(node) ?? []).filter(({ guest }) => guests.get(guest)?.service === id);
+    byService.get(node)?.get(id) ?? [];
 
   /**
    * Placement retries such a node, but the failure is likely to recur. If the node's checks have reproduced it, their

@@ -11,7 +11,7 @@ import { run } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
+import { memoryShortage } from '#src/resources/rules/memory.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
 import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
 import { displacedBy, yieldsOn } from '#src/resources/rules/yielding.ts';
@@ -30,21 +30,19 @@ export interface Takeover {
   readonly moves: readonly { readonly service: string; readonly node: string }[];
 }
 
-export function takeover(current: Survey, failed: NodeId): Takeover {
-  const { config } = current;
-  const index = createServiceIndex(config.services, (service) => afterLoss(current.entry(service), failed));
-  const interrupted = interruptedBy(current, index, failed);
+export function takeover(survey: Survey, failed: NodeId): Takeover {
+  const { config } = survey;
+  const index = createServiceIndex(config.services, (service) => afterLoss(survey.entry(service), failed));
+  const interrupted = interruptedBy(survey, index, failed);
   // A service that loses its data on a survivor hangs there, so it still occupies that node.
   const hung = interrupted.filter((service) => ownerOf(index, service) !== failed);
   for (const service of interrupted)
     update(
       index,
       service.id,
-      hung.includes(service) ? { state: 'stopping' } : released(current.entry(service)),
+      hung.includes(service) ? { state: 'stopping' } : released(survey.entry(service)),
     );
-  const survivors = new Set(current.members.filter((id) => id !== failed));
-  const memory = new Map([...survivors].map((node) => [node, condensedMemory(current, index, node)]));
-  const survey: Survey = { ...current, memory: (node) => memory.get(node) };
+  const survivors = new Set(survey.members.filter((id) => id !== failed));
   const starting: string[] = [];
   const displaced = new Set<ServiceConfig>();
   const overcommitted: WithoutMemory[] = [];
@@ -197,29 +195,10 @@ function isShortOfMemory({ obstacle }: NodeRank): boolean {
 
 function shortage(survey: Survey, index: ServiceIndex, node: NodeId, services: readonly string[]): number {
   const { overcommit } = survey.config;
-  return memoryShortage({ index, node, memory: survey.memory(node), overcommit }, services)?.shortMiB ?? 0;
-}
-
-/**
- * The memory rule adds up all guests for each pair of a service and a node, which takes seconds in a large cluster.
- * These figures give the same results quickly. They merge the guests that stay on the node into one, omit those on other
- * nodes, and are undefined if all waiting services fit.
- */
-function condensedMemory(survey: Survey, index: ServiceIndex, node: NodeId): NodeMemory | undefined {
-  const memory = survey.memory(node);
-  // A guest that yields releases its memory, so it cannot be merged with the others.
-  if (index.important.length > 0) return memory;
-  const waiting = index.waiting().map(({ id }) => id);
-  if (memory === undefined || shortage(survey, index, node, waiting) === 0) return undefined;
-  const staying = index.on(node).map(({ id }) => id);
-  const condensed = (sizes: NodeMemory['needs'] = {}): NodeMemory['needs'] => {
-    const total = staying.reduce((sum, id) => sum + (sizes[id] ?? 0), 0);
-    return Object.fromEntries([
-      ...staying.slice(0, 1).map((id) => [id, total]),
-      ...waiting.map((id) => [id, sizes[id] ?? 0]),
-    ]);
-  };
-  return { ...memory, needs: condensed(memory.needs), hugePageNeeds: condensed(memory.hugePageNeeds) };
+  return (
+    memoryShortage({ holders: index.memoryHolders(node), memory: survey.memory(node), overcommit }, services)
+      ?.shortMiB ?? 0
+  );
 }
 
 /** One cause for each node, with the memory that it lacks for all these services together. */

@@ -15,7 +15,8 @@ import type { NodeId } from '#src/membership/types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 import { failureSummary } from '#src/resources/rules/failed-starts.ts';
 import { memoryShortage, type NodeMemory, shortageText } from '#src/resources/rules/memory.ts';
-import { establishedState, needsEnable } from '#src/resources/rules/service-record.ts';
+import { createServiceIndex, type ServiceIndex } from '#src/resources/rules/service-index.ts';
+import { establishedState, needsEnable, newEntry } from '#src/resources/rules/service-record.ts';
 import { frozenYielders } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { flappingWait } from './flapping.ts';
@@ -30,6 +31,7 @@ export interface ServiceWaitsInput {
   readonly now: Millis;
   readonly entry: (service: string) => ServiceEntry | undefined;
   readonly memory?: ((node: NodeId) => NodeMemory | undefined) | undefined;
+  readonly memoryHolders: (node: NodeId) => readonly string[];
   /** Why a service is not placed, from the coordinator; undefined on other members. */
   readonly unplaced: (service: string) => string | undefined;
   /** The next start attempt of a service that has failed on every node, from the coordinator. */
@@ -43,7 +45,15 @@ export interface ServiceWaitsInput {
   readonly canMigrate?: ((service: ServiceConfig) => boolean) | undefined;
 }
 
-export function serviceWaits(input: ServiceWaitsInput): readonly Condition[] {
+export function serviceWaits(given: Omit<ServiceWaitsInput, 'memoryHolders'>): readonly Condition[] {
+  let index: ServiceIndex | undefined;
+  const input: ServiceWaitsInput = {
+    ...given,
+    memoryHolders(node) {
+      index ??= createServiceIndex(given.config.services, (one) => given.entry(one.id) ?? newEntry(one, 0));
+      return index.memoryHolders(node);
+    },
+  };
   const single = input.config.services.flatMap((service) => {
     const below = dependencyWait(service, input);
     if (input.hasYielded?.(service) === true) return below;
@@ -94,7 +104,10 @@ function memoryShortages({ id }: ServiceConfig, input: ServiceWaitsInput): reado
   const { overcommit, nodes } = input.config;
   if (overcommit === undefined) return [];
   return input.members.flatMap((node) => {
-    const found = memoryShortage({ index: input, node, memory: input.memory?.(node), overcommit }, [id]);
+    const found = memoryShortage(
+      { holders: input.memoryHolders(node), memory: input.memory?.(node), overcommit },
+      [id],
+    );
     return found === undefined ? [] : [`${nameOfNode(nodes, node)}: ${shortageText(found)}`];
   });
 }
@@ -102,16 +115,17 @@ function memoryShortages({ id }: ServiceConfig, input: ServiceWaitsInput): reado
 /** A failed start, or a lack of memory or a frozen yielder on all members, as reported by a member other than the coordinator. */
 function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): readonly Condition[] {
   const record = toStart(service, input);
-  const shortages = record === undefined || record.frozen ? [] : memoryShortages(service, input);
+  if (record === undefined) return [];
+  const shortages = record.frozen ? [] : memoryShortages(service, input);
   if (shortages.length === input.members.length)
     return placeWait(service, { ...input, unplaced: () => shortages.join('; ') });
   const frozen = input.members.map((node) => frozenYielders(input.config, service, input.entry, [node]));
-  if (record?.frozen === false && frozen.every((ids) => ids.length > 0))
+  if (!record.frozen && frozen.every((ids) => ids.length > 0))
     return placeWait(service, {
       ...input,
       unplaced: () => `${frozen.flat().join(', ')} cannot yield while frozen`,
     });
-  const failed = record && failedStarts(record, input.config);
+  const failed = failedStarts(record, input.config);
   if (failed === undefined) return [];
   return [
     condition('service.start-failed', {

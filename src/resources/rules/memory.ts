@@ -5,7 +5,6 @@
 import { memoryText } from '#src/conditions/format.ts';
 import { returnsTo } from '#src/resources/flapping.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import type { ServiceIndex } from './service-index.ts';
 import { mayRunOn } from './service-record.ts';
 
 /** The figures that a node publishes, in MiB. */
@@ -30,9 +29,8 @@ export interface MemoryShortage {
 }
 
 export interface MemoryQuestion {
-  /** The current or a hypothetical state of the services. */
-  readonly index: Pick<ServiceIndex, 'entry'>;
-  readonly node: number;
+  /** The services that hold memory on the node, now or hypothetically. Each is listed once. */
+  readonly holders: readonly string[];
   readonly memory: NodeMemory | undefined;
   /** See ClusterConfig.overcommit. Defaults to 1. */
   readonly overcommit?: number | undefined;
@@ -43,35 +41,28 @@ export interface MemoryQuestion {
  * fit, if they already have their memory there, or if the figures are unknown.
  */
 export function memoryShortage(
-  question: MemoryQuestion,
+  { holders, memory, overcommit = 1 }: MemoryQuestion,
   services: readonly string[],
 ): MemoryShortage | undefined {
-  const { memory, overcommit = 1 } = question;
   if (memory?.capacityMiB === undefined || !services.some((id) => (memory.needs[id] ?? 0) > 0))
     return undefined;
-  const present = occupants(question, memory);
-  const usedMiB = demand(memory, present);
-  const neededMiB = demand(memory, new Set([...present, ...services])) - usedMiB;
+  const usedMiB = demand(memory, holders);
+  const neededMiB = demand(memory, holders.concat(services.filter((id) => !holders.includes(id)))) - usedMiB;
   const freeMiB = Math.floor(memory.capacityMiB * overcommit) - usedMiB;
   if (neededMiB === 0 || neededMiB <= freeMiB) return undefined;
   return { neededMiB, freeMiB, shortMiB: neededMiB - freeMiB };
 }
 
-function occupants({ index, node }: MemoryQuestion, { needs }: NodeMemory): readonly string[] {
-  return Object.keys(needs).filter((id) => {
-    const entry = index.entry(id);
-    return entry !== undefined && holdsMemory(entry, node);
-  });
-}
-
 /** A service also holds memory on the target of its relocation, and on its own node during a restart delay. */
-function holdsMemory(entry: ServiceEntry, node: number): boolean {
-  if (entry.owner === 0) return entry.lastOwner === node && returnsTo(entry) === node;
-  return mayRunOn(entry).includes(node) || (entry.after === 'relocate' && entry.target === node);
+export function holdsMemoryOn(entry: ServiceEntry): readonly number[] {
+  if (entry.owner === 0)
+    return entry.lastOwner !== 0 && returnsTo(entry) === entry.lastOwner ? [entry.lastOwner] : [];
+  const nodes = mayRunOn(entry);
+  return entry.after === 'relocate' && !nodes.includes(entry.target) ? [...nodes, entry.target] : nodes;
 }
 
 /** Huge pages beyond the pool are treated as ordinary memory, because a libvirt hook can allocate them on demand. */
-function demand({ needs, hugePageNeeds, hugePagesMiB = 0 }: NodeMemory, services: Iterable<string>): number {
+function demand({ needs, hugePageNeeds, hugePagesMiB = 0 }: NodeMemory, services: readonly string[]): number {
   let all = 0;
   let huge = 0;
   for (const id of services) {

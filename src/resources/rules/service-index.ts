@@ -7,6 +7,7 @@ import type { ServiceConfig } from '#src/config/model.ts';
 import { withInherited } from '#src/config/services/inherited.ts';
 import { apartGroups } from '#src/config/services/keep-apart.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { holdsMemoryOn } from './memory.ts';
 import { mayRunOn, wantsStart } from './service-record.ts';
 
 export interface ServiceIndex {
@@ -21,6 +22,8 @@ export interface ServiceIndex {
   waiting(): readonly ServiceConfig[];
   /** Services that the node owns, or that migrate to it, in start order. */
   on(node: number): readonly ServiceConfig[];
+  /** The IDs of the services that hold memory on the node. See memory.ts. */
+  memoryHolders(node: number): readonly string[];
   /** Excludes instances of `instances="all"`, which run on every node. */
   load(node: number): NodeLoad;
   /** Returns the instances of a service with instances="all", and none for any other service. */
@@ -77,6 +80,7 @@ export function createServiceIndex(
   const waiting = new Set<ServiceConfig>();
   const owned = new Map<number, Set<ServiceConfig>>();
   const alone = new Map<number, readonly ServiceConfig[]>();
+  const holders = new Map<number, Set<string>>();
   const loads = new Map<number, NodeLoad>();
 
   const compare = (a: ServiceConfig, b: ServiceConfig): number => turnOf(a) - turnOf(b);
@@ -115,6 +119,9 @@ export function createServiceIndex(
     else waiting.delete(service);
     for (const node of before) if (!after.includes(node)) remove(service, node);
     for (const node of after) if (!before.includes(node)) add(service, node);
+    for (const node of known === undefined ? NOWHERE : holdsMemoryOn(known)) holders.get(node)?.delete(id);
+    for (const node of holdsMemoryOn(entry))
+      holders.set(node, (holders.get(node) ?? new Set<string>()).add(id));
   }
 
   for (const service of services) set(service.id, entryOf(service));
@@ -141,6 +148,7 @@ export function createServiceIndex(
     set,
     waiting: () => [...waiting].sort(compare),
     on: (node) => [...(owned.get(node) ?? [])].sort(compare),
+    memoryHolders: (node) => [...(holders.get(node) ?? [])],
     load: (node) => loads.get(node) ?? IDLE,
     instances: (id) => instances.get(id) ?? [],
     dependency: (id, node) => byId.get(id) ?? instances.get(id)?.find(({ only }) => only === node),

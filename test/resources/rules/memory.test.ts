@@ -2,8 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { memoryKey, memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
+import { createServiceIndex } from '#src/resources/rules/service-index.ts';
 import { UNTOUCHED } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { serviceConfig } from '#src/sim/cluster-config.ts';
 
 const MEMORY: NodeMemory = { capacityMiB: 1000, needs: { a: 600, b: 600, unknown: 0 } };
 const FLAPPING = { since: 0, count: 2, here: 2, total: 2, node: 1, last: 0, next: 0, why: '' };
@@ -11,8 +13,11 @@ const FLAPPING = { since: 0, count: 2, here: 2, total: 2, node: 1, last: 0, next
 /** The shortage on node 1 for one service, given the state of service `a`. */
 function short(id: string, a: Partial<ServiceEntry>, memory = MEMORY, overcommit = 1): number | undefined {
   const entry: ServiceEntry = { ...UNTOUCHED, state: 'started', since: 0, why: '', ...a };
-  const index = { entry: (one: string) => (one === 'a' ? entry : undefined) };
-  return memoryShortage({ index, node: 1, memory, overcommit }, [id])?.shortMiB;
+  const service = serviceConfig({ name: 'a', id: 'a' });
+  // The index must also release the memory of an earlier state.
+  const index = createServiceIndex([service], () => ({ ...entry, owner: 1 }));
+  index.set('a', entry);
+  return memoryShortage({ holders: index.memoryHolders(1), memory, overcommit }, [id])?.shortMiB;
 }
 
 describe('memoryShortage', () => {
