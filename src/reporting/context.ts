@@ -13,6 +13,7 @@ export function createContext(
   { state, observe, events }: Core,
   core: Remote<Actions>,
   others: OtherParts,
+  memos: Map<string, unknown>,
 ): PartContext {
   const { clock } = host.ports;
   const pending = new Set<{ readonly epoch: Epoch; readonly records: readonly LedgerRecord[] }>();
@@ -38,6 +39,13 @@ export function createContext(
     nodeName: (id) => nameOfNode(state.config.nodes, id),
     peer: (id) => state.peers.find((peer) => peer.id === id),
     rpc: () => rpc,
+    memo: (key) => ({
+      get: () => memos.get(key) as never,
+      set(value) {
+        if (memos.get(key) !== value) void core.remember(key, JSON.stringify(value));
+        memos.set(key, value);
+      },
+    }),
     emit: (event, scope) => void core.emit(event, scope),
     // The spread evaluates the getters, so that the status part is blamed for their faults.
     status: () =>

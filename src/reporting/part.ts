@@ -41,6 +41,12 @@ export interface OtherParts {
   warnings(): readonly Condition[];
 }
 
+/** A JSON value that survives a restart of the part or its process, but not of the daemon. */
+export interface Memo<T> {
+  get(): T | undefined;
+  set(value: T): void;
+}
+
 export interface PartContext
   extends ReportingHost,
     OtherParts,
@@ -49,6 +55,7 @@ export interface PartContext
   readonly core: Remote<Actions>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward'>;
   readonly emit: Actions['emit'];
+  memo<T>(key: string): Memo<T>;
   peer(id: NodeId): PeerView | undefined;
   /** The status document, or the core's summary while the status part is stopped. */
   status(): StatusDocument;

@@ -44,6 +44,7 @@ interface ActiveRun extends Run {
 
 export function createRunner(core: Core, host: ReportingHost, within: Within = (_, work) => work()): Runner {
   const runs = new Map<PartName, ActiveRun>();
+  const memos = new Map<PartName, Map<string, unknown>>();
   const isActive = (run: Run): boolean => runs.get(run.name) === run;
 
   function guarded<T>(run: Run, work: () => T): T | undefined {
@@ -82,6 +83,16 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
     warnings: () => [...collect((part) => part.localWarnings?.()), ...warnings()],
   };
 
+  /** Each run gets a copy, so that the unfinished work of a failed run cannot change the memos of the next one. */
+  function memosOf(name: PartName): Map<string, unknown> {
+    const stored = [...(core.state.memos.get(name) ?? [])];
+    const copy = new Map<string, unknown>(
+      memos.get(name) ?? stored.map(([key, json]) => [key, JSON.parse(json)]),
+    );
+    memos.set(name, copy);
+    return copy;
+  }
+
   function start(name: PartName): void {
     const run: ActiveRun = { name, calls: new Set(), fail: (error) => fail(run, error) };
     const { ports } = host;
@@ -97,7 +108,7 @@ export function createRunner(core: Core, host: ReportingHost, within: Within = (
     runs.set(name, run);
     guarded(run, () => {
       run.part = REGISTRY[name](
-        createContext({ ...host, ports: { ...ports, clock } }, core, actions, others),
+        createContext({ ...host, ports: { ...ports, clock } }, core, actions, others, memosOf(name)),
       );
       if (!core.state.isStarted) return;
       run.part.start?.();

@@ -4,7 +4,6 @@ import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
 import { type LetIn, letInNode } from '#src/cluster/fencing/fence-loop.ts';
-import { isBackupKey } from '#src/cluster/ledger/backup-records.ts';
 import { CONFIG_KEY, type ConfigRecord, readConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import {
   byWhom,
@@ -24,18 +23,15 @@ import {
   readFence,
 } from '#src/cluster/ledger/records.ts';
 import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
-import { isWebKey } from '#src/cluster/ledger/web-records.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
-import { webRecordEvents } from '#src/reporting/web/events.ts';
 import { migrationPause } from '#src/resources/rules/service-record.ts';
 import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
-import { backupEvents } from './backup-events.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { serviceMessage } from './service-message.ts';
 
@@ -107,8 +103,6 @@ export function ledgerEvents(
       if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
       if (isDirectiveKey(key))
         return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
-      if (isBackupKey(key)) return backupEvents(before.get(key), after.get(key), nodeName);
-      if (isWebKey(key)) return webRecordEvents(key, before, after);
       return plannedRebootEvents(key, before, after, nodeName);
     });
 }

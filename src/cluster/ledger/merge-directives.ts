@@ -6,7 +6,6 @@ import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { compareEpochs, compareStamps, sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
-import { isBackupKey } from './backup-records.ts';
 import { type Facet, facetsOf, isCounts } from './directive-effects.ts';
 import {
   countsOf,
@@ -20,6 +19,7 @@ import {
 } from './directive-versions.ts';
 import { isGuestKey } from './guest-records.ts';
 import { isServiceKey } from './records.ts';
+import { isBackupKey } from './reporting-keys.ts';
 
 type MemberLedger = Pick<Acceptance, 'member' | 'ledger'>;
 

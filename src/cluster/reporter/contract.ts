@@ -14,8 +14,7 @@ import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts'
 import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
-import { CLUSTER_ID, isBackupKey } from '#src/cluster/ledger/backup-records.ts';
-import { isWebKey } from '#src/cluster/ledger/web-records.ts';
+import { CLUSTER_ID, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -111,6 +110,8 @@ export interface Fault {
 /** What a part can request from the core. None of these starts, stops or fences anything. */
 export interface Actions {
   readonly emit: EventLog['emit'];
+  /** See CoreState.memos. */
+  remember(key: string, json: string): void;
   /** As the coordinator of that view, stores the part's own records. */
   write(epoch: Epoch | undefined, values: ReadonlyMap<string, unknown>): Promise<boolean>;
   ask(

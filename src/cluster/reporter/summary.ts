@@ -5,9 +5,9 @@
 
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
-import { readClusterId } from '#src/cluster/ledger/backup-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { isSpared, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { readClusterId } from '#src/cluster/ledger/reporting-keys.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';

@@ -35,6 +35,7 @@ export interface Supervisor extends Pick<Reporter, 'notify' | 'warnings' | 'stop
     limit?: Millis,
   ): Promise<T>;
   faults(): readonly Condition[];
+  readonly memos: Map<PartName, ReadonlyMap<string, string>>;
 }
 
 interface Failure {
@@ -104,6 +105,7 @@ export function createSupervisor({ clock, log, emit, nodeName: node, redact }: S
       for (const culprit of ['reporter', ...PART_NAMES] as const) given.enable(culprit);
     },
     failed,
+    memos: new Map(),
     part,
     async query(name, ask, unknown, limit = QUERY_MS) {
       const answer = await waitAtMost(clock, limit, Promise.all([ask(part(name))])).catch(() => undefined);

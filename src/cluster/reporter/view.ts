@@ -57,6 +57,8 @@ export interface CoreState {
   readonly operations: readonly OperationStatus[];
   readonly trials: readonly GuestTrial[];
   readonly eventsAfter: number;
+  /** The JSON texts that each part has left for its next run, by key. They are copied only when the reporter starts. */
+  readonly memos: ReadonlyMap<string, ReadonlyMap<string, string>>;
   /** The warnings about reporting parts that have failed. */
   readonly faults: readonly Condition[];
 }

@@ -7,6 +7,10 @@ import { sameEpoch } from '#src/membership/epoch.ts';
 import { keysOfPeers } from '#src/membership/key-rotation.ts';
 import type { NodeParts } from './parts.ts';
 
+/** The limits on a part's memos keep a leak out of the core. A memo that exceeds them is discarded. */
+const MAX_MEMOS = 100;
+const MAX_MEMO_CHARACTERS = 4_000_000;
+
 export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordinator | undefined): Actions {
   const { node, membership, configManager, rpc } = parts;
   const { calls, owns }: PartRules = PARTS[part];
@@ -18,6 +22,12 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
 
   return {
     emit: (event, scope) => node.events.emit(event, scope),
+    remember(key, json) {
+      const memos = new Map(parts.reports.memos.get(part)).set(key, json);
+      const size = [...memos].flat().reduce((sum, text) => sum + text.length, 0);
+      if (memos.size > MAX_MEMOS || size > MAX_MEMO_CHARACTERS) memos.delete(key);
+      parts.reports.memos.set(part, memos);
+    },
     async write(epoch, values) {
       const foreign = [...values.keys()].find((key) => owns?.(key) !== true);
       if (foreign !== undefined) throw new Error(`${part} must not write the record ${foreign}`);

@@ -1,10 +1,10 @@
 /** Derives the backups in the status, and their warnings, from the records. Every member derives the same. */
 import type { BackupScheduleStatus, BackupsStatus, GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import type { Backups, Schedule } from '#src/cluster/ledger/backup-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { Backups, Schedule } from './records.ts';
 import { type Activity, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
 
 interface Input extends Pick<NodeContext, 'nodeName'> {

@@ -3,20 +3,14 @@
 import type { BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
-import {
-  type Backups,
-  backupValues,
-  CLUSTER_ID,
-  isBackupKey,
-  readBackups,
-  readClusterId,
-} from '#src/cluster/ledger/backup-records.ts';
 import { configRecord } from '#src/cluster/ledger/config-record.ts';
+import { CLUSTER_ID, isBackupKey, readClusterId } from '#src/cluster/ledger/reporting-keys.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { sameJson } from '#src/host/json.ts';
 import { changedKeys } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
+import { type Backups, backupValues, readBackups } from './records.ts';
 import { applyUpdates, dueGuests, rivalOf, type Services, withoutRemovedGuests } from './rules.ts';
 
 /** `read` adds the failures of interrupted backups. Nothing is awaited before the write, so a claim is atomic. */

@@ -6,7 +6,7 @@
 import type { BackupRun, BackupUpdate } from '#src/cluster/base/backup-update.ts';
 import type { ReplyOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
-import { type Backups, isBackupKey, readBackups } from '#src/cluster/ledger/backup-records.ts';
+import { isBackupKey } from '#src/cluster/ledger/reporting-keys.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -17,6 +17,9 @@ import type { Cancel, Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 import type { Part, PartContext } from '../part.ts';
+import { followRecords } from '../record-events.ts';
+import { backupEvents } from './events.ts';
+import { type Backups, readBackups } from './records.ts';
 import { type Activity, activities, applyUpdates, type Services } from './rules.ts';
 import { backupsStatus, backupWarnings } from './status.ts';
 import { storeUpdate } from './store.ts';
@@ -35,6 +38,9 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
   const { alive } = deps.ports.commands;
   /** By activity. A failure is kept until it is stored, which a coordinator of an older version never does. */
   const polled = new Map<string, { readonly percent?: number | undefined; readonly failure?: Failure }>();
+  const emitChanges = followRecords(deps, isBackupKey, (key, before, after) =>
+    backupEvents(before.get(key), after.get(key), nodeName),
+  );
   let misconfigured: Failure | undefined;
   let timer: Cancel | undefined;
   let stopped = false;
@@ -191,7 +197,10 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
       misconfigured === undefined || clock.now() > misconfigured.at + MISCONFIGURED_MS
         ? []
         : [condition('backup.misconfigured', { node: nodeName(self), error: misconfigured.error })],
-    follow,
+    follow() {
+      emitChanges();
+      follow();
+    },
     reloaded: follow,
     stop() {
       stopped = true;

@@ -2,9 +2,9 @@
 import { ClusterLink, type LinkActivity } from '#src/api/types/web-links.ts';
 import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import { RevokedLink, revokedKey } from '#src/cluster/ledger/web-records.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { RevokedLink, revokedKey } from './records.ts';
 
 /** `node` is the node whose web server reported the activity; undefined for a change of the ledger. */
 export function webEvent(activity: LinkActivity, node?: string): EventFields {

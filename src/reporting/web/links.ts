@@ -7,6 +7,13 @@ import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterLink, ClusterLinks, RevokeResult } from '#src/api/types/web-links.ts';
 import type { ArgumentOf } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
+import { listed } from '#src/conditions/format.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Part, PartContext } from '../part.ts';
+import { followRecords } from '../record-events.ts';
+import { webEvent, webRecordEvents } from './events.ts';
 import {
   issuedKey,
   MAX_LINKS,
@@ -15,12 +22,7 @@ import {
   revocations,
   revokedKey,
   validLinks,
-} from '#src/cluster/ledger/web-records.ts';
-import { listed } from '#src/conditions/format.ts';
-import type { Millis } from '#src/host/ports.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
-import type { Part, PartContext } from '../part.ts';
-import { webEvent } from './events.ts';
+} from './records.ts';
 
 /** How long links permit reading after the loss of quorum, in addition to the two deadtimes that a witness may take. */
 const GRACE: Millis = 60_000;
@@ -32,6 +34,7 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
   const missing = () => config().nodes.filter(({ id }) => !members().includes(id));
   /** The ledger from before this daemon started, until it is known to contain every revocation. */
   let unconfirmed: Ledger | undefined = state.initial;
+  const emitChanges = followRecords(deps, isWebKey, webRecordEvents);
   let hasQuorum = false;
   let quorateAt = -Infinity;
 
@@ -142,6 +145,7 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
   return {
     methods,
     follow() {
+      emitChanges();
       observe();
       if (hasQuorum && state.isCoordinator) removeObsolete();
     },

@@ -2,9 +2,9 @@
 import { expect, test } from 'vitest';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
 import { createCleaner } from '#src/apps/report/cleaner.ts';
-import { MAX_LINKS, removals } from '#src/cluster/ledger/web-records.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { LedgerRecord } from '#src/membership/types.ts';
+import { MAX_LINKS, removals } from '#src/reporting/web/records.ts';
 import type { World } from '#src/sim/world-type.ts';
 import {
   asked,

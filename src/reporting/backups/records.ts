@@ -5,6 +5,7 @@
 import { flag, type Infer, list, number, object, optional, record, text } from '#src/api/types/schema.ts';
 import { BackupRun } from '#src/cluster/base/backup-update.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
+import { BACKUP_SCHEDULE, GUEST_BACKUPS } from '#src/cluster/ledger/reporting-keys.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
 export type GuestBackups = Infer<typeof GuestBackups>;
@@ -46,36 +47,21 @@ export interface Backups {
   readonly schedules: ReadonlyMap<string, Schedule>;
 }
 
-const GUEST = 'backup:';
-const SCHEDULE = 'backup-schedule:';
-
-/** The random ID distinguishes this cluster's backups. Names are not unique, and keys and nodes can be replaced. */
-export const CLUSTER_ID = 'cluster-id';
-const ClusterId = object({ id: text() });
-
-export function readClusterId(ledger: Ledger): string | undefined {
-  const value = ledger.get(CLUSTER_ID)?.value;
-  return conforms(ClusterId, value) ? value.id : undefined;
-}
-
-export function isBackupKey(key: string): boolean {
-  return key.startsWith(GUEST) || key.startsWith(SCHEDULE);
-}
-
 export function readBackups(ledger: Ledger): Backups {
   const guests = new Map<string, GuestBackups>();
   const schedules = new Map<string, Schedule>();
   for (const { key, value } of ledger.values()) {
-    if (key.startsWith(GUEST) && conforms(GuestBackups, value)) guests.set(key.slice(GUEST.length), value);
-    if (key.startsWith(SCHEDULE) && conforms(Schedule, value))
-      schedules.set(key.slice(SCHEDULE.length), value);
+    if (key.startsWith(GUEST_BACKUPS) && conforms(GuestBackups, value))
+      guests.set(key.slice(GUEST_BACKUPS.length), value);
+    if (key.startsWith(BACKUP_SCHEDULE) && conforms(Schedule, value))
+      schedules.set(key.slice(BACKUP_SCHEDULE.length), value);
   }
   return { guests, schedules };
 }
 
 export function backupValues({ guests, schedules }: Backups): ReadonlyMap<string, unknown> {
   return new Map<string, unknown>([
-    ...[...guests].map(([guest, value]) => [GUEST + guest, value] as const),
-    ...[...schedules].map(([target, value]) => [SCHEDULE + target, value] as const),
+    ...[...guests].map(([guest, value]) => [GUEST_BACKUPS + guest, value] as const),
+    ...[...schedules].map(([target, value]) => [BACKUP_SCHEDULE + target, value] as const),
   ]);
 }

@@ -1,9 +1,9 @@
 /** The events for changes to the records of backups. */
 import type { EventFields } from '#src/cluster/base/event-log.ts';
-import { type GuestBackups, readBackups, type Schedule } from '#src/cluster/ledger/backup-records.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { LedgerRecord, NodeId } from '#src/membership/types.ts';
+import { type GuestBackups, readBackups, type Schedule } from './records.ts';
 
 type NodeName = (id: NodeId) => string;
 

@@ -5,6 +5,7 @@
 import { type Infer, object, text } from '#src/api/types/schema.ts';
 import { ClusterLink, linkFields } from '#src/api/types/web-links.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
+import { ISSUED_LINK, isWebKey, REVOKED_LINK } from '#src/cluster/ledger/reporting-keys.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
@@ -14,17 +15,13 @@ export const RevokedLink = object({ ...linkFields, revokedBy: text() });
 /** The limit includes the revoked links that are still recorded. Every write of the ledger contains them all. */
 export const MAX_LINKS = 100;
 
-const ISSUED = 'web-link:';
-const REVOKED = 'web-revoked:';
-
-export const issuedKey = (id: string): string => ISSUED + id;
-export const revokedKey = (id: string): string => REVOKED + id;
-export const isWebKey = (key: string): boolean => key.startsWith(ISSUED) || key.startsWith(REVOKED);
+export const issuedKey = (id: string): string => ISSUED_LINK + id;
+export const revokedKey = (id: string): string => REVOKED_LINK + id;
 
 /** Returns the links that are neither expired nor revoked, oldest first. */
 export function validLinks(ledger: Ledger, now: Millis): readonly ClusterLink[] {
   return [...ledger.values()]
-    .flatMap(({ key, value }) => (key.startsWith(ISSUED) && conforms(ClusterLink, value) ? [value] : []))
+    .flatMap(({ key, value }) => (key.startsWith(ISSUED_LINK) && conforms(ClusterLink, value) ? [value] : []))
     .filter(({ id, expires }) => expires > now && !ledger.has(revokedKey(id)))
     .toSorted((a, b) => a.issued - b.issued);
 }
@@ -51,7 +48,7 @@ export function removals(ledger: Ledger, now: Millis, isComplete: boolean): Read
   const isObsolete = (key: string): boolean => {
     const { expires = 0 } = (ledger.get(key)?.value ?? {}) as Partial<ClusterLink>;
     const isRevoked = ledger.has(revokedKey(idOf(key)));
-    if (isRevoked && key.startsWith(ISSUED)) return true;
+    if (isRevoked && key.startsWith(ISSUED_LINK)) return true;
     return expires <= now ? isComplete || isFull : isRevoked && isComplete && isFull;
   };
   return new Map(
