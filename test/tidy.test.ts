@@ -83,6 +83,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   'reporting/': [
     ...CORE,
+    'api/metrics/',
     'api/types/',
     'api/operation.ts',
     'api/operations.ts',

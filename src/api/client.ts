@@ -14,8 +14,6 @@ import type { ClusterEvent } from './types/status.ts';
 
 /** Responses are not validated, because the daemon may be older or newer than the client. */
 export interface ControlClient extends Calls<Operations> {
-  /** Returns the metrics in the Prometheus text format. */
-  metrics(): Promise<string>;
   /**
    * Calls `onEvent` for each event, starting with the stored events after `after` if it is set. `connected` is called
    * once the stream is open. Resolves when `signal` aborts, and rejects with ControlError if the daemon disconnects.

@@ -729,6 +729,12 @@ const TABLE = {
       if (!ok) refuse(409, message);
     }),
   }),
+  metrics: operation({
+    route: 'GET /metrics',
+    access: 'everyone',
+    summary: 'Show metrics for Prometheus',
+    reply: { ...json(text()), type: 'text/plain' },
+  }),
 };
 
 /** The server implements these routes itself. */
@@ -742,12 +748,6 @@ const SERVER_TABLE = {
       '`event` the name, and `data` a ClusterEvent. A comment is sent every 15 s.',
     request: { after: optional(after) },
     reply: { ...json(text()), type: 'text/event-stream' },
-  }),
-  metrics: operation({
-    route: 'GET /metrics',
-    access: 'everyone',
-    summary: 'Show metrics for Prometheus',
-    reply: { ...json(text()), type: 'text/plain' },
   }),
   openApi: operation({
     route: 'GET /v1/openapi.json',

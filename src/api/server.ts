@@ -11,7 +11,6 @@ import { limitClients } from './client-limit.ts';
 import { streamEvents } from './event-stream.ts';
 import { withForcedOff } from './forced-off.ts';
 import { METRICS_TYPE } from './metrics/exposition.ts';
-import { renderMetrics } from './metrics/metrics.ts';
 import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
 import { type Problem, ProblemError, problem, refuse } from './problem.ts';
@@ -161,7 +160,7 @@ async function dispatch(
       return;
     }
     case 'metrics':
-      return send(response, 200, METRICS_TYPE, await renderMetrics(control));
+      return send(response, 200, METRICS_TYPE, await control.metrics());
     case 'openApi':
       return sendJson(response, openApi);
     default: {

@@ -1,9 +1,11 @@
 /** The implementation of each part in cluster/reporter/contract.ts. */
+
 import type { PartName } from '#src/cluster/reporter/contract.ts';
 import { createAlertMonitor } from './alerts/monitor.ts';
 import { createNotifier } from './alerts/notifier.ts';
 import { createBackupTracker } from './backups/tracker.ts';
 import { createDiagnostics } from './diagnostics/part.ts';
+import { renderMetrics } from './metrics/render.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
 import { createStatus } from './status/part.ts';
@@ -13,6 +15,7 @@ import { createWebLinks } from './web/links.ts';
 export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => Part<Name> } = {
   status: createStatus,
   why: createWhy,
+  metrics: (context) => ({ methods: { render: () => renderMetrics(context) } }),
   notifications: (context) =>
     createNotifier({
       ...context,

@@ -1,4 +1,5 @@
 /** A fake cluster behind the control API. It records commands, and the test sets its responses. */
+
 import type { ClusterControl, ConfigRestoreCommand } from '#src/api/operations.ts';
 import type {
   CancelMigrationCommand,
@@ -25,6 +26,7 @@ import type { MovePlan } from '#src/api/types/move-plans.ts';
 import type { PlanResult } from '#src/api/types/reboots.ts';
 import type { ShutdownCommand } from '#src/api/types/shutdown.ts';
 import type { ClusterEvent, Explanation, StatusDocument, Why } from '#src/api/types/status.ts';
+import { renderMetrics } from '#src/reporting/metrics/render.ts';
 
 export type ReceivedCommand =
   | ({ readonly kind: 'service' } & ServiceCommand)
@@ -136,6 +138,7 @@ export function memoryCluster(document: StatusDocument): MemoryCluster {
       },
     },
     status: () => cluster.document,
+    metrics: () => renderMetrics(cluster),
     events: (after) => kept.filter((event) => event.sequence > after),
     onEvent: (listener) => {
       listeners.add(listener);

@@ -28,7 +28,7 @@ test('every response matches its schema', async () => {
     .replace('config_version="1"', 'config_version="2"')
     .replace('</cluster>', '<!-- new --></cluster>');
   const who = 'root';
-  const untested = new Set(OPERATIONS.map(({ route }) => route));
+  const untested = new Set(OPERATIONS.flatMap(({ name, route }) => (name === 'metrics' ? [] : route)));
 
   /** A request with a body is a POST. n2 is not the coordinator, so it forwards commands. */
   async function check(status: number, path: string, body?: object, node = 'n2'): Promise<void> {

@@ -2,9 +2,9 @@
 import { writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
-import { renderMetrics } from '#src/api/metrics/metrics.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { renderMetrics } from '#src/reporting/metrics/render.ts';
 import { memoryCluster } from '#test/api/memory-cluster.ts';
 import { healthy, node, service, wounded } from '#test/api/sample-status.ts';
 import { tempDirectory } from '#test/api/serve.ts';

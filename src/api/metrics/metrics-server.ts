@@ -7,10 +7,9 @@ import { limitClients } from '#src/api/client-limit.ts';
 import type { Address, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { ReadControl } from '../operations.ts';
 import { METRICS_TYPE } from './exposition.ts';
-import { renderMetrics } from './metrics.ts';
 
 export interface MetricsServerOptions {
-  readonly control: Pick<ReadControl, 'status' | 'events'>;
+  readonly control: Pick<ReadControl, 'metrics'>;
   readonly address: Address;
   readonly clock: Clock;
   readonly log: Log;
@@ -66,9 +65,9 @@ async function answer(
     return send(response, 405, 'method not allowed; use GET or HEAD\n');
   }
   try {
-    send(response, 200, await renderMetrics(control), METRICS_TYPE);
+    send(response, 200, await control.metrics(), METRICS_TYPE);
   } catch {
-    // There are too many concurrent requests, or the daemon is shutting down.
+    // There are too many concurrent requests, the metrics part has failed, or the daemon is shutting down.
     send(response, 503, 'the daemon is not responding; try again\n');
   }
 }

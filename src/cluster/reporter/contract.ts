@@ -40,6 +40,7 @@ export interface PartRules {
 export const PARTS = {
   status: { feature: 'detailed status', calls: [] },
   why: { feature: 'picket why', calls: ['explain'] },
+  metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },
@@ -71,6 +72,7 @@ interface OwnMethods {
     firstWait(): StatusDocument['waits'][number] | undefined;
   };
   readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };
+  readonly metrics: { readonly render: HandlersOf<'metrics'> };
   readonly notifications: object;
   readonly readiness: {
     /** Undefined without a view, and in a cluster of one node. */

@@ -1,12 +1,12 @@
 /** The records of backups show what is running and what succeeded, through every fault of the command and the nodes. */
 import * as v from 'valibot';
 import { afterEach, expect, test, vi } from 'vitest';
-import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
 import { StatusDocument } from '#src/api/types/status.ts';
 import { heldComment } from '#src/config/edit/held-guests.ts';
 import { Agreement } from '#src/membership/agreement.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { problemsOf } from '#src/reporting/alerts/problems.ts';
+import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
 import type { Runner } from '#src/reporting/runner.ts';
 import { BACKUP_PROGRAM } from '#src/sim/backups.ts';
 import { configText } from '#src/sim/daemon-run.ts';

@@ -1,6 +1,6 @@
 /** How status, why, the metrics and the web page show the backups of thirty guests. */
 import { beforeAll, expect, test } from 'vitest';
-import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
+import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { statusText } from '#src/views/status/text.ts';
 import { pageView } from '#src/views/web/page-view.ts';

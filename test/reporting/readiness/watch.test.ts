@@ -1,8 +1,8 @@
 /** The failover readiness of a running cluster, in all its views. */
 import { expect, test } from 'vitest';
-import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
 import { type ClusterPlan, clusterConfig } from '#src/sim/cluster-config.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
 import { simulate } from '#src/sim/whatif/simulate.ts';

@@ -1,8 +1,8 @@
 /** The worst states are conditions, and all views agree on them, also across versions. */
 import { expect, test } from 'vitest';
-import { statusMetrics } from '#src/api/metrics/status-metrics.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { palette } from '#src/apps/cli/shared/terminal.ts';
+import { statusMetrics } from '#src/reporting/metrics/status-metrics.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { clusterFindings } from '#src/views/doctor/cluster.ts';
 import { check } from '#src/views/status/check.ts';

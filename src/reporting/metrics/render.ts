@@ -1,8 +1,9 @@
 /** Renders the response to `GET /metrics`, which is the same on the Unix sockets and over TCP. */
+
+import { type Metric, metric, metricsText, up } from '#src/api/metrics/exposition.ts';
 import type { ReadControl } from '#src/api/operations.ts';
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { EVENT_NAMES } from '#src/conditions/events/catalog.ts';
-import { type Metric, metric, metricsText, up } from './exposition.ts';
 import { statusMetrics } from './status-metrics.ts';
 
 type Reading = Pick<ReadControl, 'status' | 'events'>;

@@ -1,5 +1,7 @@
 /** Converts the status document to metrics. */
 
+import { METRICS } from '#src/api/metrics/catalog.ts';
+import { type Metric, metric, type Sample, seconds, stateSamples } from '#src/api/metrics/exposition.ts';
 import type { GuestBackupStatus } from '#src/api/types/backups.ts';
 import type { FailoverStatus, FenceStatus } from '#src/api/types/fencing-status.ts';
 import type {
@@ -10,8 +12,6 @@ import type {
   StatusDocument,
   TimingStatus,
 } from '#src/api/types/status.ts';
-import { METRICS } from './catalog.ts';
-import { type Metric, metric, type Sample, seconds, stateSamples } from './exposition.ts';
 
 const FENCE_STATES = METRICS.last_fence_state.labels.state;
 
