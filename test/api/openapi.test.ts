@@ -40,8 +40,8 @@ test('only these operations are open to everyone on the host', () => {
     'explain',
     'why',
     'guests.mayStart',
-    'stream',
     'metrics',
+    'stream',
     'openApi',
   ]);
 });

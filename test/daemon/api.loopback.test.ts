@@ -28,6 +28,7 @@ test('every response matches its schema', async () => {
     .replace('config_version="1"', 'config_version="2"')
     .replace('</cluster>', '<!-- new --></cluster>');
   const who = 'root';
+  // The metrics are not JSON; monitoring.test.ts covers them.
   const untested = new Set(OPERATIONS.flatMap(({ name, route }) => (name === 'metrics' ? [] : route)));
 
   /** A request with a body is a POST. n2 is not the coordinator, so it forwards commands. */
