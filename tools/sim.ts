@@ -2,7 +2,7 @@
  * `npm run sim` runs random scenarios or scenario files in the simulator.
  *
  *   npm run sim -- --seeds 1000 --from 1 [--clusters] [--nodes 3] [--fast-failover] [--with TEXT] [--minutes 10] [--jobs 2] [--trace]
- *   npm run sim -- [--update] test/scenarios/*.scenario
+ *   npm run sim -- [--update] [--trace] test/scenarios/*.scenario
  *   npm run sim -- --sequences --seeds 500 --from 1 [--minutes 10] [--jobs 2] [--trace]
  *   npm run sim -- --replay 'recommended 7 cable/60 +15 cords:1'
  *   npm run sim -- --calm --seeds 500 --from 1 [--minutes 10] [--jobs 2] [--trace]
@@ -22,7 +22,7 @@ import { runSeeds, WrongArguments } from './sim/seeds.ts';
 import { replay } from './sim/sequences.ts';
 
 const USAGE = `npm run sim -- [--seeds N] [--from SEED] [--clusters] [--nodes N] [--fast-failover] [--with TEXT] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
-npm run sim -- [--update] [FILE.scenario ..]
+npm run sim -- [--update] [--trace] [FILE.scenario ..]
 npm run sim -- --sequences [--seeds N] [--from SEED] [--minutes M] [--jobs J] [--shrink SECONDS] [--trace]
 npm run sim -- --replay SEQUENCE
 npm run sim -- --calm [--seeds N] [--from SEED] [--minutes M] [--jobs J] [--trace]
@@ -67,7 +67,7 @@ function read(): Promise<number> {
   const jobs = whole('jobs', values.jobs, [1, 256]) ?? 1;
   if (values.sabotage !== undefined) return sabotage(values.sabotage, jobs);
   if (positionals.length > 0 || values.update === true) {
-    return runFiles(positionals, { update: values.update === true });
+    return runFiles(positionals, { update: values.update === true, trace: values.trace === true });
   }
   const minutes = number('minutes', values.minutes, [0.01, 1e6]);
   for (const [mode, allowed] of Object.entries(MODES)) {

@@ -1,5 +1,6 @@
 /** The interface of a simulated cluster, as used by faults, operators and the final checks. See world.ts. */
 
+import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Action } from './action.ts';
 import type { Bridges } from './bridges.ts';
@@ -23,6 +24,8 @@ export interface WorldEvent {
   readonly at: number;
   readonly who: string;
   readonly text: string;
+  /** Absent for the events of the world itself. */
+  readonly event?: ClusterEvent;
 }
 
 /** The kind of an action or of a later consequence, such as a failed stop or a migration that lost a host. */

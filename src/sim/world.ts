@@ -414,7 +414,7 @@ export function createWorldFrom(
       onEvent(event, scope) {
         // These events only restate what the log already shows, and their timing would make a run appear unsettled.
         if (event.name.startsWith('readiness.')) return;
-        recordEvent(self.name, `${event.name} ${event.message}`);
+        events.push({ at: timeline.now, who: self.name, text: `${event.name} ${event.message}`, event });
         peers.onEvent(self.id, event);
         heard?.(self.id, event, scope);
       },

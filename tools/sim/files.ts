@@ -1,9 +1,10 @@
 /** Runs scenario files and compares each log with the expected one. With `update`, records the log instead. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { runScenario, type ScenarioOutcome } from '#src/sim/scenario/run.ts';
+import { logLine, runScenario, type ScenarioOutcome } from '#src/sim/scenario/run.ts';
 import { parseScenario, ScenarioError, withExpected } from '#src/sim/scenario/text.ts';
 import type { WorldOptions } from '#src/sim/world.ts';
+import { eventText } from './event-text.ts';
 
 const DIRECTORY = 'test/scenarios';
 
@@ -16,6 +17,8 @@ export function scenarioFiles(directory = DIRECTORY): readonly string[] {
 }
 
 export interface FileOutcome extends ScenarioOutcome {
+  /** The log in the format of the file, with fields and tags instead of messages. */
+  readonly recorded: readonly string[];
   /** Readable descriptions of the differences from the file's expectations. Empty if the scenario passed. */
   readonly complaints: readonly string[];
 }
@@ -27,30 +30,35 @@ export async function runFile(path: string, options?: WorldOptions): Promise<Fil
     return found === undefined ? undefined : readFileSync(join(found, name), 'utf8');
   });
   const outcome = await runScenario(scenario, options);
-  const { violation, refuted, log } = outcome;
+  const { violation, refuted, events } = outcome;
+  const recorded = events.map(({ event, ...line }) =>
+    logLine(event === undefined ? line : { ...line, text: eventText(event) }),
+  );
   const broken =
     violation === undefined ? [] : [`${path}: ${violation.rule} broken at ${violation.at} ms: ${violation.detail}`];
   const wrong = refuted.map(({ line, detail }) => `${path}:${line}: ${detail}`);
-  return { ...outcome, complaints: [...broken, ...wrong, ...differences(path, scenario.expected, log)] };
+  const different = differences(path, scenario.expected, recorded, outcome.log);
+  return { ...outcome, recorded, complaints: [...broken, ...wrong, ...different] };
 }
 
 /** Runs the given files, or all files if `paths` is empty. Resolves with the exit code. */
 export async function runFiles(
   paths: readonly string[],
-  { update }: { readonly update: boolean },
+  { update, trace }: { readonly update: boolean; readonly trace: boolean },
 ): Promise<number> {
   let bad = 0;
   for (const path of paths.length === 0 ? scenarioFiles() : paths) {
     try {
-      const { complaints, violation, refuted, log } = await runFile(path);
+      const { complaints, violation, refuted, log, recorded } = await runFile(path);
+      if (trace) console.log(log.join('\n'));
       const isRecorded = update && violation === undefined && refuted.length === 0;
       if (isRecorded && complaints.length > 0) {
-        writeFileSync(path, withExpected(read(path), log));
+        writeFileSync(path, withExpected(read(path), recorded));
         console.log(`recorded ${path}`);
       } else if (complaints.length > 0) {
         bad += 1;
         console.log(`FAILED   ${path}\n${complaints.join('\n')}`);
-        if (violation !== undefined || refuted.length > 0) console.log(`Log:\n${log.join('\n')}`);
+        if (!trace && (violation !== undefined || refuted.length > 0)) console.log(`Log:\n${log.join('\n')}`);
       } else console.log(`ok       ${path}`);
     } catch (error) {
       if (!(error instanceof ScenarioError)) throw error;
@@ -81,6 +89,7 @@ function differences(
   path: string,
   expected: readonly string[] | undefined,
   log: readonly string[],
+  messages: readonly string[],
 ): readonly string[] {
   if (expected === undefined)
     return [`${path}: no log under "expect". To record it, run: npm run sim -- --update ${path}`];
@@ -97,5 +106,6 @@ function differences(
     ...log.slice(Math.max(0, first - 3), first).map((line) => `    ${line}`),
     ...show(expected, '-'),
     ...show(log, '+'),
+    ...messages.slice(first, first + 1).map((line) => `  With its message: ${line}`),
   ];
 }

@@ -37,7 +37,7 @@ const LVMLOCKD = 'lvmlockd.service';
 
 const LOCK_UNITS: readonly string[] = [...LEADERS.map(unitOf), LVMLOCKD];
 
-/** Checks the required lockspaces. requirements-check.ts checks the volume groups themselves. Never rejects. */
+/** Checks the required lockspaces. volume-groups.ts checks the volume groups themselves. Never rejects. */
 export async function lockspaceFindings(
   ports: AskPorts,
   wanted: readonly Extract<Requirement, { kind: 'lockspace' }>[],

@@ -125,7 +125,7 @@ type OperatorRequest =
   | { readonly type: 'relocate'; readonly target: number; readonly why?: string }
   /** A live migration; an automatic one sets `why`. The coordinator must have verified that the target is eligible. */
   | { readonly type: 'migrate'; readonly target: number; readonly why?: string; readonly liveOnly?: true }
-  /** Starts the independent resources that are down. repair.ts sends the command, outside the machine. */
+  /** Starts the independent resources that are down. The command is sent outside the machine. */
   | { readonly type: 'convalesce' }
   | { readonly type: 'freeze' }
   | { readonly type: 'thaw' };

@@ -32,6 +32,8 @@ export interface Outcome {
 }
 
 export interface ScenarioOutcome extends Outcome {
+  /** The source of each line of the log. */
+  readonly events: World['events'];
   /** The failed checks, each with its 1-based line number and the actual state. */
   readonly refuted: readonly { readonly line: number; readonly detail: string }[];
 }
@@ -73,7 +75,7 @@ async function execute(
     await world.run(Math.max(0, simulation.length - world.now));
     if (ending === 'repair') await world.repair();
   });
-  return { ...outcome, refuted };
+  return { ...outcome, refuted, events: world.events.slice(0, outcome.log.length) };
 }
 
 /** Executes `steps`, which drive the world, and then ends the world. */
