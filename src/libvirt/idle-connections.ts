@@ -17,7 +17,7 @@ const IDLE_MS: Millis = 45_000;
 
 const pools = new WeakMap<Dial, Set<Idle>>();
 
-/** Enables reuse for the connections that `dial` opens. Only the daemon does so, because they would delay an exit. */
+/** Enables reuse for the connections that `dial` opens. The CLI does not, because they would delay an exit. */
 export function reuseConnections(dial: Dial): void {
   pools.set(dial, new Set());
 }

@@ -21,6 +21,9 @@ export interface ReportingHost {
     Partial<Pick<Host, 'webhooks' | 'probes'>>;
   readonly log: Log;
   readonly agents: AgentRegistry;
+  readonly runDirectory: string;
+  /** A simulated host has no libvirt, so it runs no standby checks. */
+  readonly hasLibvirt?: boolean;
   /** The file that records which alerts were delivered. */
   readonly alertsPath: string;
   /** The resource type of the guests, for the records of their backups. Defaults to `vm`. */

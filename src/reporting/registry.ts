@@ -10,6 +10,7 @@ import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
 import { createStatus } from './status/part.ts';
 import { createWhy } from './status/why.ts';
+import { createTrials } from './trials/part.ts';
 import { createWebLinks } from './web/links.ts';
 
 export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => Part<Name> } = {
@@ -22,6 +23,7 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
       nodeName: context.nodeName(context.self),
       conditions: () => context.status().conditions ?? [],
     }),
+  trials: createTrials,
   readiness: createReadinessWatch,
   alerts: createAlertMonitor,
   diagnostics: createDiagnostics,

@@ -124,6 +124,9 @@ test('after three crashes, the core runs alone, accepts commands and fails over'
     await daemon.statusWhere('n1 runs its core alone', (status) =>
       codes(status).includes('daemon.core-only'),
     );
+  await n2.statusWhere('the peer does not rely on the earlier checks of n1', ({ readiness }) =>
+    JSON.stringify(readiness ?? {}).includes('on n1, the host checks are not running'),
+  );
   expect(await processes(cluster)).toEqual(before);
 
   expect(await n1.client.service({ verb: 'disable', service: 'a' })).toMatchObject({ code: 'SUCCESS' });

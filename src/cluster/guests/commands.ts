@@ -26,13 +26,14 @@ import type { Files, Host } from '#src/host/ports.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { domainInterfaces } from '#src/libvirt/guest-interfaces.ts';
-import type { CpuNotes } from '#src/libvirt/running-cpu.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { devicesHere, type GuestDevices } from '#src/preflight/guests/devices.ts';
-import { findPeers, fitsHere } from '#src/preflight/guests/fit-check.ts';
+import { findPeers } from '#src/preflight/guests/fit-check.ts';
 import {
+  type FitQuestion,
   type GuestFinding,
   type GuestReport,
+  type HostFits,
   type HostGuest,
   type HostGuests,
   warning,
@@ -40,21 +41,19 @@ import {
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
-import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import type { DeviceCheck } from './device-check.ts';
-import type { StandbyCheck } from './standby-check.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
     Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
   readonly reports: Pick<Supervisor, 'query'>;
-  readonly standby: Pick<StandbyCheck, 'adopt'>;
+  readonly fitsHere: (question: FitQuestion) => Promise<HostFits>;
   readonly devices: Pick<DeviceCheck, 'amend'>;
   readonly disks: Pick<DiskManager, 'checker'>;
-  readonly node: Pick<NodeDeps, 'checkHost'> & CpuNotes;
+  readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
   readonly ports: Pick<Host, 'clock' | 'commands'> & { readonly files: Pick<Files, 'read' | 'stat'> };
@@ -84,10 +83,6 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const { text } = deps.configManager().localConfig.current;
     const problems = await deps.node.checkHost?.({ text, name: 'cluster.xml', only: 'drbd' }, services);
     return [...found, ...asFindings(problems ?? [])];
-  }
-
-  function providedTo(guest: string): Provided | undefined {
-    return guestsOf(deps.config()).has(guest) ? providedFor(deps.config(), guest) : undefined;
   }
 
   function withPostcopy(): readonly string[] {
@@ -264,9 +259,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
       async 'guests-fit-here'(question) {
-        const fits = await deps.standby.adopt((trial) =>
-          fitsHere(deps.ports, question, deps.nodeName(deps.self), providedTo, trial, deps.node),
-        );
+        const fits = await deps.fitsHere(question);
         const definitions = new Map(
           question.guests.map(({ definition }) => [parseDomain(definition)?.name, definition]),
         );

@@ -14,6 +14,7 @@ import {
   type TextReport,
   type UsageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
+import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import type { OrderExecutor } from '#src/cluster/services/order-executor.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
@@ -29,7 +30,7 @@ import { committedLedger } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member } from '#src/membership/types.ts';
 import { sweepCheckedCopy } from '#src/preflight/guests/definition-check.ts';
 import { definitionFile, libvirtOf, readGuest, runsHere } from '#src/preflight/guests/local-definition.ts';
-import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
+import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import type { NodeMemory } from '#src/resources/rules/memory.ts';
 import { createLinkBudget } from '../../preflight/guests/link-budget.ts';
@@ -46,7 +47,8 @@ import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
 import { createPeers, digestsOf } from './peers.ts';
-import { createStandbyCheck, type StandbyCheck, type StandbyCheckDeps } from './standby-check.ts';
+import { createStandbyInputs, type StandbyInputs } from './standby-inputs.ts';
+import { createStandbyResults, type StandbyResults, type StandbyResultsDeps } from './standby-results.ts';
 import { mayStartHere, objectionOf, type RunningReply } from './start-guard.ts';
 import { storedState } from './stored-state.ts';
 import { createSynchronizer } from './synchronizer.ts';
@@ -54,11 +56,12 @@ import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'standby' | 'devices'>,
+  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'fitsHere' | 'devices'>,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn'>,
-    Pick<StandbyCheckDeps, 'checked' | 'leaving'> {
+    Pick<StandbyResultsDeps, 'checked'> {
   readonly node: NodeDeps;
+  readonly reports: Pick<Supervisor, 'part' | 'query'>;
   readonly disks: Pick<DiskManager, 'checker' | 'claimForHook' | 'identities'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
@@ -73,7 +76,8 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
-  readonly trials: StandbyCheck['results'];
+  readonly standbyInputs: StandbyInputs;
+  readonly standbyResults: StandbyResults;
   /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
   definitionOf(guest: ResourceConfig): Promise<string | undefined>;
   readonly storeDiskUsers: GuestNotes['diskUsers'];
@@ -111,20 +115,18 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     clock,
     files,
   });
-  const standby = createStandbyCheck({
+  const standbyResults = createStandbyResults({
     ...deps,
-    devices,
+    clock,
     self,
     ledger,
     view: () => agreement().activeView,
-    ports: node.ports,
-    trialStart,
-    running: () => [...liveXml, ...unmanagedXml],
+    sweep: (mayRetry) => sweepStandIn(node.ports, mayRetry),
     sendReport: (report) => deps.rpc().sendReport(report),
   });
   const commands = createGuestCommands({
     ...deps,
-    standby,
+    fitsHere: (question) => standbyResults.swept().then(() => deps.reports.part('trials').fits(question)),
     devices,
     self: self.id,
     agents: node.agents,
@@ -206,7 +208,13 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     return { ...figures, ...(migrationMiBps !== undefined && { migrationMiBps }) };
   }
   const networks = createGuestNetworks({ ports, guests: kept, definitionOf });
-  const warn = createGuestWarnings({ ...deps, standby });
+  const warn = createGuestWarnings(deps);
+  const standbyInputs = createStandbyInputs({
+    ledger,
+    store,
+    devices,
+    running: () => [...liveXml, ...unmanagedXml],
+  });
   const synchronizer = createSynchronizer({
     self: self.id,
     nodeName,
@@ -223,6 +231,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       if (round?.result.silent === undefined) liveXml.set(guest, round?.result.local?.live);
       void networks.update(guest, liveXml.get(guest));
       warn(guest, round);
+      standbyInputs.polled(guest, round?.result);
     },
   });
   const lifecycle: NodeGuestLifecycle = createGuestLifecycle({
@@ -316,7 +325,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
     errorsOfAdded: async (next) => mapTexts(await commands.errorsOfAdded(next), deps.configManager().redact),
     waits: commands.waits,
-    trials: standby.results,
+    standbyInputs,
+    standbyResults,
     async mayStart(guest, coming) {
       const context = { config: config(), self: self.id, nodeName: deps.nodeName, ledger: ledger() };
       const verdict = mayStartHere(guest, { ...context, doubt: deps.orderExecutor().doubts() }, coming);
@@ -366,18 +376,18 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     lifecycle,
     async begin() {
       if (state === undefined) return;
-      void sweepStandIn(ports);
+      standbyResults.start();
+      if (node.isCoreOnly === true) standbyResults.withdraw();
       void sweepCheckedCopy(ports.files, virshAt(ports, QEMU_URI));
       await notes.begin();
       await notes.managed(config());
       synchronizer.start();
-      standby.start();
     },
     onReport: (key, report) => void record(key, report),
     follow() {
       memory.follow();
       if (state === undefined) return;
-      standby.follow();
+      standbyResults.follow();
       lifecycle.follow();
       synchronizer.follow();
       if (agreement().isCoordinator && epoch() !== undefined) forget();
@@ -385,7 +395,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     stop() {
       memory.stop();
       synchronizer.stop();
-      standby.stop();
+      standbyResults.stop();
     },
   };
 }

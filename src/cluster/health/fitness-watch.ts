@@ -8,6 +8,7 @@ import {
   fitnessKey,
   fitnessOf,
   fitnessRecord,
+  unchecked,
 } from '#src/cluster/ledger/fitness-records.ts';
 import { createPublisher, type PublisherDeps } from '#src/cluster/ledger/publisher.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -33,6 +34,11 @@ export interface FitnessWatchDeps
   readonly nextChange: () => Promise<unknown>;
 }
 
+interface UnfitGuest {
+  readonly guest: string;
+  readonly findings: readonly FitnessFinding[];
+}
+
 export interface FitnessWatch {
   /** Checks the requirements now and then periodically. Must be called again when the configuration changes. */
   start(): void;
@@ -40,8 +46,12 @@ export interface FitnessWatch {
   refresh(): Promise<void>;
   /** The findings that this node would publish with that configuration. */
   predict(config: ClusterConfig): Promise<FitnessRecord>;
-  /** Replaces the findings that one check, named by `source`, has about a guest. */
-  guestChecked(guest: string, findings: readonly FitnessFinding[], source?: string): void;
+  /** Replaces `start` while the core runs alone. Otherwise the record of the previous daemon would still apply. */
+  publishUnknown(): void;
+  /** Replaces the findings about the storage of a guest. */
+  storageChecked(guest: string, findings: readonly FitnessFinding[]): void;
+  /** Replaces all findings of the standby checks. */
+  standbyChecked(unfit: readonly UnfitGuest[]): void;
   /** Must be called when the ledger or the view has changed. */
   follow(): void;
   warnings(): readonly Condition[];
@@ -64,10 +74,13 @@ const TIMED_OUT: FitnessFinding = {
   steps: [],
   unknown: true,
 };
+const OFF = unchecked('the host checks are not running');
 
 export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
   const { self, boot, clock, nodeName: node } = deps;
-  const guests = new Map<string, readonly [guest: string, findings: readonly FitnessFinding[]]>();
+  const storage = new Map<string, UnfitGuest>();
+  let standby: readonly UnfitGuest[] = [];
+  let isOff = false;
   let seen: readonly Unmet[] | undefined;
   let confirmed: readonly Unmet[] | undefined;
   let record: FitnessRecord | undefined;
@@ -107,12 +120,13 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
 
   function recordOf(config: ClusterConfig, unmet: readonly Unmet[]): FitnessRecord {
     const kept = guestsOf(config);
-    const ofGuests = [...guests.values()].flatMap(([guest, findings]) => {
+    const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) => {
       const service = kept.get(guest)?.service;
       return service === undefined ? [] : findings.map((finding) => [service, finding] as const);
     });
+    const doubt = named(isOff ? OFF : TIMED_OUT);
     const doubts =
-      timeouts > TOLERATED_TIMEOUTS ? config.services.map(({ id }) => [id, named(TIMED_OUT)] as const) : [];
+      isOff || timeouts > TOLERATED_TIMEOUTS ? config.services.map(({ id }) => [id, doubt] as const) : [];
     const byService = Map.groupBy([...ofServices(unmet), ...ofGuests, ...doubts], ([service]) => service);
     return fitnessRecord(
       boot,
@@ -167,18 +181,26 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
         await deps.nextChange();
     },
     predict: async (config) => recordOf(config, withoutDuplicates((await deps.check(config, 'all')).unmet)),
-    guestChecked(guest, findings, source = 'standby') {
-      const key = `${source} ${guest}`;
+    publishUnknown() {
+      isOff = true;
+      confirmed = [];
+      publish();
+    },
+    storageChecked(guest, findings) {
       const current = findings.map(named);
-      if (sameJson(current, guests.get(key)?.[1] ?? [])) return;
-      if (current.length === 0) guests.delete(key);
-      else guests.set(key, [guest, current]);
+      if (sameJson(current, storage.get(guest)?.findings ?? [])) return;
+      if (current.length === 0) storage.delete(guest);
+      else storage.set(guest, { guest, findings: current });
+      publish();
+    },
+    standbyChecked(unfit) {
+      standby = unfit.map(({ guest, findings }) => ({ guest, findings: findings.map(named) }));
       publish();
     },
     follow: () => publisher.follow(),
     warnings() {
       const services = ofServices().filter(([service]) => runsElsewhere(service));
-      const ofGuests = [...guests.values()].flatMap(([guest, findings]) =>
+      const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) =>
         findings
           .filter(({ prevents, unknown }) => prevents === 'start' && !unknown)
           .map((finding) => [guest, finding] as const),

@@ -10,7 +10,7 @@ import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export type FitnessFinding = Infer<typeof FitnessFinding>;
-const FitnessFinding = object({
+export const FitnessFinding = object({
   /** `start` also prevents a live migration to the node. */
   prevents: oneOf(['start', 'migration']),
   /** A clause such as `unit shop.service does not exist`. */
@@ -37,6 +37,17 @@ const MAX_LENGTH = 500;
 
 export function fitnessKey(node: NodeId): string {
   return `fitness:${node}`;
+}
+
+/** The finding that replaces the results of checks that have stopped. A warning in the status has the remedy. */
+export function unchecked(cause: string): FitnessFinding {
+  return {
+    prevents: 'start',
+    cause,
+    fix: 'see the warning about this host in picket status',
+    steps: [],
+    unknown: true,
+  };
 }
 
 /** Builds the record in a fixed order, so that equal records serialize identically. */

@@ -10,7 +10,7 @@ import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 
 export type GuestTrial = Infer<typeof GuestTrial>;
-const GuestTrial = object({
+export const GuestTrial = object({
   ...trialFields,
   /** The time of a failed start or migration whose cause the node's checks have detected too. */
   reproduced: optional(number()),

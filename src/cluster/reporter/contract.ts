@@ -15,6 +15,7 @@ import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { CLUSTER_ID, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
+import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -22,10 +23,11 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
-import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import type { FitQuestion, GuestFinding, HostFits } from '#src/preflight/guests/guest-types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
+import type { ResourcesInUse, StandbyInput, StandbyReport, SyncRound } from './standby.ts';
 import type { CoreState, Observations } from './view.ts';
 
 export interface PartRules {
@@ -42,6 +44,7 @@ export const PARTS = {
   why: { feature: 'picket why', calls: ['explain'] },
   metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
+  trials: { feature: 'the guest check (trial starts)', calls: [] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
@@ -74,6 +77,12 @@ interface OwnMethods {
   readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };
   readonly metrics: { readonly render: HandlersOf<'metrics'> };
   readonly notifications: object;
+  readonly trials: {
+    /** This node's results, as they are published. */
+    results(): readonly GuestTrial[];
+    /** Checks the guests for doctor or `picket guest add`, and adopts the results. */
+    fits(question: FitQuestion): Promise<HostFits>;
+  };
   readonly readiness: {
     /** Undefined without a view, and in a cluster of one node. */
     current(): Readiness | undefined;
@@ -138,6 +147,11 @@ export interface Actions {
   peerKeys(): readonly PeerKeys[];
   slowestWrite(): HostFacts['slowest'];
   checkHost(): ReturnType<ConfigManager['checkHost']>;
+  /** For these three, see guests/standby-inputs.ts. */
+  syncRounds(after: number): readonly SyncRound[];
+  standbyInputs(guests: readonly string[]): Promise<readonly StandbyInput[]>;
+  resourcesInUse(): ResourcesInUse;
+  publishStandby(report: StandbyReport): void;
   findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
   refreshConnections(): Promise<void>;

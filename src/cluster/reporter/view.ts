@@ -5,7 +5,6 @@ import type { OperationStatus } from '#src/api/types/in-progress.ts';
 import type { MigrationProgressStatus, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
 import type { Observation } from '#src/cluster/fencing/signs-of-life.ts';
 import type { DeviceFault } from '#src/cluster/ledger/device-records.ts';
-import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import type { NextTry } from '#src/cluster/services/placer.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -55,7 +54,6 @@ export interface CoreState {
     readonly checked: ReadonlyMap<string, readonly string[]>;
   };
   readonly operations: readonly OperationStatus[];
-  readonly trials: readonly GuestTrial[];
   readonly eventsAfter: number;
   /** The JSON texts that each part has left for its next run, by key. They are copied only when the reporter starts. */
   readonly memos: ReadonlyMap<string, ReadonlyMap<string, string>>;

@@ -13,6 +13,7 @@ const MAX_MEMO_CHARACTERS = 4_000_000;
 
 export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordinator | undefined): Actions {
   const { node, membership, configManager, rpc } = parts;
+  const { standbyInputs, standbyResults } = parts.guests;
   const { calls, owns }: PartRules = PARTS[part];
 
   function own<Name extends CallName>(name: Name): Name {
@@ -52,6 +53,13 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     slowestWrite: () => node.slowestWrite?.(),
     checkHost: () =>
       configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
+    syncRounds: standbyInputs.rounds,
+    standbyInputs: (guests) => standbyResults.swept().then(() => standbyInputs.of(guests)),
+    resourcesInUse: standbyInputs.resourcesInUse,
+    publishStandby(report) {
+      if (part !== 'trials') throw new Error(`${part} must not publish the results of the standby checks`);
+      standbyResults.accept(report);
+    },
     findStrays: parts.findStrays,
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),
     refreshConnections: async () => void (await parts.connections?.refresh()),

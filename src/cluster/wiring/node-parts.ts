@@ -119,7 +119,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     store: (users) => guests.storeDiskUsers(users),
     doubt: () => orderExecutor.doubts(),
     storageChanged: () => watches.healthChanged(),
-    storageChecked: (guest, findings) => watches.fitness.guestChecked(guest, findings, 'storage'),
+    storageChecked: (guest, findings) => watches.fitness.storageChecked(guest, findings),
   });
   const configManager = createConfigManager({
     ...shared,
@@ -288,7 +288,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager: () => configManager,
     disks,
     warn: hooks.warn,
-    checked: (guest, findings) => watches.fitness.guestChecked(guest, findings),
+    checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
   const connections = wireMigrationWatch(context, node, configManager.redact);
   const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);

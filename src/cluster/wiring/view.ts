@@ -82,7 +82,6 @@ export function coreState(parts: NodeParts, history: Readonly<NodeHistory>): Cor
       ),
     }),
     operations: () => parts.operations.current(),
-    trials: parts.guests.trials,
     eventsAfter: () => node.events.earlier,
     memos: () => parts.reports.memos,
     faults: parts.reports.faults,

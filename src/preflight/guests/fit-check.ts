@@ -1,131 +1,23 @@
-/** Implements `guests-fit-here`, which checks whether this host can run guests that are defined elsewhere. */
+/** Checks whether this host has the disks, files, networks and memory that a guest needs. */
 
 import type { ClusterConfig } from '#src/config/model.ts';
-import { readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
-import type { Millis } from '#src/host/ports.ts';
-import {
-  capabilitiesQuery,
-  featuresOf,
-  guestFeatures,
-  hostModel,
-  isComparable,
-  queryHostCpu,
-} from '#src/libvirt/cpu-features.ts';
+import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
-import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { runScript } from '#src/libvirt/shell.ts';
-import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import {
-  type Answer,
-  memoizedVirsh,
-  QUERY_MS,
-  type Virsh,
-  type VirshPorts,
-  virshAt,
-} from '#src/libvirt/virsh.ts';
+import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
 import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
-import { createRouteTest, migrationUris, testConnection } from './connection.ts';
+import { migrationUris } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
-import {
-  error,
-  type FitQuestion,
-  type GuestFinding,
-  type GuestFit,
-  type HostFits,
-  unverified,
-  warning,
-} from './guest-types.ts';
+import { error, type FitQuestion, type GuestFinding, unverified, warning } from './guest-types.ts';
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
-import { HOW_TO_EDIT, remedyFor } from './trial-errors.ts';
-import { mergeFindings, type TrialCache, type TrialVerdict, trialStart } from './trial-start.ts';
-
-/** Without arguments, `picket doctor` waits 60 s for all guests. It waits longer for a single guest. */
-const TRIALS_OF_ALL: Millis = 35_000;
-const TRIAL_OF_ONE: Millis = 90_000;
-
-/**
- * `node` is this node, which is excluded from the connection test. `providedTo` is undefined for a guest that is not
- * managed. Never rejects.
- */
-export async function fitsHere(
-  ports: HostPorts & VirshPorts,
-  { guests }: FitQuestion,
-  node: string,
-  providedTo: (guest: string) => Provided | undefined = () => undefined,
-  trial: typeof trialStart = trialStart,
-  notes?: CpuNotes,
-): Promise<HostFits> {
-  const local = await hostUri(ports.files);
-  const virsh = virshAt(ports, local);
-  const failureOf = createRouteTest((uri) => testConnection(ports, uri));
-  const cached = memoizedVirsh(virsh);
-  const late = new AbortController();
-  const stopTimer = ports.clock.after(guests.length > 1 ? TRIALS_OF_ALL : TRIAL_OF_ONE, () => late.abort());
-  const trials: TrialCache = new Map();
-  const fits: GuestFit[] = [];
-  for (const guest of guests) {
-    const domain = parseDomain(guest.definition);
-    if (domain === undefined) continue;
-    const peers = await Promise.all(
-      guest.peers
-        .filter((peer) => peer.node !== node)
-        .map(async ({ fallbacks = [], ...peer }) => ({
-          ...peer,
-          why: '',
-          ...(await failureOf([peer.uri, ...fallbacks])),
-        })),
-    );
-    const { name } = domain;
-    const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
-    const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided, node);
-    const capable = await virsh(capabilitiesQuery(domain));
-    const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
-    const verdict = isOff
-      ? await trial(ports, local, guest.definition, provided, late.signal, trials)
-      : undefined;
-    fits.push({
-      name,
-      findings: [...machineFindings(capable), ...withVerdict(name, findings, verdict)],
-      disks,
-      cpu: capable.kind === 'done' ? hostCpu(capable.stdout) : '',
-      ...(capable.kind === 'done' &&
-        (await cpuFeatures(cached, domain, guest.ignoredFeatures, isOff ? undefined : notes))),
-      peers,
-      ...trialNote(verdict),
-    });
-  }
-  stopTimer();
-  return { guests: fits };
-}
-
-async function isRunning(virsh: Virsh, guest: string): Promise<boolean> {
-  const listed = await virsh(['list', '--name']);
-  return listed.kind === 'done' && guestNames(listed.stdout).includes(guest);
-}
-
-function withVerdict(
-  guest: string,
-  direct: readonly GuestFinding[],
-  verdict: TrialVerdict | undefined,
-): readonly GuestFinding[] {
-  if (verdict?.kind !== 'inconclusive')
-    return verdict === undefined ? direct : mergeFindings(direct, verdict);
-  const text = `the guest was not verified with a trial start: ${verdict.why}`;
-  return [...direct, warning('start', text, `repeat the check with picket doctor ${guest}`)];
-}
-
-function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {
-  if (verdict?.kind === 'unproven') return { trial: `not possible: ${verdict.why}` };
-  if (verdict?.kind !== 'proven') return {};
-  return { trial: verdict.omitted.length === 0 ? 'passed' : `passed without ${verdict.omitted.join(', ')}` };
-}
+import { HOW_TO_EDIT } from './trial-errors.ts';
 
 export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly findings: readonly GuestFinding[];
@@ -222,11 +114,8 @@ export async function findPeers(
     });
 }
 
-const LATE =
-  'retry when the host is less busy, and check for a hang with systemctl status libvirtd (or virtqemud)';
-
 /** The direct checks of what a stand-in replaces or omits. */
-async function fitOf(
+export async function fitOf(
   ports: HostPorts,
   virsh: Virsh,
   domain: DomainDefinition,
@@ -287,29 +176,6 @@ async function inspectUse(
   if (readOnly.some(({ unknown }) => !unknown)) return { findings: readOnly, written };
   const files = new Map([...backing.map((path) => [path, false] as const), ...disks]);
   return { findings: [...readOnly, ...(await accessFindings(ports, tree, files))], written };
-}
-
-function machineFindings(capable: Answer): readonly GuestFinding[] {
-  if (capable.kind === 'done') return [];
-  const cause = capable.message.replace(/^invalid argument: /, '');
-  return [error(cause, capable.kind === 'silent' && capable.late ? LATE : remedyFor(cause))];
-}
-
-/** `notes` is given if the guest runs here, because its CPU may then differ from its definition. */
-async function cpuFeatures(
-  virsh: Virsh,
-  domain: DomainDefinition,
-  ignored: readonly string[] | undefined,
-  notes: CpuNotes | undefined,
-): Promise<Pick<GuestFit, 'features'>> {
-  if (!isComparable(domain)) return {};
-  const here = await queryHostCpu(virsh, domain);
-  const running = notes && (await runningCpu(notes, virsh, domain.name));
-  if (here instanceof Error || running instanceof Error) return {};
-  const host = await featuresOf(here);
-  const guest = await guestFeatures(running?.domain ?? domain, running?.host ?? here, ignored);
-  if (host instanceof Error || guest instanceof Error) return {};
-  return { features: { host: host.join(' '), guest: guest.join(' ') } };
 }
 
 async function fileFindings(
@@ -386,9 +252,4 @@ async function memoryOfHost({ files }: HostPorts): Promise<number | undefined> {
 
 function mebi(kib: number): number {
   return Math.round(kib / 1024);
-}
-
-function hostCpu(capabilities: string): string {
-  const mode = hostModel(capabilities);
-  return mode === undefined ? '' : `${textAt(mode, 'vendor')} ${textAt(mode, 'model')}`.trim();
 }

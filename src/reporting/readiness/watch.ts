@@ -3,7 +3,9 @@
 import type { NodeReadiness, Readiness } from '#src/api/types/readiness.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import { readinessSummary } from '#src/conditions/readiness.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Member, NodeId, View } from '#src/membership/types.ts';
@@ -55,6 +57,10 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
     return heartbeat?.configVersion === config().version ? undefined : 'uses another version of cluster.xml';
   }
 
+  function unknownTrials(): readonly GuestTrial[] {
+    return [...guestsOf(config()).keys()].map((guest) => ({ guest, state: 'unknown' }));
+  }
+
   function observe(view: View): Observations {
     const ids = view.members.map(({ id }) => id);
     const leaving = core.leavers;
@@ -69,7 +75,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
         const state = unsettled(id, leaving);
         return state === undefined ? [] : [[id, state] as const];
       }),
-      ownTrials: [self, core.trials],
+      ownTrials: [self, deps.use('trials', (trials) => trials.results()) ?? unknownTrials()],
       isEarly: clock.now() - renewedAt < EXPECTED_WITHIN_MS,
     };
   }

@@ -21,7 +21,6 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
   const polled = createGuestWarnings({
     config: () => CONFIG as never,
     nodeName: String,
-    standby: { isStandby: () => false } as never,
     warn: (_about, warning) => void codes.push(warning?.code ?? ''),
   });
   const context = {
@@ -56,35 +55,4 @@ test('a stopped guest that was switched back to an earlier image is reported by 
   expect(await warningsOn('n1', domain({ vda: '/old' }))).toEqual(['guest.disk-reverted']);
   expect(await warningsOn('n2', domain({ vda: '/old' }))).toEqual([]);
   expect(await warningsOn('n1', domain({ vda: '/new' }))).toEqual([]);
-});
-
-test.each([
-  [[], 'libvirtd'],
-  [['libvirtd-tcp.socket'], 'libvirtd-tcp.socket libvirtd'],
-  [['virtqemud.socket', 'virtproxyd-tls.socket'], 'virtproxyd-tls.socket virtqemud'],
-])('the command that starts libvirt includes the enabled migration sockets of %j', async (enabled, units) => {
-  const fixes: string[] = [];
-  const polled = createGuestWarnings({
-    config: () => ({ ...CONFIG, domains: [] }) as never,
-    nodeName: String,
-    standby: {
-      isStandby: () => true,
-      check: async () => [],
-      unanswered: (_guest, fault) => void fixes.push(fault?.fix ?? ''),
-    },
-    warn: () => {},
-  });
-  let now = 0;
-  const context = {
-    guest: 'g',
-    runsOn: 1,
-    virsh: async () => ({ kind: 'silent' }),
-    ports: {
-      clock: { now: () => (now += 60_000) },
-      files: { stat: async (path: string) => enabled.find((unit) => path.endsWith(`.wants/${unit}`)) },
-    },
-  };
-  polled('g', { context: context as never, result: { silent: 'no connection' } } as never);
-  await new Promise(setImmediate);
-  expect(fixes).toEqual([`run on this host: systemctl start ${units}`]);
 });

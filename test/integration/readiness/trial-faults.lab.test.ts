@@ -2,6 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import { installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
 import { failoverDomain, LONG_DEADTIME } from '#test/lab/picket.ts';
@@ -45,6 +46,7 @@ async function shows(...patterns: readonly RegExp[]): Promise<void> {
 }
 
 const READY = /^\{"state":"ready"/;
+const UNKNOWN = /^\{"state":"unknown"/;
 const output = (line: string): Promise<string> =>
   hosts.shell('n1', `(${line}) 2>&1 || true`, { timeout: 120_000 });
 
@@ -108,5 +110,39 @@ describe.skipIf(packages === undefined)('trial starts on the standby', () => {
     expect(await output('picket doctor web')).not.toContain(machine);
     await shows(READY);
     await expect.poll(() => hosts.shell('n2', 'virsh list --name'), { timeout: 60_000 }).toMatch(/^\s*$/);
+  }, 300_000);
+
+  test('are unknown after their process was killed, leave no stand-in, and resume', async () => {
+    // The hook holds the trial that the restart of libvirt causes.
+    const hook = `#!/bin/sh
+      [ "$1 $2" = 'picket-stand-in started' ] || exit 0
+      rm "$0"; touch /run/held; while [ -e /run/held ]; do sleep 0.1; done`;
+    await hosts.write('n2', '/etc/libvirt/hooks/qemu.d/hold', hook, 0o755);
+    await hosts.shell('n2', 'systemctl restart libvirtd');
+    await expect.poll(() => hosts.shell('n2', 'ls /run/held'), { timeout: 90_000 }).toBe('/run/held');
+    const pid = await hosts.shell('n2', 'pgrep -x picket-reporter');
+    await hosts.shell(
+      'n2',
+      `kill -STOP ${pid}; ls ${SCRATCH}; echo trials >/run/picket/reporter-part; kill -KILL ${pid}; rm /run/held`,
+    );
+    await expect.poll(() => hosts.shell('n2', `virsh list --name; ls ${SCRATCH} || true`)).toBe('');
+    await shows(UNKNOWN, /on n2, the checks of the guests are not running/);
+    for (const node of hosts.lab.nodes)
+      await hosts.statusWhen(node, 'unknown trials', ({ services }) =>
+        services.every(({ trials }) => trials?.[0]?.state === 'unknown'),
+      );
+    expect(await output('picket doctor web')).toMatch(/the guest check \(trial starts\) failed/);
+    await shows(READY);
+  }, 300_000);
+
+  test('are unknown while the core runs alone, which prevents no migration', async () => {
+    const { MainPID } = await hosts.unit('n2', 'picket', 'MainPID');
+    await hosts.shell(
+      'n2',
+      `for crash in 1 2 3; do date +%s; done >/run/picket/crashes; kill -KILL ${MainPID}`,
+    );
+    await shows(UNKNOWN, /on n2, the .* are not running/);
+    await expect.poll(() => output('picket why web')).toContain('web cannot be tested on n2');
+    await hosts.shell('n1', 'picket move web n2', { timeout: 120_000 });
   }, 300_000);
 });

@@ -6,10 +6,12 @@ import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
-import { fitsHere, standbyFit } from '#src/preflight/guests/fit-check.ts';
+import { standbyFit } from '#src/preflight/guests/fit-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
-import { standInFor } from '#src/preflight/guests/stand-in.ts';
-import { type TrialPorts, trialStart } from '#src/preflight/guests/trial-start.ts';
+import type { TrialPorts } from '#src/preflight/guests/stand-in-removal.ts';
+import { fitsHere } from '#src/reporting/trials/fits-here.ts';
+import { standInFor } from '#src/reporting/trials/stand-in.ts';
+import { trialStart } from '#src/reporting/trials/trial-start.ts';
 import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { until } from '#test/lab/until.ts';
 import { busyGuest, plainGuest } from '#test/preflight/guests/trial-guests.ts';
@@ -291,7 +293,8 @@ END
         `import { createClock } from '${source}/host/clock.ts';
         import { createCommands } from '${source}/host/commands.ts';
         import { createFiles } from '${source}/host/files.ts';
-        import { sweepStandIn, trialStart } from '${source}/preflight/guests/trial-start.ts';
+        import { sweepStandIn } from '${source}/preflight/guests/stand-in-removal.ts';
+        import { trialStart } from '${source}/reporting/trials/trial-start.ts';
         const ports = { clock: createClock(), commands: createCommands(), files: createFiles() };
         await ${call};
         process.exit();`,

@@ -3,7 +3,8 @@ import { expect, test } from 'vitest';
 import { good } from '#src/apps/cli/setup/change.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Command } from '#src/host/ports.ts';
-import { findPeers, fitsHere } from '#src/preflight/guests/fit-check.ts';
+import { findPeers } from '#src/preflight/guests/fit-check.ts';
+import { fitsHere } from '#src/reporting/trials/fits-here.ts';
 
 const [LAN, CABLE] = ['192.0.2.2', '198.51.100.2'];
 const REFUSAL =

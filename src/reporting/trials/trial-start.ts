@@ -1,25 +1,26 @@
 /**
  * Lets libvirt and QEMU judge whether a guest can start on this host, by creating a paused, transient stand-in and
- * destroying it. libvirt destroys the stand-in when picketd's connection closes, so it outlives only a crash of libvirt.
+ * destroying it. libvirt destroys the stand-in when the connection closes, so it outlives only a crash of libvirt.
  */
 
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
-import { type Commands, type Millis, waitAtMost } from '#src/host/ports.ts';
-import { createQueue, type Queue } from '#src/host/queue.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
-import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { runScript } from '#src/libvirt/shell.ts';
-import { SCRATCH, STAND_IN, STAND_IN_UUID } from '#src/libvirt/stand-in-name.ts';
-import { callVirsh, QUERY_MS, type VirshPorts } from '#src/libvirt/virsh.ts';
-import type { Provided } from '../provided.ts';
-import type { HostPorts } from './disk-check.ts';
-import { error, type GuestFinding } from './guest-types.ts';
+import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
+import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
+import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import {
+  cleanUp,
+  destroyStandIn,
+  type TrialPorts,
+  trialsOf,
+} from '#src/preflight/guests/stand-in-removal.ts';
+import { explainRefusal, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';
+import type { Provided } from '#src/preflight/provided.ts';
 import { standInFor } from './stand-in.ts';
 import { hasPlainPorts } from './stand-in-devices.ts';
-import { explainRefusal, type TrialFailure } from './trial-errors.ts';
-
-export type TrialPorts = VirshPorts & Pick<HostPorts, 'files'>;
 
 /** `omitted` names the parts of the definition that neither the trial nor a direct check covers. */
 export type TrialVerdict = { readonly kind: 'proven'; readonly omitted: readonly string[] } | TrialFailure;
@@ -29,11 +30,8 @@ export type TrialCache = Map<string, TrialFailure | undefined>;
 
 /** A trial takes under a second, but libvirt may first have to probe a new QEMU, and the host may be busy. */
 const CREATE_MS: Millis = 60_000;
-/** libvirt gives QEMU up to 15 s to exit. */
-const DESTROY_MS: Millis = 30_000;
 /** Includes the wait for other trials. */
 const TRIAL_MS: Millis = 5 * 60_000;
-const SWEEP_RETRY_MS: Millis = 10_000;
 
 const CANCELED = { kind: 'inconclusive', why: 'the trial start was canceled or ran out of time' } as const;
 
@@ -44,24 +42,6 @@ mkdir -p "$1"
 umask 077
 truncate -s 1M "$1/disk" "$1/medium"
 chown --reference=/var/lib/libvirt/qemu "$1/disk" "$1/medium"`;
-/** libvirt chooses the path of the NVRAM if the definition has none. The directory marks a leftover, so it goes last. */
-const CLEAN = `rm -rf "/var/log/libvirt/qemu/$2.log" "/var/lib/libvirt/qemu/nvram/$2_VARS".* "$1"`;
-
-interface Trials {
-  readonly queue: Queue;
-  hasRetry: boolean;
-}
-
-const hosts = new WeakMap<Commands['dial'], Trials>();
-
-function trialsOf({ commands }: VirshPorts): Trials {
-  const trials = hosts.get(commands.dial) ?? {
-    queue: createQueue(),
-    hasRetry: false,
-  };
-  hosts.set(commands.dial, trials);
-  return trials;
-}
 
 /**
  * Trials on one host run one at a time. A canceled trial returns immediately, and its stand-in is removed in the
@@ -104,12 +84,6 @@ export async function trialStart(
     return failure ?? { kind: 'proven', omitted: standIn.omitted };
   });
   return (await waitAtMost(ports.clock, TRIAL_MS, work, cancel)) ?? CANCELED;
-}
-
-/** Removes what an interrupted trial has left behind, and retries until libvirt responds. Never rejects. */
-export async function sweepStandIn(ports: TrialPorts): Promise<void> {
-  if ((await ports.files.stat(SCRATCH).catch(() => undefined)) === undefined) return;
-  await trialsOf(ports).queue(() => cleanUp(ports));
 }
 
 /** Adds the findings of a trial to those of the direct checks, unless they are about the same file or network. */
@@ -165,36 +139,4 @@ async function tryStandIn(
   } finally {
     await cleanUp(ports);
   }
-}
-
-/** Returns undefined once the host has no stand-in. */
-async function destroyStandIn(ports: TrialPorts): Promise<TrialFailure | undefined> {
-  const call = (verb: string, timeout: Millis) =>
-    callVirsh({ ports }, QEMU_URI, [verb, '--domain', STAND_IN], timeout);
-  let answer = await call('dumpxml', QUERY_MS);
-  if (answer.kind === 'done' && !answer.stdout.includes(`<uuid>${STAND_IN_UUID}</uuid>`))
-    return {
-      kind: 'unproven',
-      why: `a guest has the reserved name ${STAND_IN}; rename it with virsh domrename`,
-    };
-  if (answer.kind === 'done') answer = await call('destroy', DESTROY_MS);
-  const isGone = answer.kind === 'refused' && (isAbsent(answer) || isOff(answer));
-  return answer.kind === 'done' || isGone ? undefined : { kind: 'inconclusive', why: answer.message };
-}
-
-async function cleanUp(ports: TrialPorts): Promise<void> {
-  const obstacle = await destroyStandIn(ports);
-  if (obstacle?.kind !== 'inconclusive') {
-    // If a guest has the reserved name, the log and the NVRAM are its own.
-    const script = obstacle === undefined ? CLEAN : 'rm -rf "$1"';
-    await runScript(ports.commands, { script, args: [SCRATCH, STAND_IN], timeout: QUERY_MS });
-    return;
-  }
-  const trials = trialsOf(ports);
-  if (trials.hasRetry) return;
-  trials.hasRetry = true;
-  ports.clock.after(SWEEP_RETRY_MS, () => {
-    trials.hasRetry = false;
-    void sweepStandIn(ports);
-  });
 }

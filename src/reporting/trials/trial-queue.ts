@@ -1,6 +1,6 @@
 /** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
-import type { TrialVerdict } from '#src/preflight/guests/trial-start.ts';
+import type { TrialVerdict } from '#src/reporting/trials/trial-start.ts';
 
 export interface TrialRequest {
   /** Describes everything that the verdict is known to depend on. The trial is repeated when this changes. */

@@ -3,7 +3,7 @@
 import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
-import type { SyncContext } from './sync-context.ts';
+import type { ReportingHost } from '../part.ts';
 
 export interface HostObserver {
   /** The kind of each path, or the first path whose storage did not respond. `others` are inspected along with them. */
@@ -32,7 +32,7 @@ const SOFTWARE = [
 /** Only the presence of these devices matters, because udev and logind keep changing their attributes. */
 const DEVICES = ['/dev/kvm', '/dev/net/tun'];
 
-export function createHostObserver(ports: SyncContext['ports']): HostObserver {
+export function createHostObserver(ports: ReportingHost['ports']): HostObserver {
   const { clock, files } = ports;
   let shared = { until: 0, asked: new Set<string>(), seen: new Map() as ReadonlyMap<string, Observation> };
   let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };

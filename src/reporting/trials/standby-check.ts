@@ -5,50 +5,56 @@
  */
 
 import { createLoop } from '#src/cluster/base/monitor.ts';
+import { isStandbyOf } from '#src/cluster/guests/standby-rules.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.ts';
+import type { ResourcesInUse, StandbyInput } from '#src/cluster/reporter/standby.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Files, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
+import type { View } from '#src/membership/types.ts';
 import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
 import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
 import type { GuestFinding, GuestFit } from '#src/preflight/guests/guest-types.ts';
 import { occupiedPorts, readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
-import type { TrialVerdict, trialStart } from '#src/preflight/guests/trial-start.ts';
 import { providedFor } from '#src/preflight/provided.ts';
+import type { TrialVerdict, trialStart } from '#src/reporting/trials/trial-start.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
-import type { DeviceCheck } from './device-check.ts';
+import type { PartContext } from '../part.ts';
 import { createHostObserver } from './host-observer.ts';
 import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
-import type { SyncContext } from './sync-context.ts';
-import { runsElsewhere } from './sync-rules.ts';
 import { isBusy, isServiced } from './trial-priority.ts';
 import { createTrialPublisher, type TrialPublisherDeps } from './trial-publisher.ts';
 import { createTrialQueue } from './trial-queue.ts';
 
-export interface StandbyCheckDeps extends Omit<TrialPublisherDeps, 'clock'> {
-  readonly config: () => ClusterConfig;
-  readonly ports: SyncContext['ports'] & { readonly files: Pick<Files, 'list'> };
+export interface CheckInput extends StandbyInput {
+  readonly virsh: Virsh;
+  readonly inUse: () => Promise<ResourcesInUse>;
+}
+
+export interface StandbyCheckDeps
+  extends Pick<TrialPublisherDeps, 'send'>,
+    Pick<PartContext, 'self' | 'config' | 'ledger' | 'ports'> {
+  readonly view: () => View | undefined;
   readonly trialStart: typeof trialStart;
-  readonly devices: Pick<DeviceCheck, 'findings'>;
   readonly leaving: () => boolean;
-  /** The live XML of the guests on this host. */
-  readonly running: () => Iterable<readonly [guest: string, xml: string | undefined]>;
-  /** Receives everything that prevents the guest from starting on this node or migrating to it. */
-  readonly checked: (guest: string, findings: readonly FitnessFinding[]) => void;
+  readonly inputsOf: (guests: readonly string[]) => AsyncIterable<CheckInput>;
 }
 
 export interface StandbyCheck {
   /** Whether the guest runs on another node, and may run on this one. */
   isStandby(guest: string): boolean;
-  /** Checks the guest if necessary. Returns the findings about state that it would lose here. Never rejects. */
-  check(context: SyncContext): Promise<readonly GuestFinding[]>;
+  /** Checks the guest if necessary. */
+  check(input: CheckInput): Promise<void>;
+  /** The warnings about state that the guests would lose here. */
+  warnings(): readonly Condition[];
   /** Replaces a check for which libvirt did not respond. `fault` is the cause, if that is known. */
   unanswered(guest: string, fault?: FitnessFinding): void;
   /** Runs the checks of `picket doctor` with a trial that yields as all others do, and adopts their results. */
@@ -76,7 +82,6 @@ interface Checked extends StandbyFit {
 
 /** The state of a guest while this node is its standby. */
 interface Watched {
-  context?: SyncContext;
   direct?: Checked | undefined;
   conflicts: readonly GuestFinding[];
   /** When the last check was completed, or this node became the standby. */
@@ -107,9 +112,8 @@ const JUST_LEFT: Millis = 60_000;
 const LIBVIRT_SILENT = 'libvirt does not respond';
 
 export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
-  const { config, ledger, ports } = deps;
+  const { self, config, ledger, ports } = deps;
   const { clock } = ports;
-  const self = deps.self.id;
   const watched = new Map<string, Watched>();
   const histories = new Map<string, History>();
   const requested = new Set<AbortController>();
@@ -136,10 +140,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   const digestOf = (guest: string): string => guestRecord(ledger(), guest)?.digest ?? '';
 
   function isStandby(guest: string): boolean {
-    const name = config().services.find(({ id }) => id === keptAs(guest)?.service)?.domain;
-    const domain = config().domains.find((one) => one.name === name);
-    const isEligible = domain?.restricted !== true || domain.members.some(({ node }) => node === self);
-    return isEligible && runsElsewhere(entryOf(guest), self);
+    return isStandbyOf(config(), ledger(), guest, self);
   }
 
   function failureOf(guest: string): Millis | undefined {
@@ -169,17 +170,17 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       histories.set(guest, { ranHereAt: clock.now() });
     if (watched.delete(guest)) {
       trials.want(guest);
-      deps.checked(guest, []);
+      publisher.checked(guest, []);
     }
     return undefined;
   }
 
   /** Returns the current result of the direct checks, or why there is none. */
-  async function checkDirectly(context: SyncContext, last: Checked | undefined): Promise<Checked | string> {
-    const { guest } = context;
-    const [digest, failure] = [digestOf(guest), failureOf(guest)];
+  async function checkDirectly(input: CheckInput, last: Checked | undefined): Promise<Checked | string> {
+    const { guest, digest } = input;
+    const failure = failureOf(guest);
     const current = last?.digest === digest ? last : undefined;
-    const definition = current?.definition ?? (await context.store.read(digest));
+    const definition = current?.definition ?? input.definition;
     if (definition === undefined) return 'the definition has not arrived from the other nodes';
     const inputs = `${digest} ${failure} ${await host.software(definition)}`;
     const before = current && (await observe(current));
@@ -194,7 +195,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     }
     let isSilent = false;
     const virsh: Virsh = async (...args) => {
-      const answer = await context.virsh(...args);
+      const answer = await input.virsh(...args);
       isSilent ||= answer.kind === 'silent';
       return answer;
     };
@@ -218,17 +219,16 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     return 'silent' in found ? `the storage of ${found.silent} does not respond` : found;
   }
 
-  async function check(context: SyncContext): Promise<readonly GuestFinding[]> {
-    const { guest } = context;
+  async function check(input: CheckInput): Promise<void> {
+    const { guest } = input;
     const state = watch(guest);
-    if (state === undefined) return [];
-    const checked = await checkDirectly(context, state.direct);
-    const conflicts = typeof checked === 'string' ? [] : await conflictsOf(context, checked);
+    if (state === undefined) return;
+    const checked = await checkDirectly(input, state.direct);
+    const conflicts = typeof checked === 'string' ? [] : await conflictsOf(input, checked);
     const found = typeof checked === 'string' ? [] : [...checked.findings, ...conflicts];
     // One check without a result leaves the guest without one, unless another check has found a fault.
     const direct = (preventsStart(found) ? undefined : found.find(({ unknown }) => unknown)?.text) ?? checked;
-    if (watched.get(guest) !== state) return [];
-    state.context = context;
+    if (watched.get(guest) !== state) return;
     state.libvirtFault = undefined;
     state.silence = typeof direct === 'string' ? direct : undefined;
     if (typeof direct !== 'string') {
@@ -245,24 +245,20 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         usable && { inputs: `${usable.inputs} ${usable.observed}`, run: trialOf(guest, usable) },
       );
     report(guest);
-    return [...(state.direct?.findings ?? []), ...state.conflicts].filter(
-      (one) => losesState(one) && !one.unknown,
-    );
   }
 
   async function conflictsOf(
-    context: SyncContext,
+    { guest, devices, inUse }: CheckInput,
     { definition }: Checked,
   ): Promise<readonly GuestFinding[]> {
-    const { guest } = context;
-    const withGuests = resourceConflicts(guest, definition, deps.running());
+    const withGuests = await resourceConflicts(guest, definition, inUse);
     const withPrograms = withGuests.length > 0 ? [] : await occupiedPorts(ports.files, guest, definition);
     return [
-      ...(await deps.devices.findings(guest, definition)),
+      ...devices,
       ...withGuests,
       // During a migration, the guest's own QEMU may listen here.
       ...(entryOf(guest)?.state === 'started' ? withPrograms : []),
-      ...(await hugePageShortage(context, ports.files)),
+      ...(await hugePageShortage(ledger(), self, keptAs(guest)?.service ?? '', ports.files)),
     ];
   }
 
@@ -331,7 +327,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     if (state === undefined) return undefined;
     const { findings, trial } = assess(guest, state);
     judgeFailure(guest, trial);
-    deps.checked(guest, findings);
+    publisher.checked(guest, findings);
     const { ranHereAt = -Infinity, reproduced } = historyOf(guest);
     if (trial.state === 'pending' && clock.now() - ranHereAt < JUST_LEFT) return undefined;
     return reproduced === undefined ? trial : { ...trial, reproduced };
@@ -342,17 +338,26 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     if (deps.view() === undefined) for (const state of watched.values()) state.answeredAt = clock.now();
     const guests = [...new Set([...guestsOf(config()).keys(), ...histories.keys()])];
     const results = guests.flatMap((guest) => report(guest) ?? []);
-    if (guests.length > 0) publisher.offer(results, isRequested);
+    publisher.offer(results, isRequested);
   }
 
   return {
     isStandby,
-    async check(context) {
-      const before = report(context.guest)?.state;
-      const findings = await check(context);
+    async check(input) {
+      const before = report(input.guest)?.state;
+      await check(input);
       // A repaired guest must not appear ready before its trial.
-      if (before === 'failed' && report(context.guest)?.state === 'pending') publish();
-      return findings;
+      if (before === 'failed' && report(input.guest)?.state === 'pending') publish();
+    },
+    warnings() {
+      const node = nameOfNode(config().nodes, self);
+      return [...watched].flatMap(([guest, { direct, conflicts }]) =>
+        [...(direct?.findings ?? []), ...conflicts]
+          .filter((one) => losesState(one) && !one.unknown)
+          .map(({ text, fix }) =>
+            condition('guest.host-unfit', { guest, node, cause: text, fix, canStart: true }),
+          ),
+      );
     },
     unanswered(guest, fault) {
       const state = watch(guest);
@@ -375,15 +380,16 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
         return verdict;
       });
       host.expire();
-      for (const { name, findings } of found.guests) {
-        const state = watch(name);
-        if (state?.context === undefined) continue;
+      const findingsOf = new Map(found.guests.map(({ name, findings }) => [name, findings]));
+      for await (const input of deps.inputsOf([...findingsOf.keys()].filter(isStandby))) {
+        const [state, findings = []] = [watch(input.guest), findingsOf.get(input.guest)];
+        if (state === undefined) continue;
         const { direct } = state;
         if (direct !== undefined && preventsStart(direct.findings) !== preventsStart(findings))
           state.direct = { ...direct, at: -Infinity };
-        await check(state.context);
+        await check(input);
         const verdict = verdicts.get(state.direct?.definition ?? '');
-        if (verdict !== undefined) trials.record(name, verdict);
+        if (verdict !== undefined) trials.record(input.guest, verdict);
       }
       if (watched.size > 0) publish(true);
       return found;
@@ -397,7 +403,6 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       storageFaults = faults;
       if (requested.size > 0 && busy()) for (const cancel of requested) cancel.abort();
       trials.follow();
-      publisher.follow();
     },
     stop() {
       for (const cancel of requested) cancel.abort();

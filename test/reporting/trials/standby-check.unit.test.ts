@@ -1,11 +1,18 @@
 /** What the standby checks and when, and what it publishes. libvirt, the host and the trial starts are fakes. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { createStandbyCheck } from '#src/cluster/guests/standby-check.ts';
+import { invoke } from '#src/api/operation.ts';
+import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
+import { createStandbyResults } from '#src/cluster/guests/standby-results.ts';
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestKey } from '#src/cluster/ledger/guest-records.ts';
 import { lastTrials, trialsKey } from '#src/cluster/ledger/trial-records.ts';
-import { error } from '#src/preflight/guests/guest-types.ts';
-import type { TrialVerdict } from '#src/preflight/guests/trial-start.ts';
+import { type PartName, remote } from '#src/cluster/reporter/contract.ts';
+import { actionsOf } from '#src/cluster/wiring/actions.ts';
+import type { Command, CommandOutcome } from '#src/host/ports.ts';
+import { error, type GuestFinding, warning } from '#src/preflight/guests/guest-types.ts';
+import type { Part } from '#src/reporting/part.ts';
+import { createTrials } from '#src/reporting/trials/part.ts';
+import type { TrialVerdict, trialStart } from '#src/reporting/trials/trial-start.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { view } from '#test/membership/support/samples.ts';
 import { pretend } from '#test/preflight/pretended-host.ts';
@@ -27,7 +34,12 @@ beforeEach(() => void vi.useFakeTimers({ now: 0 }));
 afterEach(() => void vi.useRealTimers());
 
 /** Node 2 is the standby of all guests. Their trials take one second. */
-function standby({ xml = XML, count = 1, trialInterval = undefined as number | undefined } = {}) {
+function standby({
+  xml = XML,
+  count = 1,
+  starts = true,
+  trialInterval = undefined as number | undefined,
+} = {}) {
   const guests = Array.from({ length: count }, (_, index) => (index === 0 ? 'g' : `g${index}`));
   const paths: Record<string, 'file' | 'directory' | 'other'> = {
     '/dev/lun': 'other',
@@ -47,8 +59,20 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     verdict: PROVEN as TrialVerdict,
     running: new Map<string, string>(),
     isPolled: true,
+    /** The outcome of every call while libvirt is faulty. */
+    libvirt: undefined as CommandOutcome | undefined,
+    enabled: [] as readonly string[],
+    devices: [] as readonly GuestFinding[],
   };
-  const seen = { trials: 0, active: 0, mostActive: 0, canceled: 0, reports: 0 };
+  const seen = {
+    trials: 0,
+    active: 0,
+    mostActive: 0,
+    canceled: 0,
+    reports: 0,
+    requests: 0,
+    sweeps: [] as (() => boolean)[],
+  };
   const ledger = new Map<string, { value: unknown }>();
   const findings = new Map<string, readonly FitnessFinding[]>();
   const services = guests.map((name) => {
@@ -56,14 +80,26 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     const mount = { type: 'fs', name, attributes: { device: '/dev/sdb', mountpoint: '/mnt/g' }, children };
     return { id: `service:${name}`, depend: [], resources: [mount] };
   });
-  const config = {
+  let config = {
     services: [...services, { id: 'service:other', depend: [], resources: [] }],
     domains: [],
-    nodes: [{ id: 1 }, { id: 2 }],
+    nodes: [
+      { id: 1, name: 'n1' },
+      { id: 2, name: 'n2' },
+    ],
     trialInterval,
   };
   const ports = {
-    ...pretend(host),
+    commands: {
+      run: async (command: Command) =>
+        command.file === 'virsh'
+          ? (host.libvirt ?? { kind: 'exited', code: 0, stdout: '', stderr: '' })
+          : pretend(host).commands.run(command),
+      dial(_path: string, _receive: unknown, ended: (how: string) => void) {
+        queueMicrotask(() => ended('no socket'));
+        return { send() {}, end() {} };
+      },
+    },
     clock: {
       now: Date.now,
       wall: Date.now,
@@ -74,7 +110,8 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     },
     files: {
       stat: async (path: string) =>
-        paths[path] && { kind: paths[path], size: 1, changed: host.changed[path] },
+        host.enabled.find((unit) => path.endsWith(`.wants/${unit}`)) ??
+        (paths[path] && { kind: paths[path], size: 1, changed: host.changed[path] }),
       read: async (path: string) => {
         const text = path.endsWith('/ro') ? host.readOnly : host.texts[path];
         return text === undefined ? undefined : Buffer.from(`${text}\n`);
@@ -82,38 +119,78 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
       list: async () => [],
     },
   };
-  const check = createStandbyCheck({
+  const inputs = createStandbyInputs({
+    ledger: () => ledger as never,
+    store: { read: async () => xml },
+    devices: { findings: async () => host.devices },
+    running: () => host.running,
+  });
+  const results = createStandbyResults({
     self: VIEW.members[1] as never,
     view: () => VIEW,
     config: () => config as never,
     ledger: () => ledger as never,
-    ports: ports as never,
-    devices: { findings: async () => [] },
-    leaving: () => false,
-    running: () => host.running,
-    checked: (guest, found) => void findings.set(guest, found),
+    clock: ports.clock,
+    sweep: async (mayRetry) => void seen.sweeps.push(mayRetry),
+    checked(unfit) {
+      findings.clear();
+      for (const one of unfit) findings.set(one.guest, one.findings);
+    },
     async sendReport({ service, reason }) {
       seen.reports += 1;
       ledger.set(service, { value: JSON.parse(reason) });
       return true;
     },
-    async trialStart(_ports, _uri, _definition, _provided, cancel) {
-      seen.trials += 1;
-      seen.active += 1;
-      seen.mostActive = Math.max(seen.mostActive, seen.active);
-      await new Promise((resolve) => {
-        setTimeout(resolve, 1_000);
-        cancel?.addEventListener('abort', resolve);
-      });
-      seen.active -= 1;
-      if (cancel?.aborted !== true) return host.verdict;
-      seen.canceled += 1;
-      return { kind: 'inconclusive', why: 'canceled' };
-    },
   });
+  const trial: typeof trialStart = async (_ports, _uri, _definition, _provided, cancel) => {
+    seen.trials += 1;
+    seen.active += 1;
+    seen.mostActive = Math.max(seen.mostActive, seen.active);
+    await new Promise((resolve) => {
+      setTimeout(resolve, 1_000);
+      cancel?.addEventListener('abort', resolve);
+    });
+    seen.active -= 1;
+    if (cancel?.aborted !== true) return host.verdict;
+    seen.canceled += 1;
+    return { kind: 'inconclusive', why: 'canceled' };
+  };
+  const parts = {
+    guests: { standbyInputs: inputs, standbyResults: results },
+    configManager: {},
+    unencrypted: {},
+  };
+  const actions = (name: PartName) => actionsOf(name, parts as never, undefined);
+  const context = {
+    self: 2,
+    hasLibvirt: true,
+    ports,
+    clock: ports.clock,
+    config: () => config,
+    nodeName: String,
+    state: { committed: ledger, view: VIEW, leaving: false },
+    core: remote(async (action, args) => {
+      seen.requests += 1;
+      return structuredClone(await invoke(actions('trials'), action, structuredClone(args)));
+    }),
+  };
+  let part: Part<'trials'> | undefined;
+  function start(): void {
+    part = createTrials(context as never, trial);
+    part.start?.();
+  }
+  function fail(): void {
+    part?.stop?.();
+    results.withdraw();
+  }
+  function keepServices(number: number): void {
+    config = { ...config, services: services.slice(0, number) };
+    results.follow();
+  }
   function put(key: string, value: unknown): void {
     ledger.set(key, { value });
-    check.follow();
+    results.follow();
+    part?.follow?.();
   }
   const service = (name: string, fields: Partial<ServiceEntry>): void =>
     put(`service:${name}`, { ...entry('stopped'), state: 'started', owner: 1, ...fields });
@@ -122,32 +199,38 @@ function standby({ xml = XML, count = 1, trialInterval = undefined as number | u
     service(guest, {});
   }
   put(trialsKey(1), { incarnation: VIEW.members[0]?.incarnation, guests: [] });
-  check.start();
+  results.start();
+  if (starts) start();
 
+  /** The part fetches the rounds at its next tick. */
   async function poll(): Promise<void> {
-    for (const guest of host.isPolled ? guests : [])
-      await check.check({
-        guest,
-        service: `service:${guest}`,
-        self: 2,
-        runsOn: 1,
-        ledger: () => ledger,
-        store: { read: async () => xml },
-        async virsh() {
-          return { kind: 'done', stdout: '' };
-        },
-      } as never);
+    for (const guest of host.isPolled ? guests : []) inputs.polled(guest, { silent: host.libvirt?.kind });
+    await vi.advanceTimersByTimeAsync(5_000);
   }
   const published = () => lastTrials(ledger as never, 2)?.guests ?? [];
   /** Polls as the synchronizer does, and returns the published state of the first guest with its findings. */
   async function after(time = 30_000): Promise<string> {
     for (let passed = 0; passed < time; passed += 30_000) {
       await poll();
-      await vi.advanceTimersByTimeAsync(30_000);
+      await vi.advanceTimersByTimeAsync(25_000);
     }
     return [published()[0]?.state, ...(findings.get('g') ?? []).map(({ cause }) => cause)].join(': ');
   }
-  return { check, host, seen, put, service, poll, after, published, findings };
+  return {
+    part: () => part,
+    start,
+    fail,
+    keepServices,
+    actions,
+    host,
+    seen,
+    put,
+    service,
+    poll,
+    after,
+    published,
+    findings,
+  };
 }
 
 test('an unchanged guest is tried once, and a missing path needs no trial', async () => {
@@ -253,10 +336,7 @@ test.each<readonly [string, (given: Standby) => unknown, string]>([
   ],
   [
     'a silent libvirt',
-    ({ host, check }) => {
-      host.isPolled = false;
-      check.unanswered('g');
-    },
+    ({ host }) => Object.assign(host, { libvirt: { kind: 'timed-out', stdout: '', stderr: '' } }),
     'libvirt does not respond',
   ],
   [
@@ -274,7 +354,7 @@ test.each<readonly [string, (given: Standby) => unknown, string]>([
   inject(given);
   expect(await given.after(MINUTE)).toBe(`unknown: ${cause}`);
   expect(given.findings.get('g')?.[0]?.unknown).toBe(true);
-  Object.assign(given.host, { hangs: [], isPolled: true, verdict: PROVEN });
+  Object.assign(given.host, { hangs: [], libvirt: undefined, isPolled: true, verdict: PROVEN });
   expect(await given.after(3 * MINUTE)).toBe('proven');
 });
 
@@ -308,17 +388,14 @@ test('a failed migration makes the guest pending until a new trial has passed', 
 });
 
 test('the trial of doctor corrects the result in both directions', async () => {
-  const { check, host, after, findings } = standby();
+  const { part, host, after, findings } = standby();
   await after();
   for (const verdict of [FAILED, PROVEN]) {
     host.verdict = verdict;
-    const done = check.adopt(async (trial) => {
-      await trial(undefined as never, '', XML, 'anything');
-      return { guests: [{ name: 'g', findings: [], disks: [], cpu: '', peers: [] }] };
-    });
+    const done = part()?.methods.fits({ guests: [{ definition: XML, runningCpu: '', drbd: [], peers: [] }] });
     await vi.advanceTimersByTimeAsync(1_000);
     await done;
-    expect(findings.get('g')).toHaveLength(verdict === FAILED ? 1 : 0);
+    expect(findings.get('g') ?? []).toHaveLength(verdict === FAILED ? 1 : 0);
   }
 });
 
@@ -401,4 +478,93 @@ test('the parts that a trial omits are published', async () => {
   host.verdict = { kind: 'proven', omitted: ['<shmem>'] };
   await after();
   expect(published()).toMatchObject([{ state: 'proven', omitted: ['<shmem>'] }]);
+});
+
+test.each([
+  [[], 'libvirtd'],
+  [['libvirtd-tcp.socket'], 'libvirtd-tcp.socket libvirtd'],
+  [['virtqemud.socket', 'virtproxyd-tls.socket'], 'virtproxyd-tls.socket virtqemud'],
+])('the command that starts libvirt includes the enabled migration sockets of %j', async (enabled, units) => {
+  const { host, after, findings } = standby();
+  await after();
+  host.enabled = enabled;
+  host.libvirt = {
+    kind: 'exited',
+    code: 1,
+    stdout: '',
+    stderr: 'error: failed to connect to the hypervisor',
+  };
+  expect(await after(MINUTE)).toBe('failed: libvirt is not running');
+  expect(findings.get('g')?.[0]?.fix).toBe(`run on this host: systemctl start ${units}`);
+});
+
+test('state that a guest would lose is a warning while this node is its standby', async () => {
+  const { part, host, service, after } = standby();
+  host.devices = [warning('start', 'another directory', '')];
+  expect(await after()).toBe('proven');
+  expect(part()?.warnings?.()).toMatchObject([{ code: 'guest.host-unfit' }]);
+  service('g', { owner: 2 });
+  await after();
+  expect(part()?.warnings?.()).toEqual([]);
+});
+
+const STOPPED = 'unknown: the checks of the guests are not running';
+
+test.each([PROVEN, FAILED])('a $kind guest is unknown while the part is stopped', async (verdict) => {
+  const { host, seen, start, fail, after, findings } = standby();
+  host.verdict = verdict;
+  const before = await after();
+  seen.sweeps = [];
+  fail();
+  expect(await after(0)).toBe(STOPPED);
+  expect(findings.get('g')).toMatchObject([{ unknown: true }]);
+  expect(await after(5 * MINUTE)).toBe(STOPPED);
+  expect(seen.sweeps.map((mayRetry) => mayRetry())).toEqual([true]);
+  start();
+  expect(await after(0)).toBe('pending');
+  expect(seen.sweeps.map((mayRetry) => mayRetry())).toEqual([false]);
+  expect(await after()).toBe(before);
+});
+
+test('without a first report, the guests are unknown, including those that are added later', async () => {
+  const { keepServices, after, published } = standby({ count: 2, starts: false });
+  keepServices(1);
+  expect(await after(MINUTE)).toBe(STOPPED);
+  keepServices(2);
+  expect(published().map(({ state }) => state)).toEqual(['unknown', 'unknown']);
+});
+
+test('a refuted start stays refuted after a restart of the part', async () => {
+  const { host, service, start, fail, after, published } = standby();
+  host.verdict = FAILED;
+  service('g', { failedOn: [{ node: 2, at: 7, why: 'refused', atStart: true }] });
+  await after();
+  fail();
+  host.verdict = PROVEN;
+  await after();
+  start();
+  await after();
+  expect(published()).toMatchObject([{ state: 'proven', reproduced: 7 }]);
+});
+
+test('the core refuses malformed results, and those of another part', async () => {
+  const { actions, after } = standby();
+  await after();
+  expect(() => actions('trials').publishStandby({ trials: [], unfit: [{}] } as never)).toThrow('invalid');
+  expect(() => actions('web').publishStandby({ trials: [], unfit: [] })).toThrow('must not');
+  expect(await after()).toBe('proven');
+});
+
+test('300 guests that fail and recover together need few requests', async () => {
+  const { host, seen, after, findings } = standby({
+    count: 300,
+    xml: withDevice("<graphics type='vnc' port='5900'/>"),
+  });
+  for (const devices of [[error('another disk', '')], []]) {
+    host.devices = devices;
+    seen.requests = 0;
+    await after();
+    expect(findings.size).toBe(300 * devices.length);
+    expect(seen.requests).toBeLessThan(60);
+  }
 });

@@ -3,10 +3,11 @@ import { expect, test } from 'vitest';
 import { readTree } from '#src/config/xml/tree.ts';
 import type { Command } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { standInFor } from '#src/preflight/guests/stand-in.ts';
+import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal } from '#src/preflight/guests/trial-errors.ts';
-import { sweepStandIn, trialStart } from '#src/preflight/guests/trial-start.ts';
-import { busyGuest, plainGuest } from './trial-guests.ts';
+import { standInFor } from '#src/reporting/trials/stand-in.ts';
+import { trialStart } from '#src/reporting/trials/trial-start.ts';
+import { busyGuest, plainGuest } from '#test/preflight/guests/trial-guests.ts';
 
 function derive(xml: string) {
   const standIn = standInFor(readTree(xml) as never, (_kind, name) => name !== 'pool');

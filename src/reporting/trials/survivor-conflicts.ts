@@ -1,22 +1,23 @@
 /** Finds what would prevent a guest from starting only because it shares this host with the other guests. */
+
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { memoryText } from '#src/conditions/format.ts';
 import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
-import type { SyncContext } from './sync-context.ts';
 
-/** `running` has the live XML of the guests on this host, including those that Picket does not manage. */
-export function resourceConflicts(
+export async function resourceConflicts(
   guest: string,
   definition: string,
-  running: Iterable<readonly [guest: string, xml: string | undefined]>,
-): readonly GuestFinding[] {
+  inUse: () => Promise<ResourcesInUse>,
+): Promise<readonly GuestFinding[]> {
   const wanted = exclusiveResources(definition);
   if (wanted.length === 0) return [];
-  const texts = [...running].flatMap(([other, xml]) => {
-    const taken = other === guest || xml === undefined ? [] : exclusiveResources(xml);
+  const texts = (await inUse()).flatMap(([other, taken]) => {
+    if (other === guest) return [];
     return wanted
       .filter((one) => taken.some((theirs) => overlap(one, theirs)))
       .map(({ name }) => `${name} is in use by guest ${other}`);
@@ -30,13 +31,16 @@ const HOOKS = '/etc/libvirt/hooks';
 
 /** Compares the pool of huge pages with the needs of the guests on this host and on the host of the given guest. */
 export async function hugePageShortage(
-  { self, service, runsOn, ledger }: Pick<SyncContext, 'self' | 'service' | 'runsOn' | 'ledger'>,
+  ledger: Ledger,
+  self: NodeId,
+  service: string,
   files: Pick<Files, 'read' | 'stat' | 'list'>,
 ): Promise<readonly GuestFinding[]> {
-  const { hugePageNeeds = {}, hugePagesMiB: pool } = memoryOf(ledger(), self) ?? {};
+  const { hugePageNeeds = {}, hugePagesMiB: pool } = memoryOf(ledger, self) ?? {};
   if (pool === undefined || !((hugePageNeeds[service] ?? 0) > 0)) return [];
+  const runsOn = serviceEntry(ledger, service)?.owner;
   const needed = Object.entries(hugePageNeeds)
-    .filter(([id]) => [self, runsOn].includes(serviceEntry(ledger(), id)?.owner))
+    .filter(([id]) => [self, runsOn].includes(serviceEntry(ledger, id)?.owner))
     .reduce((sum, [, size]) => sum + size, 0);
   if (needed <= pool || (await mayGrowPool(files))) return [];
   return [

@@ -1,0 +1,49 @@
+/** Provides what the standby checks (reporting/trials) need from the core. They fetch it, so the core never waits for them. */
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import type { ResourcesInUse, StandbyInput, SyncRound } from '#src/cluster/reporter/standby.ts';
+import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
+import type { Ledger } from '#src/membership/types.ts';
+import type { DeviceCheck } from './device-check.ts';
+import type { TextStore } from './text-store.ts';
+
+export interface StandbyInputs {
+  /** Records a round. Without a result, the guest is no longer managed. */
+  polled(guest: string, result?: { readonly silent?: string | undefined }): void;
+  /** The last round of each guest, if its number is higher than `after`. */
+  rounds(after: number): readonly SyncRound[];
+  of(guests: readonly string[]): Promise<readonly StandbyInput[]>;
+  /** Includes the guests on this host that Picket does not manage. */
+  resourcesInUse(): ResourcesInUse;
+}
+
+export interface StandbyInputsDeps {
+  readonly ledger: () => Ledger;
+  readonly store: Pick<TextStore, 'read'>;
+  readonly devices: Pick<DeviceCheck, 'findings'>;
+  /** The live XML of the guests on this host. */
+  readonly running: () => Iterable<readonly [guest: string, xml: string | undefined]>;
+}
+
+export function createStandbyInputs({ ledger, store, devices, running }: StandbyInputsDeps): StandbyInputs {
+  const rounds = new Map<string, SyncRound>();
+  let count = 0;
+  return {
+    polled(guest, result) {
+      if (result === undefined) rounds.delete(guest);
+      else rounds.set(guest, { guest, number: ++count, isSilent: result.silent !== undefined });
+    },
+    rounds: (after) => [...rounds.values()].filter(({ number }) => number > after),
+    async of(guests) {
+      const inputs: StandbyInput[] = [];
+      for (const guest of guests) {
+        const digest = guestRecord(ledger(), guest)?.digest ?? '';
+        const definition = await store.read(digest);
+        const found = definition === undefined ? [] : await devices.findings(guest, definition);
+        inputs.push({ guest, digest, definition, devices: found });
+      }
+      return inputs;
+    },
+    resourcesInUse: () =>
+      [...running()].map(([guest, xml]) => [guest, xml === undefined ? [] : exclusiveResources(xml)]),
+  };
+}

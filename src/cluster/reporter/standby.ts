@@ -1,0 +1,33 @@
+/** The data that passes between the core and the standby checks (reporting/trials). */
+
+import { type Infer, list, object, text } from '#src/api/types/schema.ts';
+import { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
+import { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
+import type { ExclusiveResource } from '#src/libvirt/exclusive-resources.ts';
+import type { GuestFinding } from '#src/preflight/guests/guest-types.ts';
+
+/** A background round of the synchronizer. The rounds of all guests are numbered from 1. */
+export interface SyncRound {
+  readonly guest: string;
+  readonly number: number;
+  /** libvirt did not respond. */
+  readonly isSilent: boolean;
+}
+
+export interface StandbyInput {
+  readonly guest: string;
+  readonly digest: string;
+  /** Undefined until it has arrived from the other nodes. */
+  readonly definition: string | undefined;
+  /** See DeviceCheck.findings. */
+  readonly devices: readonly GuestFinding[];
+}
+
+export type ResourcesInUse = readonly (readonly [guest: string, resources: readonly ExclusiveResource[]])[];
+
+export type StandbyReport = Infer<typeof StandbyReport>;
+export const StandbyReport = object({
+  trials: list(GuestTrial),
+  /** Everything that prevents a guest from starting on this node or migrating to it. */
+  unfit: list(object({ guest: text(), findings: list(FitnessFinding) })),
+});

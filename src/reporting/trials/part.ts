@@ -1,0 +1,108 @@
+/** The reporting part that checks a guest on its standby after each round of the core's synchronizer. */
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { Millis } from '#src/host/ports.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
+import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
+import { type Provided, providedFor } from '#src/preflight/provided.ts';
+import type { Part, PartContext } from '../part.ts';
+import { fitsHere } from './fits-here.ts';
+import { libvirtDown } from './libvirt-down.ts';
+import { type CheckInput, createStandbyCheck } from './standby-check.ts';
+import { trialStart } from './trial-start.ts';
+
+/** This equals the interval of the other timers, so that one update of the core's state serves them all. */
+const TICK: Millis = 5_000;
+/** The number of guests per request. On hung storage, the core takes 2 s for each of them. */
+const BATCH = 16;
+/** Installing an update restarts libvirt, which must not cause a warning. */
+const LIBVIRT_GRACE: Millis = 10_000;
+
+export function createTrials(context: PartContext, trial: typeof trialStart = trialStart): Part<'trials'> {
+  const { self, core, state, config, ports, clock } = context;
+  /** When libvirt first failed to respond about each guest, monotonic ms. */
+  const silentSince = new Map<string, Millis>();
+  let lastRound = 0;
+  const loop = createLoop(clock, checkPolled);
+  const standby = createStandbyCheck({
+    self,
+    config,
+    ports,
+    inputsOf,
+    trialStart: trial,
+    ledger: () => state.committed,
+    view: () => state.view,
+    leaving: () => state.leaving,
+    send: (report) => void core.publishStandby(report),
+  });
+
+  function virshOf(guest: string): Promise<Virsh> {
+    return libvirtOf(ports, guestsOf(config()).get(guest)?.resource.attributes ?? {});
+  }
+
+  function providedTo(guest: string): Provided | undefined {
+    return guestsOf(config()).has(guest) ? providedFor(config(), guest) : undefined;
+  }
+
+  async function* inputsOf(guests: readonly string[]): AsyncIterable<CheckInput> {
+    for (let first = 0; first < guests.length; first += BATCH) {
+      let taken: Promise<ResourcesInUse> | undefined;
+      const inUse = (): Promise<ResourcesInUse> => (taken ??= core.resourcesInUse());
+      for (const input of await core.standbyInputs(guests.slice(first, first + BATCH))) {
+        if (loop.stopped.aborted) return;
+        yield { ...input, inUse, virsh: await virshOf(input.guest) };
+      }
+    }
+  }
+
+  /** Reports a libvirt that is not running. One that is only slow makes the readiness unknown after a while. */
+  async function checkLibvirt(guest: string): Promise<void> {
+    const since = silentSince.get(guest) ?? clock.now();
+    silentSince.set(guest, since);
+    if (clock.now() - since < LIBVIRT_GRACE || loop.stopped.aborted) return;
+    const answer = await (await virshOf(guest))(['domstate', '--domain', guest]);
+    const isDown = answer.kind === 'silent' && !answer.late;
+    standby.unanswered(guest, isDown ? await libvirtDown(ports.files, answer.missing) : undefined);
+  }
+
+  /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
+  async function checkPolled(): Promise<Millis> {
+    if (guestsOf(config()).size === 0) return TICK;
+    const rounds = await core.syncRounds(lastRound);
+    lastRound = Math.max(lastRound, ...rounds.map(({ number }) => number));
+    for (const { guest, isSilent } of rounds) if (!isSilent) silentSince.delete(guest);
+    const due = rounds.filter(({ guest }) => standby.isStandby(guest));
+    const answered = due.flatMap(({ guest, isSilent }) => (isSilent ? [] : guest));
+    for await (const input of inputsOf(answered)) await standby.check(input);
+    for (const { guest, isSilent } of due) if (isSilent) await checkLibvirt(guest);
+    return TICK;
+  }
+
+  const methods: Part<'trials'>['methods'] = {
+    results: standby.results,
+    fits: (question) =>
+      standby.adopt((yielding) =>
+        fitsHere(ports, question, context.nodeName(self), providedTo, yielding, context),
+      ),
+  };
+  if (context.hasLibvirt !== true) return { methods };
+  return {
+    methods,
+    start() {
+      // The core stops retrying an unfinished removal at the first report.
+      void sweepStandIn(ports);
+      standby.start();
+      loop.start();
+    },
+    follow: standby.follow,
+    reloaded: standby.follow,
+    viewEnded: standby.follow,
+    warnings: standby.warnings,
+    stop() {
+      loop.stop();
+      standby.stop();
+    },
+  };
+}
