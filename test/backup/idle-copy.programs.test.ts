@@ -3,6 +3,7 @@ import { mkdtemp, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { drbdCopy, type IdleCopy, inactiveVolume } from '#src/apps/backup/source/idle-copy.ts';
+import { createSourcePorts } from '#src/apps/backup/source/ports.ts';
 import { must } from '#test/lab/run.ts';
 
 const MIB = 1 << 20;
@@ -15,6 +16,7 @@ let device = '';
 const blocks = (letters: string): Buffer =>
   Buffer.concat([...letters].map((letter) => Buffer.alloc(MIB, letter)));
 const printing = (output: (line: string) => string) => ({
+  files: createSourcePorts().files,
   attempt: async (argv: readonly string[]) => ({ code: 0, stdout: output(argv.join(' ')), stderr: '' }),
 });
 

@@ -1,5 +1,4 @@
 /** Selects the disks of a definition, and collects the small files of a backup. */
-import { readdir, readFile, stat } from 'node:fs/promises';
 import { basename, relative } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { isWithin } from '#src/agents/mapped/mount-table.ts';
@@ -9,6 +8,7 @@ import { descendants } from '#src/config/xml/tree.ts';
 import { isShareable, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { DEFINITION_FILE, type FileRole } from '../manifest.ts';
+import type { SourceFiles } from './ports.ts';
 import type { ExportedFile } from './protocol.ts';
 
 const isDisk = ({ device, kind }: Drive): boolean => ['disk', 'lun'].includes(device) && kind !== 'none';
@@ -54,12 +54,16 @@ export function firmwareOf(definition: string): readonly [nvram: string, tpm: st
 }
 
 /** As in a start, the cluster's copies in `recorded` take precedence over this node's files. */
-export async function firmwareFiles(definition: string, recorded = ''): Promise<readonly ExportedFile[]> {
+export async function firmwareFiles(
+  files: SourceFiles,
+  definition: string,
+  recorded = '',
+): Promise<readonly ExportedFile[]> {
   const [nvram, tpm] = firmwareOf(definition);
   async function read(path: string): Promise<Contents> {
     if (path === '') return [];
     const copies = recordedAt(recorded, path);
-    return copies.length > 0 ? copies : filesAt(path);
+    return copies.length > 0 ? copies : filesAt(files, path);
   }
   const tpmName = (path: string): string => (relative(tpm, path) || basename(path)).replaceAll('/', '_');
   return [
@@ -77,16 +81,14 @@ function recordedAt(recorded: string, root: string): Contents {
 }
 
 /** A guest that has never run has no such files. Dot files are locks, and swtpm has not finished writing TMP* files. */
-async function filesAt(root: string): Promise<Contents> {
-  const found = await stat(root).catch((error: NodeJS.ErrnoException) => {
+async function filesAt(files: SourceFiles, root: string): Promise<Contents> {
+  const found = await files.stat(root).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error;
   });
   if (found === undefined) return [];
-  if (!found.isDirectory()) return [[root, await readFile(root)]];
-  const paths = (await readdir(root, { recursive: true, withFileTypes: true }))
-    .filter((entry) => entry.isFile() && !/^(\.|TMP)/.test(entry.name))
-    .map(({ parentPath, name }) => `${parentPath}/${name}`);
-  return Promise.all(paths.sort().map(async (path) => [path, await readFile(path)] as const));
+  if (!found.isDirectory()) return [[root, await files.readFile(root)]];
+  const paths = (await files.filesBelow(root)).filter((path) => !/^(\.|TMP)/.test(basename(path)));
+  return Promise.all(paths.sort().map(async (path) => [path, await files.readFile(path)] as const));
 }
 
 function exported(role: FileRole, name: string, data: Buffer): ExportedFile {

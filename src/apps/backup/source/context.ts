@@ -2,19 +2,17 @@
 import { spawn } from 'node:child_process';
 import { mkdir, open } from 'node:fs/promises';
 import { fail } from '#src/apps/storage/node.ts';
-import { createClock } from '#src/host/clock.ts';
-import type { Clock, Millis } from '#src/host/ports.ts';
+import type { Millis } from '#src/host/ports.ts';
 import type { Exit } from '#src/host/remote-port.ts';
-import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { type BackupPaths, backupPaths } from '#src/libvirt/backup-record.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { failureText } from '../programs.ts';
+import { createSourcePorts, ENVIRONMENT, type SourcePorts } from './ports.ts';
 import { type Export, RUN_DIRECTORY, runFile } from './protocol.ts';
 
-export interface Context {
+export interface Context extends SourcePorts {
   readonly guest: string;
   readonly paths: BackupPaths;
-  readonly clock: Clock;
   /** Never rejects. */
   attempt(argv: readonly string[], timeout?: Millis): Promise<Exit>;
 }
@@ -30,7 +28,6 @@ export interface Source {
   verify(): Promise<void>;
 }
 
-export const ENVIRONMENT = { PATH: USUAL_PATH, LC_ALL: 'C', HOME: '/root' };
 /** Longer than libvirt's 30 s timeout for acquiring a guest's job lock. */
 const TIMEOUT_MS: Millis = 60_000;
 
@@ -64,7 +61,7 @@ export async function lockGuest(guest: string, seconds?: number): Promise<Contex
 
   const limit = seconds === undefined ? [] : ['--wait', String(seconds)];
   if ((await attempt(['flock', ...limit, '3'], 0)).code === 0)
-    return { guest, paths, clock: createClock(), attempt };
+    return { ...createSourcePorts(), guest, paths, attempt };
   await lock.close();
   return undefined;
 }

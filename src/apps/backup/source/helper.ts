@@ -4,7 +4,6 @@ import { fail } from '#src/apps/storage/node.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { lockGuest } from './context.ts';
 import { type Export, type ExportRequest, runFile } from './protocol.ts';
-import { relay } from './relay.ts';
 import { release } from './release.ts';
 import { exportRunning } from './running.ts';
 import { exportStopped } from './stopped.ts';
@@ -28,10 +27,11 @@ export async function exportGuest(
   request: ExportRequest,
   command: Command,
   readStatus: () => Promise<StatusDocument>,
+  lock: typeof lockGuest = lockGuest,
 ): Promise<void> {
   const { guest, stopped, storage = [], dryRun } = request;
   const context =
-    (await lockGuest(guest, LOCK_SECONDS)) ??
+    (await lock(guest, LOCK_SECONDS)) ??
     fail('another backup of the guest is in progress, or is still waiting to thaw it');
   await release(context, RELEASE_MS);
   const over = new AbortController();
@@ -39,7 +39,7 @@ export async function exportGuest(
     const source = await (stopped === undefined
       ? exportRunning(context, request)
       : exportStopped(context, stopped, dryRun, AbortSignal.any([over.signal, command.ended])));
-    if (!dryRun) await relay(runFile(guest, 'nbd'), source.socket, over.signal);
+    if (!dryRun) await context.relay(runFile(guest, 'nbd'), source.socket, over.signal);
     command.exported(source.export);
     const checkStorage = storageCheck(context.clock, readStatus, storage);
     for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) {

@@ -1,11 +1,10 @@
 /** Finds a way to read the disk of a stopped guest without promoting, activating or locking anything. */
-import { readFile, realpath, stat, writeFile } from 'node:fs/promises';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { copyProblem, isUpToDate } from '#src/apps/storage/tools/drbd.ts';
 import { type Context, run } from './context.ts';
 
-type Runner = Pick<Context, 'attempt'>;
+type Runner = Pick<Context, 'attempt' | 'files'>;
 
 export interface IdleCopy {
   /** QEMU's options for a block node with the content of the device or file. */
@@ -27,16 +26,21 @@ export function inaccessible(source: string): never {
 
 /** `descriptor` is the path for a temporary file. */
 export async function findIdleCopy(runner: Runner, source: string, descriptor: string): Promise<IdleCopy> {
-  const path = await realpath(source).catch(() => undefined);
+  const { files } = runner;
+  const path = await files.realpath(source).catch(() => undefined);
   if (path === undefined) return inactiveVolume(runner, source, descriptor);
   const minor = /^\/dev\/drbd(\d+)$/.exec(path)?.[1];
   if (minor !== undefined)
-    return drbdCopy(runner, minor, SECTOR * Number(await readFile(`/sys/block/drbd${minor}/size`, 'utf8')));
-  if ((await stat(path)).isBlockDevice()) return { node: device(path), version: async () => '' };
+    return drbdCopy(
+      runner,
+      minor,
+      SECTOR * Number(String(await files.readFile(`/sys/block/drbd${minor}/size`))),
+    );
+  if ((await files.stat(path)).isBlockDevice()) return { node: device(path), version: async () => '' };
   return {
     node: { driver: 'file', filename: source, locking: 'off' },
     async version() {
-      const { ino, size, mtimeNs } = await stat(source, { bigint: true });
+      const { ino, size, mtimeNs } = await files.stat(source);
       return `${ino} ${size} ${mtimeNs}`;
     },
   };
@@ -71,7 +75,7 @@ export async function drbdCopy(runner: Runner, minor: string, size: number): Pro
  */
 export async function inactiveVolume(runner: Runner, source: string, descriptor: string): Promise<IdleCopy> {
   const version = (): Promise<string> => extentsOf(runner, source);
-  await writeFile(
+  await runner.files.writeFile(
     descriptor,
     `version=1\nCID=fffffffe\nparentCID=ffffffff\ncreateType="monolithicFlat"\n${await version()}`,
   );

@@ -1,14 +1,9 @@
 /** Aborts the backup job and thaws the guest. It works from the record alone, so it also follows a killed helper. */
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { rename, rm, writeFile } from 'node:fs/promises';
 import { fail } from '#src/apps/storage/node.ts';
-import { createFiles } from '#src/host/files.ts';
 import { commandFile } from '#src/host/installation.ts';
 import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { type BackupRecord, bootTime, JOB_SOCKET, readBackupRecord } from '#src/libvirt/backup-record.ts';
-import { type Context, ENVIRONMENT, lockGuest, reasonOf, run, virsh } from './context.ts';
+import { type Context, lockGuest, reasonOf, run, virsh } from './context.ts';
 
 /** A check that began during the freeze may report its failure this much later. */
 export const AFTER_THAW_MS: Millis = 30_000;
@@ -17,9 +12,9 @@ const LONGEST_PAUSE_MS: Millis = 5_000;
 /** A paused guest cannot be thawed until it is resumed. */
 const GUARD_MS: Millis = 86_400_000;
 
-export async function writeRecord({ paths }: Context, record: BackupRecord): Promise<void> {
-  await writeFile(`${paths.record}.new`, JSON.stringify(record));
-  await rename(`${paths.record}.new`, paths.record);
+export async function writeRecord({ files, paths }: Context, record: BackupRecord): Promise<void> {
+  await files.writeFile(`${paths.record}.new`, JSON.stringify(record));
+  await files.rename(`${paths.record}.new`, paths.record);
 }
 
 /**
@@ -28,7 +23,7 @@ export async function writeRecord({ paths }: Context, record: BackupRecord): Pro
  */
 export async function startGuard(context: Context): Promise<void> {
   const [file, args] = [commandFile('picket'), ['backup-helper', `--release=${context.guest}`]];
-  if (existsSync('/run/systemd/system')) {
+  if (context.files.exists('/run/systemd/system')) {
     const unit = ['--quiet', '--collect', '--description=Release a guest after a Picket backup'];
     const restart = [
       '--property=Restart=on-abnormal',
@@ -44,9 +39,7 @@ export async function startGuard(context: Context): Promise<void> {
     ]);
     return;
   }
-  const child = spawn(file, args, { env: ENVIRONMENT, detached: true, stdio: 'ignore' });
-  await once(child, 'spawn');
-  child.unref();
+  await context.startDetached(file, args);
 }
 
 /** `picket backup-helper --release`. */
@@ -75,8 +68,8 @@ export async function thaw(context: Context): Promise<boolean> {
 
 /** Retries for `timeout`, because libvirt may be restarting. */
 export async function release(context: Context, timeout: Millis): Promise<void> {
-  const { clock, paths, guest } = context;
-  const record = await readBackupRecord(createFiles(), paths);
+  const { clock, files, paths, guest } = context;
+  const record = await readBackupRecord(files, paths);
   if (record === undefined || record.phase === 'over') return;
   const end = clock.now() + timeout;
   for (let delay = FIRST_PAUSE_MS; ; delay = Math.min(2 * delay, LONGEST_PAUSE_MS)) {
@@ -104,7 +97,7 @@ async function releaseOnce(
     fail(`cannot query the guest: ${reasonOf(id)}`);
   const isSameInstance = id.stdout.trim() === domainId;
   if (isSameInstance && (await hasJob(context))) await context.attempt(virsh(context, 'domjobabort'));
-  for (const file of scratchFiles) await rm(file, { force: true });
+  for (const file of scratchFiles) await context.files.rm(file, { force: true });
   if (!isSameInstance) return;
   if (mayBeFrozen) await thaw(context);
   if (await hasJob(context)) fail('libvirt has not aborted the backup job');

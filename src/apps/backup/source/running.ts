@@ -1,11 +1,9 @@
 /** Exports one point in time of a running guest, with a pull-mode backup job of libvirt. */
-import { readdir, rm, writeFile } from 'node:fs/promises';
 import { readHandoverNote } from '#src/agents/vm/handover-note.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { escaped } from '#src/config/edit/add-guest.ts';
 import { readTree } from '#src/config/xml/tree.ts';
-import { createFiles } from '#src/host/files.ts';
 import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { type BackupRecord, bootTime, JOB_SOCKET } from '#src/libvirt/backup-record.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
@@ -22,11 +20,9 @@ const DOMAIN_DIRECTORIES = '/var/lib/libvirt/qemu';
 /** The sum of the timeouts of the freeze, the start of the job, and the thaw. */
 const STARTING_MS: Millis = 180_000;
 
-const files = createFiles();
-
 /** The caller must call `release`, even if this fails. */
 export async function exportRunning(context: Context, { scratch, dryRun }: ExportRequest): Promise<Source> {
-  const { guest, clock, paths } = context;
+  const { guest, clock, files, paths } = context;
   if (await isXenHost(files)) fail('libvirt cannot back up a running Xen guest. Stop the guest first');
   const live = await run(context, virsh(context, 'dumpxml'));
   const domainId =
@@ -47,15 +43,15 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   const job = parseJobInfo(await run(context, virsh(context, 'domjobinfo')));
   if (job.type !== 'None')
     fail(`libvirt is busy with the guest (${job.operation}). Try again when that job has finished`);
-  const socket = `${DOMAIN_DIRECTORIES}/${await directoryOf(domainId)}/${JOB_SOCKET}`;
+  const socket = `${DOMAIN_DIRECTORIES}/${await directoryOf(context, domainId)}/${JOB_SOCKET}`;
 
   async function poll(): Promise<void> {
     const cause = await readTextOrEmpty(files, paths.cancel);
     if (cause !== '') fail(`the backup was canceled because ${cause}. Run it again`);
-    await requireScratchSpace(scratch);
+    await requireScratchSpace(files, scratch);
   }
 
-  await rm(paths.cancel, { force: true });
+  await files.rm(paths.cancel, { force: true });
   await poll();
   const { uuid = '', agent } = parseDomain(live) ?? {};
   const hasAgent = agent === 'connected' && (await agentResponds(context));
@@ -69,8 +65,8 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   async function begin(): Promise<Pick<Export, 'time' | 'consistency' | 'files'>> {
     const scratchFiles = disks.map(({ target }) => `${scratch}/picket-backup-${uuid}-${target}.scratch`);
     // A host crash during an earlier start may have left these files.
-    for (const file of [...scratchFiles, socket]) await rm(file, { force: true });
-    await writeFile(runFile(guest, 'xml'), jobXml(live, disks, scratchFiles, socket));
+    for (const file of [...scratchFiles, socket]) await files.rm(file, { force: true });
+    await files.writeFile(runFile(guest, 'xml'), jobXml(live, disks, scratchFiles, socket));
     await startGuard(context);
     const excused = (time: Millis): Millis => bootTime(clock) + time;
     const record: BackupRecord = {
@@ -98,8 +94,8 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
     if (begun.code !== 0) fail(`libvirt cannot begin the backup: ${reasonOf(begun)}`);
     const time = new Date(clock.wall()).toISOString();
     // QEMU keeps the files open, and the kernel frees them even after a host crash.
-    for (const file of scratchFiles) await rm(file);
-    const firmware = await firmwareFiles(live);
+    for (const file of scratchFiles) await files.rm(file);
+    const firmware = await firmwareFiles(files, live);
     const isFrozen = freeze !== undefined && (await thaw(context)) && freeze.code === 0;
     await writeRecord(context, {
       ...record,
@@ -137,8 +133,10 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   };
 }
 
-async function directoryOf(domainId: string): Promise<string> {
-  const found = (await readdir(DOMAIN_DIRECTORIES)).filter((name) => name.startsWith(`domain-${domainId}-`));
+async function directoryOf({ files }: Context, domainId: string): Promise<string> {
+  const found = (await files.list(DOMAIN_DIRECTORIES)).filter((name) =>
+    name.startsWith(`domain-${domainId}-`),
+  );
   // A host crash leaves the directories of other guests, whose IDs are then reused.
   const sockets = await readTextOrEmpty(files, '/proc/net/unix');
   const inUse = found.find((name) => sockets.includes(`${DOMAIN_DIRECTORIES}/${name}/monitor.sock\n`));

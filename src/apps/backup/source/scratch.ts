@@ -1,18 +1,20 @@
 /** Watches the file system to which QEMU copies each block before the guest overwrites it. A failed copy pauses the guest. */
-import { statfs } from 'node:fs/promises';
 import { fail } from '#src/apps/storage/node.ts';
 import { MIB, sizeText } from '#src/apps/storage/values.ts';
 import { errorMessage } from '#src/host/ports.ts';
+import type { SourceFiles } from './ports.ts';
 
 /** A guest on fast disks can write this much between two checks and during the abort. */
 const LARGEST_RESERVE = 4096 * MIB;
 
-export async function requireScratchSpace(directory: string): Promise<void> {
-  const { bavail, blocks, bsize } = await statfs(directory).catch((error: unknown) =>
-    fail(
-      `cannot use the scratch directory ${directory}: ${errorMessage(error)}. Create it, or specify another one with --scratch`,
-    ),
-  );
+export async function requireScratchSpace(files: SourceFiles, directory: string): Promise<void> {
+  const { bavail, blocks, bsize } = await files
+    .statfs(directory)
+    .catch((error: unknown) =>
+      fail(
+        `cannot use the scratch directory ${directory}: ${errorMessage(error)}. Create it, or specify another one with --scratch`,
+      ),
+    );
   const reserve = Math.min(LARGEST_RESERVE, (blocks * bsize) / 10);
   if (bavail * bsize < reserve)
     fail(

@@ -1,21 +1,15 @@
 /** Exports the disks of a stopped guest. Nothing here can block its start, so a start invalidates the backup instead. */
-import { existsSync } from 'node:fs';
-import { realpath, rm } from 'node:fs/promises';
 import { isWithin, readMounts } from '#src/agents/mapped/mount-table.ts';
 import { livingQemu } from '#src/agents/vm/qemu-process.ts';
 import type { Drive } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { find } from '#src/config/xml/tree.ts';
-import { createFiles } from '#src/host/files.ts';
 import { errorMessage, pause } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { runProgram } from '../programs.ts';
 import { definitionFile, firmwareFiles, firmwareOf, omittedDisks, writableDisks } from './contents.ts';
 import { type Context, run, type Source } from './context.ts';
 import { findIdleCopy, inaccessible } from './idle-copy.ts';
 import { runFile, type StoppedGuest } from './protocol.ts';
-
-const files = createFiles();
 
 /** The export ends when `over` is aborted or this process exits. */
 export async function exportStopped(
@@ -24,10 +18,10 @@ export async function exportStopped(
   dryRun: boolean,
   over: AbortSignal,
 ): Promise<Source> {
-  const { guest, clock } = context;
+  const { guest, clock, files } = context;
   const drives = writableDisks(definition);
   const paths = await Promise.all(drives.map((drive) => pathOf(context, drive)));
-  await requireMounted(mountPoints, [...paths, ...firmwareOf(definition)]);
+  await requireMounted(context, mountPoints, [...paths, ...firmwareOf(definition)]);
   const copies = await Promise.all(
     drives.map(async ({ target, element }, index) => {
       const { node: file, version } = await findIdleCopy(
@@ -74,7 +68,7 @@ export async function exportStopped(
       uuid: parseDomain(definition)?.uuid ?? '',
       time,
       consistency: 'stopped',
-      files: [definitionFile(definition), ...(await firmwareFiles(definition, firmware))],
+      files: [definitionFile(definition), ...(await firmwareFiles(files, definition, firmware))],
       disks,
       warnings: omittedDisks(drives, definition),
     },
@@ -88,8 +82,12 @@ export async function exportStopped(
 }
 
 /** The directory below a missing mount may hold old files with the same names. */
-async function requireMounted(mountPoints: readonly string[], paths: readonly string[]): Promise<void> {
-  const resolved = (path: string): Promise<string> => realpath(path).catch(() => path);
+async function requireMounted(
+  { files }: Context,
+  mountPoints: readonly string[],
+  paths: readonly string[],
+): Promise<void> {
+  const resolved = (path: string): Promise<string> => files.realpath(path).catch(() => path);
   const mounts = await readMounts(files);
   for (const point of mountPoints) {
     const directory = await resolved(point);
@@ -107,13 +105,13 @@ async function pathOf(context: Context, { kind, source, target, element }: Drive
 }
 
 async function serve(
-  { guest, clock }: Context,
+  { guest, clock, files, runProgram }: Context,
   socket: string,
   copies: readonly { readonly target: string; readonly node: object }[],
   over: AbortSignal,
 ): Promise<void> {
   const pidFile = runFile(guest, 'pid');
-  await rm(pidFile, { force: true });
+  await files.rm(pidFile, { force: true });
   const options = copies.flatMap(({ target, node }) => [
     ...['--blockdev', JSON.stringify({ ...node, 'node-name': target })],
     ...['--export', `type=nbd,id=${target}-export,node-name=${target}`],
@@ -132,7 +130,7 @@ async function serve(
       failure = reason;
     });
   // The file is written when all exports are ready.
-  while (!existsSync(pidFile)) {
+  while (!files.exists(pidFile)) {
     if (failure !== undefined) fail(`cannot read the disks: ${failure}`);
     await pause(clock, 20);
   }

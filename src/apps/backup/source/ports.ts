@@ -1,0 +1,67 @@
+/** The backup helper's access to files, sockets and background programs. Tests replace it with a model of a host. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type BigIntStats, existsSync, type StatsFs } from 'node:fs';
+import { readdir, readFile, realpath, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { createClock } from '#src/host/clock.ts';
+import { createFiles } from '#src/host/files.ts';
+import type { Clock, Files } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { runProgram } from '../programs.ts';
+import { relay } from './relay.ts';
+
+/** The methods that are named after those of node:fs behave like them. */
+export interface SourceFiles extends Pick<Files, 'read' | 'list'> {
+  exists(path: string): boolean;
+  /** Returns the paths of the regular files in the directory and its subdirectories. */
+  filesBelow(directory: string): Promise<readonly string[]>;
+  readFile(path: string): Promise<Buffer>;
+  realpath(path: string): Promise<string>;
+  rename(from: string, to: string): Promise<void>;
+  rm(path: string, options?: { readonly force: boolean }): Promise<void>;
+  stat(
+    path: string,
+  ): Promise<Pick<BigIntStats, 'ino' | 'size' | 'mtimeNs' | 'isBlockDevice' | 'isDirectory'>>;
+  statfs(path: string): Promise<Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'>>;
+  writeFile(path: string, text: string): Promise<void>;
+}
+
+export interface SourcePorts {
+  readonly clock: Clock;
+  readonly files: SourceFiles;
+  readonly relay: typeof relay;
+  readonly runProgram: typeof runProgram;
+  /** Starts a program that outlives this process. */
+  startDetached(file: string, args: readonly string[]): Promise<void>;
+}
+
+export const ENVIRONMENT = { PATH: USUAL_PATH, LC_ALL: 'C', HOME: '/root' };
+
+export function createSourcePorts(): SourcePorts {
+  const { read, list } = createFiles();
+  const files: SourceFiles = {
+    read,
+    list,
+    exists: existsSync,
+    filesBelow,
+    readFile,
+    realpath,
+    rename,
+    rm,
+    stat: (path) => stat(path, { bigint: true }),
+    statfs,
+    writeFile,
+  };
+  return { clock: createClock(), files, relay, runProgram, startDetached };
+}
+
+async function filesBelow(directory: string): Promise<readonly string[]> {
+  const entries = await readdir(directory, { recursive: true, withFileTypes: true });
+  return entries.filter((entry) => entry.isFile()).map(({ parentPath, name }) => `${parentPath}/${name}`);
+}
+
+async function startDetached(file: string, args: readonly string[]): Promise<void> {
+  const child = spawn(file, args, { env: ENVIRONMENT, detached: true, stdio: 'ignore' });
+  await once(child, 'spawn');
+  child.unref();
+}
