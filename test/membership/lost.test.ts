@@ -1,6 +1,6 @@
 /** Which nodes must be fenced before services start elsewhere. */
 import { expect, test } from 'vitest';
-import { findLost, type LostInput } from '#src/membership/lost.ts';
+import { findLost, isProvenDown, type LostInput } from '#src/membership/lost.ts';
 import type { Incarnation } from '#src/membership/types.ts';
 import { incarnation, ledgerOf, member, nodeEntry, record } from './support/samples.ts';
 
@@ -23,6 +23,12 @@ const cases: readonly (readonly [string, Partial<LostInput>, readonly number[]])
   ['a member that is missing', { known: [member(1), member(2)], ledger: nodes({ 2: 'member' }) }, [2]],
   ['one that was only promised', { known: [member(1), member(3)] }, [3]],
   ['one that an older ledger has as lost', { ledger: nodes({ 2: 'lost' }) }, [2]],
+  [
+    'those that only the ledger lists, in order',
+    { known: [member(4)], ledger: nodes({ 2: 'held', 3: 'member' }) },
+    [2, 3, 4],
+  ],
+  ['none for a record of another kind', { ledger: ledgerOf(record('peer:2', nodeEntry('lost'))) }, []],
   ['not one that left', { known: [member(2)], ledger: nodes({ 2: 'left' }) }, []],
   ['not one that was fenced', { known: [member(2)], ledger: nodes({ 2: 'fenced' }) }, []],
   [
@@ -65,4 +71,9 @@ const cases: readonly (readonly [string, Partial<LostInput>, readonly number[]])
 test.each(cases)('lost nodes: %s', (_, input, lost) => {
   const whole = { known: [], members: [member(1)], ledger: ledgerOf(), startUp: undefined, ...input };
   expect(findLost(whole)).toEqual(lost);
+});
+
+test('only a fence or a departure is a proof', () => {
+  const standings = ['never', 'member', 'held', 'lost', 'fenced', 'left'] as const;
+  expect(standings.filter((one) => isProvenDown(nodeEntry(one), member(1)))).toEqual(['fenced', 'left']);
 });

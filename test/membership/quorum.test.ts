@@ -58,6 +58,7 @@ test.each([
 test.each([
   ['one of two with the witness', [1], true, true, '2 of 3 votes, including the witness'],
   ['one of two without it', [1], false, false, '1 of 3 votes, without the witness'],
+  ['one of two, by default', [1], undefined, false, '1 of 3 votes, without the witness'],
   ['both without it', [1, 2], false, true, '2 of 3 votes, without the witness'],
   ['no members, with the witness', [], true, false, '1 of 3 votes, including the witness'],
 ])('two nodes and a witness: %s', (_, members, witnessed, quorate, reason) => {
@@ -78,5 +79,18 @@ test('two disjoint groups are never both quorate', () => {
       const isQuorate = (side: boolean) => judgeQuorum(given, group(side), side === whose).quorate;
       expect(isQuorate(true) && isQuorate(false)).toBe(false);
     }),
+  );
+});
+
+test.each([
+  ['is not needed', [1, 2], undefined, false, true],
+  ['does not help one node', [1], undefined, true, false],
+  ['is not needed by two settled nodes', [1, 2], [3], false, true],
+  ['is needed if a member is unsettled', [1, 3], [3], false, false],
+  ['then completes the majority', [1, 3], [3], true, true],
+])('the spare witness of three nodes %s', (_, members, unsettled, witnessed, quorate) => {
+  const given = { ...votes(1, 1, 1), expectedVotes: 4, witness: 1, isWitnessSpare: true as const };
+  expect(judgeQuorum({ ...given, ...(unsettled && { unsettled }) }, members, witnessed).quorate).toBe(
+    quorate,
   );
 });

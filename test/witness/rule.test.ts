@@ -1,8 +1,8 @@
 /** Which partition gets the vote. Two partitions never hold it at the same time. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { type Holder, judgeVote } from '#src/membership/witness/rule.ts';
-import { epoch } from '../membership/support/samples.ts';
+import { type Holder, judgeVote, sameVote, withBoot } from '#src/membership/witness/rule.ts';
+import { boot, epoch, member } from '../membership/support/samples.ts';
 
 const LEASE = 10_000;
 const NOW = 100_000;
@@ -136,4 +136,45 @@ describe('the vote', () => {
       { numRuns: 2_000 },
     );
   });
+});
+
+const granted = (view: number, bootNumber: number) => ({ boot: boot(bootNumber), view });
+
+test("a new view keeps the boots, and records each other node's last vote", () => {
+  const former = [3, 4].map((node) => ({ node, epoch: epoch(2) }));
+  const before = { ...holder(5, [1, 2]), former, boots: { 2: [granted(5, 2)] } };
+  const wish = { epoch: epoch(6), members: [1, 3], lease: LEASE };
+  expect(judgeVote(before, 1, wish, NOW).holder).toMatchObject({
+    boots: before.boots,
+    former: [former[1], { node: 2, epoch: epoch(5) }],
+  });
+  expect(judgeVote(undefined, 1, wish, NOW).holder?.former).toEqual([]);
+});
+
+test.each([
+  ['its first vote', undefined, [granted(5, 1)]],
+  ['a new view', [granted(3, 7), granted(4, 1)], [granted(3, 7), granted(5, 1)]],
+  ['a reboot', [granted(5, 7)], [granted(5, 7), granted(5, 1)]],
+  ['a second reboot', [granted(3, 7), granted(4, 8)], [granted(4, 8), granted(5, 1)]],
+  ['a delayed request', [granted(5, 1), granted(5, 7)], [granted(5, 1), granted(5, 7)]],
+])('the recorded boots of a node after %s', (_, known, expected) => {
+  const before = { ...holder(5, [1, 2]), ...(known && { boots: { 1: known } }) };
+  expect(withBoot(before, member(1)).boots).toEqual({ 1: expected });
+});
+
+test.each<[Partial<Holder> | undefined, boolean]>([
+  [{ heard: 0 }, false],
+  [{ epoch: epoch(6) }, true],
+  [{ members: [1] }, true],
+  [{ lease: 200 }, true],
+  [{ boots: { 1: [granted(5, 1)] } }, true],
+  [undefined, true],
+])('whether the change %j must be stored', (change, isStored) => {
+  const before = holder(5, [1, 2]);
+  const after = change && { ...before, ...change };
+  expect([sameVote(before, after), sameVote(after, before), sameVote(after, after)]).toEqual([
+    !isStored,
+    !isStored,
+    true,
+  ]);
 });

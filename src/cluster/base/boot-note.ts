@@ -10,6 +10,8 @@ export interface BootNotes<T extends { readonly boot: string }> {
   forget(): Promise<void>;
 }
 
+export type NoteFiles = Pick<Files, 'read' | 'writeDurably' | 'remove'>;
+
 const FORMAT = 1;
 
 /** The format version of a note. Notes written by the first release have none. */
@@ -24,7 +26,7 @@ export function createBootNotes<T extends { readonly boot: string }>(
     path,
     log,
     about,
-  }: { readonly files: Files; readonly path: string; readonly log: Log; readonly about: string },
+  }: { readonly files: NoteFiles; readonly path: string; readonly log: Log; readonly about: string },
   isNote: (note: Partial<T>) => boolean,
 ): BootNotes<T> {
   return {

@@ -10,7 +10,7 @@ import { createSlots } from '#src/resources/node/slots.ts';
 import { isFrozen } from './decision.ts';
 
 export interface OutdaterDeps {
-  readonly drbd: Drbd | undefined;
+  readonly drbd: Pick<Drbd, 'query' | 'outdate'> | undefined;
   /** Why the copy must not be outdated, although it is not in use. */
   readonly objection: (resource: string) => string | undefined;
 }

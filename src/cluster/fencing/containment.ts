@@ -6,7 +6,7 @@
  * The containment lasts until the host reboots, because the memory of a paused guest no longer matches its disks.
  */
 
-import { createBootNotes } from '#src/cluster/base/boot-note.ts';
+import { createBootNotes, type NoteFiles } from '#src/cluster/base/boot-note.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -14,14 +14,22 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
+import type { Membership } from '#src/membership/membership.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { dependentsOf } from '#src/resources/rules/dependents.ts';
 
-export interface ContainmentDeps extends NodeContext {
-  readonly node: NodeDeps;
-  readonly local: LocalServices;
+export interface ContainmentDeps extends Pick<NodeContext, 'clock' | 'config' | 'log' | 'nodeName' | 'emit'> {
+  readonly node: Pick<NodeDeps, 'runDirectory' | 'incarnation' | 'agents'> & {
+    readonly self: { readonly name: string };
+    readonly ports: { readonly files: NoteFiles };
+  };
+  readonly membership: () => Pick<Membership, 'state' | 'contain'>;
+  readonly local: Pick<
+    LocalServices,
+    'localState' | 'hasBegun' | 'startedAt' | 'setFrozen' | 'breakOff' | 'dropQueued' | 'control' | 'stop'
+  >;
 }
 
 export interface Containment {

@@ -1,6 +1,15 @@
 /** What each DRBD state means for a service: the promotion rule, device faults and their remedies. */
 import { describe, expect, test } from 'vitest';
-import { copyFault, faultOf, mayPromote, unready } from '#src/agents/drbd/condition.ts';
+import type { ReplicaState } from '#src/agents/agent.ts';
+import {
+  connectionState,
+  copyFault,
+  faultOf,
+  isResync,
+  mayPromote,
+  replicaState,
+  unready,
+} from '#src/agents/drbd/condition.ts';
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
 
 const PEER: DrbdConnection = {
@@ -27,6 +36,7 @@ describe('a resource may become Primary', () => {
     ['one of two peers is missing', { connections: [PEER, { ...AWAY, name: 'bravo' }] }, 'alone'],
     ['it gives its data to the peer', { connections: [{ ...PEER, peerDisks: ['Inconsistent'] }] }, 'yes'],
     ['the peer is Primary', { connections: [{ ...PEER, peerRole: 'Primary' }] }, 'contested'],
+    ['one of two peers is Primary', { connections: [PEER, { ...PEER, peerRole: 'Primary' }] }, 'contested'],
     ['its copy may be stale', { disks: ['Consistent'], connections: [AWAY] }, 'wait'],
     ['one of two volumes is old', { disks: ['UpToDate', 'Outdated'] }, 'no'],
     ['it is being resynced', { disks: ['Inconsistent'] }, 'no'],
@@ -118,4 +128,147 @@ describe('a device in use', () => {
       'resync has stalled (run drbdadm disconnect r0, then drbdadm connect r0)',
     );
   });
+});
+
+test.each([
+  ['Connected', 'Secondary', ['Established', 'SyncSource'], 'Connected'],
+  ['Connected', 'Unknown', ['Established', 'Established'], 'Connecting'],
+  ['Connected', 'Secondary', ['Established', 'Off'], 'Connecting'],
+  ['Connected', 'Secondary', ['Established', 'WFBitMapS'], 'Connecting'],
+  ['StandAlone', 'Unknown', [], 'StandAlone'],
+])('%s with a peer in role %s and the volumes %j is treated as %s', (state, peerRole, volumes, expected) => {
+  expect(connectionState({ state, peerRole }, volumes, 2)).toBe(expected);
+});
+
+test('an online verification is no resync', () => {
+  expect(['Established', 'Off', 'VerifyS', 'VerifyT', 'SyncTarget'].filter(isResync)).toEqual(['SyncTarget']);
+});
+
+const peer = (fields: Partial<DrbdConnection>): Partial<DrbdResource> => ({
+  connections: [{ ...PEER, ...fields }],
+});
+const resyncing = (...percentages: readonly (number | undefined)[]): DrbdConnection => ({
+  ...PEER,
+  peerDisks: ['Inconsistent'],
+  resyncs: percentages.map((done) => ({ state: 'SyncSource', done })),
+});
+const BEHIND = { upToDate: false, synchronized: false };
+
+test.each<[string, Partial<DrbdResource>, Partial<ReplicaState> | undefined]>([
+  ['is in sync', {}, {}],
+  ['has no volume', { disks: [] }, undefined],
+  ['is still attaching', { disks: ['UpToDate', 'Negotiating'] }, undefined],
+  ['is Consistent', { disks: ['Consistent'] }, BEHIND],
+  ['is partly Outdated', { disks: ['UpToDate', 'Outdated'] }, { ...BEHIND, outdated: true }],
+  ['is partly Inconsistent', { disks: ['UpToDate', 'Inconsistent'] }, BEHIND],
+  ['is Inconsistent', { disks: ['Inconsistent'] }, { ...BEHIND, inconsistent: true }],
+  ['is Primary', { role: 'Primary' }, { writable: true }],
+  ['is a suspended Primary', { role: 'Primary', suspended: ['fencing'] }, { frozen: true }],
+  ['is a suspended Secondary', { suspended: ['fencing'] }, {}],
+  ['is StandAlone', { connections: [] }, { connected: false, synchronized: false }],
+  [
+    'has a diskless peer',
+    peer({ peerDisks: ['Diskless'] }),
+    { synchronized: false, disklessPeer: 'Secondary' },
+  ],
+  [
+    'serves a diskless peer',
+    peer({ peerDisks: ['Diskless'], peerRole: 'Primary' }),
+    { synchronized: false, disklessPeer: 'Primary' },
+  ],
+  [
+    'lacks one of two peers',
+    { connections: [PEER, AWAY] },
+    { connected: false, peers: 2, connectedTo: ['peer'] },
+  ],
+  [
+    'lacks only a tiebreaker',
+    { connections: [PEER, { ...AWAY, name: 'tie', isClient: true }] },
+    { connectedTo: ['peer'] },
+  ],
+])('the state of a copy that %s', (_, state, expected) => {
+  const inSync = {
+    upToDate: true,
+    inconsistent: false,
+    writable: false,
+    connected: true,
+    synchronized: true,
+    peers: 1,
+  };
+  expect(replicaState({ ...WELL, ...state })).toEqual(expected && { ...inSync, ...expected });
+});
+
+test.each<[string, Partial<DrbdResource>, fault: string | undefined, restrictions: string, RegExp]>([
+  ['is a client', { isClient: true }, undefined, 'start move', /without a disk/],
+  ['has no volume', { disks: [] }, 'diskless', 'start move needsOperator', /no local disk/],
+  [
+    'has a failed volume',
+    { disks: ['UpToDate', 'Failed'] },
+    'diskless',
+    'start move needsOperator',
+    /\(Failed\)/,
+  ],
+  ['is detaching', { disks: ['Detaching'] }, 'diskless', 'start move needsOperator', /\(Detaching\)/],
+  ['is Outdated', { disks: ['Outdated'] }, 'resyncing', 'start move', /is required/],
+  ['is StandAlone', { connections: [] }, 'disconnected', 'move leave', /not connected/],
+  ['has just lost its peer', peer({ state: 'Timeout' }), 'disconnected', 'move leave', /not connected/],
+  ['lacks one of two peers', { connections: [PEER, AWAY] }, 'disconnected', '', /^$/],
+  [
+    'resyncs from one of two peers',
+    { disks: ['Inconsistent'], connections: [resyncing(undefined), AWAY] },
+    'resyncing',
+    'start move',
+    /progress\)/,
+  ],
+  [
+    'has just lost its Primary peer',
+    peer({ state: 'Timeout', peerRole: 'Primary' }),
+    'disconnected',
+    'move leave',
+    /not connected/,
+  ],
+  ['has a Primary peer', peer({ peerRole: 'Primary' }), undefined, '', /^$/],
+  [
+    'has a partly outdated peer',
+    peer({ peerDisks: ['UpToDate', 'Outdated'] }),
+    undefined,
+    'leave',
+    /not up to date/,
+  ],
+  ['has a peer without volumes', peer({ peerDisks: [] }), undefined, 'leave', /not up to date/],
+])('the fault and the restrictions of a copy that %s', (_, state, fault, restrictions, reason) => {
+  const resource = { ...WELL, ...state };
+  const found = unready(resource, 'n1');
+  expect(copyFault(resource)).toEqual(fault && { resource: 'r0', fault });
+  expect(Object.keys(found).join(' ')).toBe(restrictions);
+  expect(found.needsOperator).not.toBe(false);
+  expect(found.move ?? found.leave ?? '').toMatch(reason);
+});
+
+test.each<[string, Partial<DrbdResource>, RegExp]>([
+  ['is a client', { isClient: true, disks: ['Diskless'] }, /without a disk$/],
+  ['has no volume', { disks: [] }, /^no local disk/],
+  ['has one failed volume', { disks: ['UpToDate', 'Failed'] }, /^no local disk/],
+  [
+    'has one StandAlone connection',
+    { connections: [PEER, { ...AWAY, state: 'StandAlone' }] },
+    /StandAlone.* other node$/,
+  ],
+  ['lacks a tiebreaker', peer({ ...AWAY, name: 'tie', isClient: true }), /^the diskless node tie /],
+  ['lacks an outdated peer', peer({ ...AWAY, peerDisks: ['Outdated'] }), /^writes .*\(Connecting\)$/],
+  ['has a peer with one failed volume', peer({ peerDisks: ['UpToDate', 'Failed'] }), /^the peer has no disk/],
+  ['has an Inconsistent peer', peer({ peerDisks: ['Inconsistent'] }), /start a resync/],
+  [
+    'begins a resync while suspended',
+    { suspended: ['user'], connections: [resyncing(undefined)] },
+    /\(user\); resync in progress$/,
+  ],
+])('the reported fault of a device that %s', (_, state, reason) => {
+  expect(faultOf({ ...WELL, ...state })).toEqual({ reason: expect.stringMatching(reason) });
+});
+
+test('the progress of a resync is that of its slowest volume, until it has stalled for a minute', () => {
+  const resource = { ...WELL, connections: [resyncing(80, 20)] };
+  expect(faultOf(resource)?.progress).toEqual({ percent: 20, words: '20 %' });
+  expect(faultOf(resource, { minutes: 1, standsStill: 60 })?.progress).toBeUndefined();
 });

@@ -30,8 +30,13 @@ const qemu = (main: number, other: number, threads = 2): Entries => ({
   '/proc/70/task/71/stat': stat(71, other, threads),
 });
 
-/** A libvirt that accepts a subscription, and sends `Suspended` events. */
-function eventSource(): { readonly dial: Commands['dial']; suspend(guest: string): void } {
+const [SUSPENDED, RESUMED] = [3, 4];
+
+/** A libvirt that accepts a subscription, and sends lifecycle events. */
+function eventSource(): {
+  readonly dial: Commands['dial'];
+  readonly send: (guest: string, event: number) => void;
+} {
   let send = (_bytes: Uint8Array): void => {};
   const message = (procedure: number, type: number, serial: number, content: Uint8Array): Uint8Array =>
     joined(...[28 + content.length, 0x2000_8086, 1, procedure, type, serial, 0].map(word), content);
@@ -47,7 +52,8 @@ function eventSource(): { readonly dial: Commands['dial']; suspend(guest: string
         },
       };
     },
-    suspend: (guest) => send(message(318, 2, 0, joined(word(0), text(guest), Buffer.alloc(20), word(3)))),
+    send: (guest, event) =>
+      send(message(318, 2, 0, joined(word(0), text(guest), Buffer.alloc(20), word(event)))),
   };
 }
 
@@ -61,7 +67,7 @@ async function watched(fields: Partial<Operation> = {}, suspended = 'g', status 
     [LOG]: STARTED,
   };
   const { files, commands, clock } = scripted.ports;
-  const { dial, suspend } = eventSource();
+  const { dial, send } = eventSource();
   const steps: string[] = [];
   let isDiskFull = false;
   const operation: Operation = {
@@ -89,11 +95,12 @@ async function watched(fields: Partial<Operation> = {}, suspended = 'g', status 
   await advance(10_000);
   const end = await watchSwitchover(await openGuest(operation));
   await advance(100);
-  suspend(suspended);
+  send(suspended, SUSPENDED);
   await advance(100);
   return {
     steps,
     end,
+    send,
     note: () => readHandoverNote(operation),
     fillDisk() {
       isDiskFull = true;
@@ -143,6 +150,7 @@ it.each([
 it.each([
   ['was killed without libvirt', STARTED],
   ['was destroyed', STARTED + shutDown('destroyed')],
+  ['was destroyed after a migration and another start', MIGRATED + STARTED + shutDown('destroyed')],
   ['crashed', STARTED + shutDown('crashed')],
   ['was killed by a restarted libvirt', STARTED + shutDown('daemon')],
   ['was started after an earlier migration', shutDown('migrated') + STARTED],
@@ -180,4 +188,31 @@ it.each([
   const { steps, change } = await watched(fields, suspended);
   await change(SUCCESS);
   expect(steps).toEqual([]);
+});
+
+it.each([
+  ['after an earlier run in the same log', STARTED + shutDown('destroyed') + MIGRATED],
+  ['in the first millisecond', MIGRATED.replace(':11.', ':10.')],
+])('a migration %s proves the handover', async (_case, log) => {
+  const { steps, change } = await watched();
+  await change({ ...SUCCESS, [LOG]: log });
+  expect(steps).toEqual(['paused', 'handed over']);
+});
+
+it('only pauses during the watch are reported, and the handover only once', async () => {
+  const { steps, change, send, end } = await watched();
+  send('g', RESUMED);
+  send('g', SUSPENDED);
+  await change(SUCCESS);
+  end();
+  send('g', SUSPENDED);
+  await change({});
+  expect(steps).toEqual(['paused', 'paused', 'handed over']);
+});
+
+it('the exit is detected soon, even after a long pause', async () => {
+  const { steps, change } = await watched();
+  for (let round = 0; round < 20; round++) await change({});
+  await change(SUCCESS);
+  expect(steps).toEqual(['paused', 'handed over']);
 });

@@ -1,7 +1,19 @@
 /** Which DRBD copy may be used, by the records of both nodes. */
 import { expect, test } from 'vitest';
 import type { ReplicaState } from '#src/agents/agent.ts';
-import { type Copies, choose, observe, splitBrain, whyStale } from '#src/cluster/drbd/copy-rules.ts';
+import {
+  afterAbsence,
+  type Copies,
+  choose,
+  created,
+  isAhead,
+  observe,
+  observeDown,
+  pendingMark,
+  splitBrain,
+  whyOvertaken,
+  whyStale,
+} from '#src/cluster/drbd/copy-rules.ts';
 import type { CopyRecord } from '#src/cluster/ledger/drbd-records.ts';
 
 const DISCONNECTED: ReplicaState = {
@@ -133,4 +145,123 @@ test('two copies that are in sync prove nothing about a third one whose disk is 
   expect(whyStale(after(three({ ...CLEAN, boot: 'earlier' }), state))).toContain('may be outdated');
   expect(whyStale(after(three(CLEAN), state))).toBeUndefined();
   expect(whyStale(after(three(CHOSEN), { ...state, disklessPeer: 'Primary' }))).toBeUndefined();
+});
+
+const BOOTED: CopyRecord = { ...CLEAN, boot: 'earlier' };
+const UNVERIFIED = { verified: false, verifiedIn: 'earlier' };
+const DOUBTFUL: CopyRecord = { ...CLEAN, needsComparison: true };
+const PENDING: CopyRecord = { ...CLEAN, diverged: { since: 1, isPending: true } };
+const MARKED = { diverged: { since: 9 } };
+const CONSISTENT = { upToDate: false };
+const createdWithout = (missingOn: string): CopyRecord => ({
+  ...CLEAN,
+  diverged: { since: 2, chosenBy: 'root', missingOn },
+});
+const alone = (own: CopyRecord | undefined): Copies => copies(own, CLEAN, false);
+
+test.each<[string, Copies, Partial<ReplicaState>, Partial<CopyRecord>]>([
+  ['is idle', alone(CLEAN), {}, {}],
+  ['is written alone', alone(CLEAN), { writable: true }, MARKED],
+  ['is written after a boot', alone(BOOTED), { writable: true }, MARKED],
+  ['is UpToDate after a boot', alone(BOOTED), {}, { ...UNVERIFIED, ...MARKED }],
+  ['is Consistent after a boot', alone(BOOTED), CONSISTENT, UNVERIFIED],
+  [
+    'is unopposed since its verification',
+    { ...alone({ boot: 'between', ...UNVERIFIED }), unopposedSince: ['earlier'] },
+    CONSISTENT,
+    {},
+  ],
+  [
+    'is unopposed only since a later boot',
+    { ...alone(BOOTED), unopposedSince: ['between'] },
+    CONSISTENT,
+    UNVERIFIED,
+  ],
+  [
+    'is a resync target',
+    alone({ ...USED_ALONE, ...DOUBTFUL, ...BOOTED }),
+    { upToDate: false, inconsistent: true, connected: true },
+    {},
+  ],
+  ['is in sync', copies(DOUBTFUL, USED_ALONE), IN_SYNC, { supersedes: [1] }],
+  ['is in sync with a peer that is about to continue alone', copies(CLEAN, PENDING), IN_SYNC, {}],
+  ['is in sync with one of two peers', alone(DOUBTFUL), { synchronized: true, writable: true, peers: 2 }, {}],
+  ['is in sync with a peer that has no record', copies(CLEAN, undefined), IN_SYNC, {}],
+  ['is about to continue alone', alone(PENDING), {}, PENDING],
+  ['has continued alone', alone(PENDING), { writable: true }, USED_ALONE],
+  ['stayed UpToDate when its peer lost its disk', alone(CLEAN), DISKLESS_PEER, MARKED],
+  ['serves a diskless Primary', alone(DOUBTFUL), { connected: true, disklessPeer: 'Primary' }, MARKED],
+  ['has a diskless peer that is ahead', copies(CLEAN, USED_ALONE), DISKLESS_PEER, DOUBTFUL],
+  ['is UpToDate for an unknown reason', alone(CLEAN), { unproven: true }, DOUBTFUL],
+  ['is UpToDate because it was chosen', alone(CHOSEN), { unproven: true }, CHOSEN],
+  ['belongs to an earlier resource', copies(BOOTED, createdWithout('n1')), {}, {}],
+])('the record of a copy that %s', (_, before, state, expected) => {
+  expect(observe(before, { ...DISCONNECTED, ...state }, 9, IN_SYNC)).toEqual({ ...CLEAN, ...expected });
+});
+
+test.each<[string, CopyRecord, isAhead: boolean, pending: object, afterAbsence: CopyRecord]>([
+  ['was in sync', CLEAN, false, { since: 9 }, DOUBTFUL],
+  ['was in sync in an earlier boot', BOOTED, false, { since: 9 }, BOOTED],
+  ['was used alone', USED_ALONE, true, { since: 9 }, USED_ALONE],
+  ['was chosen', CHOSEN, true, { since: 2, chosenBy: 'root' }, CHOSEN],
+])('the marks of a copy that %s', (_, own, ahead, pending, returned) => {
+  expect(isAhead(alone(own))).toBe(ahead);
+  expect(pendingMark(alone(own), 9)).toEqual({ ...pending, isPending: true });
+  expect(afterAbsence(own, 'now')).toEqual(returned);
+});
+
+test.each([
+  ['has no mark', CLEAN, true, false],
+  ['has a mark as a precaution', USED_ALONE, false, false],
+  ['has continued after a fence', USED_ALONE, true, true],
+  ['was chosen', CHOSEN, false, true],
+])('whether a suspended Primary is overtaken by a peer that %s', (_, peer, hasSurvivedFence, isOvertaken) => {
+  expect(whyOvertaken(copies(CLEAN, peer), hasSurvivedFence) !== undefined).toBe(isOvertaken);
+});
+
+test('a resource that was created alone supersedes old marks, and a choice keeps its peer marked as missing', () => {
+  expect(created(copies(undefined, USED_ALONE), 'root', 2, 'n2')).toEqual({
+    ...createdWithout('n2'),
+    supersedes: [1],
+  });
+  expect(choose(alone(CLEAN), 'root', 2)).toEqual(CHOSEN);
+  expect(choose(alone(createdWithout('n2')), 'root', 2)).toEqual(createdWithout('n2'));
+  expect(splitBrain(copies(createdWithout('n2'), USED_ALONE))).toBeUndefined();
+});
+
+test.each([
+  ['never had a copy', copies(undefined, createdWithout('n1')), { boot: 'now', verified: false }],
+  ['has a mark of its own', copies(CHOSEN, createdWithout('n1')), undefined],
+  ['has a copy', copies(CLEAN, CLEAN), undefined],
+])('the record while the resource is down on a node that %s', (_, all, expected) => {
+  expect(observeDown(all)).toEqual(expected);
+});
+
+const withOfflineThird = (two: Copies, record?: CopyRecord): Copies => ({
+  ...two,
+  peers: [...two.peers, { node: 'n3', record, memberBoot: undefined }],
+});
+
+test.each<[string, Copies, RegExp]>([
+  ['was never replicated', copies(CLEAN, createdWithout('n1')), /while n1 was offline$/],
+  ['is behind an offline peer', copies(CLEAN, USED_ALONE, false), /if n2 .* use-data r0 n1$/],
+  ['is behind a member', withOfflineThird(copies(CLEAN, USED_ALONE), CLEAN), /connect first$/],
+  ['is unverified', copies(BOOTED, undefined, false), /if the peer .* use-data r0 n1$/],
+  ['was not compared with an offline peer', alone(DOUBTFUL), /disk of n2; .* on n2; .* use-data r0 n1$/],
+  ['was not compared with a member', withOfflineThird(copies(DOUBTFUL, CLEAN)), /n2 --accept-outdated r0$/],
+  [
+    'was not compared with two peers',
+    withOfflineThird(copies(DOUBTFUL, CLEAN), CLEAN),
+    /of the peer; .* on the peer; .* PEER .* use-data r0 n1$/,
+  ],
+])('the remedy for a copy that %s, which never discards data for a move', (_, all, remedy) => {
+  expect(whyStale(all)).toMatch(remedy);
+  expect(whyStale(all, 'move')).toMatch(/(connect first|was offline)$/);
+});
+
+test('both members describe a split brain identically, and an offline node has none', () => {
+  const all = copies(USED_ALONE, CHOSEN);
+  expect(splitBrain(all)?.text).toMatch(/n1 has used .* root chose .* n2 at 1970-01-01 00:00 UTC/);
+  expect(splitBrain({ ...all, own: all.peers[0] ?? all.own, peers: [all.own] })).toEqual(splitBrain(all));
+  expect(splitBrain(copies(USED_ALONE, CHOSEN, false))).toBeUndefined();
 });

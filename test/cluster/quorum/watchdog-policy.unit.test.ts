@@ -46,6 +46,7 @@ it.each<[string, Partial<FeedingInput>, number]>([
   ['counts from now if such a node may not start one', { owns: false, supportedAt: 80_000 }, 110_000],
   ['counts from now if the policy is not strict', { strict: false }, 110_000],
   ['has ended without a majority', { supportedAt: 80_000 }, 90_000],
+  ['has never begun without an acknowledgment', { supportedAt: undefined }, -Infinity],
   ['ends immediately if services fail to stop', { mustStop: true }, -Infinity],
 ])("the feeder's lease %s", (_title, change, end) => {
   expect(leaseEnd({ ...WELL, ...change })).toBe(end);
@@ -69,33 +70,41 @@ describe('a majority has acknowledged the heartbeats', () => {
       ...more,
     });
 
-  it.each<[string, number | undefined, number | undefined]>([
-    ['one of three: the latest acknowledgment', of(votes([1, 1, 1]), [500, 3_000]), 99_500],
-    ['two of five: the later of the two', of(votes([1, 1, 1, 1, 1]), [500, 9_000, 2_000, undefined]), 98_000],
-    ['nobody', of(votes([1, 1, 1]), [undefined, undefined]), undefined],
-    ['not enough of four', of(votes([1, 1, 1, 1]), [500, undefined, undefined]), undefined],
-    ['votes count, not nodes', of(votes([1, 0, 3]), [500, 7_000]), 93_000],
-    ['expected votes count as well', of(votes([1, 1, 1], { expectedVotes: 5 }), [500, 800]), 99_200],
-    ['its own votes are enough', of(votes([3, 1, 1]), [undefined, undefined]), 100_000],
-    ['with the witness', of(votes([1, 1], { witness: 1 }), [undefined], { witnessedAt: 97_000 }), 97_000],
+  it.each<[string, () => number | undefined, number | undefined]>([
+    ['one of three: the latest acknowledgment', () => of(votes([1, 1, 1]), [500, 3_000]), 99_500],
+    [
+      'two of five: the later of the two',
+      () => of(votes([1, 1, 1, 1, 1]), [500, 9_000, 2_000, undefined]),
+      98_000,
+    ],
+    ['nobody', () => of(votes([1, 1, 1]), [undefined, undefined]), undefined],
+    ['not enough of four', () => of(votes([1, 1, 1, 1]), [500, undefined, undefined]), undefined],
+    ['votes count, not nodes', () => of(votes([1, 0, 3]), [500, 7_000]), 93_000],
+    ['expected votes count as well', () => of(votes([1, 1, 1], { expectedVotes: 5 }), [500, 800]), 99_200],
+    ['its own votes are enough', () => of(votes([3, 1, 1]), [undefined, undefined]), 100_000],
+    [
+      'with the witness',
+      () => of(votes([1, 1], { witness: 1 }), [undefined], { witnessedAt: 97_000 }),
+      97_000,
+    ],
     [
       'the later of the witness and the peer',
-      of(votes([1, 1], { witness: 1 }), [500], { witnessedAt: 97_000 }),
+      () => of(votes([1, 1], { witness: 1 }), [500], { witnessedAt: 97_000 }),
       99_500,
     ],
     [
       'two of four need the witness too',
-      of(votes([1, 1, 1, 1], { witness: 1 }), [500, 9_000, undefined], { witnessedAt: 97_000 }),
+      () => of(votes([1, 1, 1, 1], { witness: 1 }), [500, 9_000, undefined], { witnessedAt: 97_000 }),
       97_000,
     ],
-    ['without the witness: the other node', of(votes([1, 1], { witness: 1 }), [4_000]), 96_000],
+    ['without the witness: the other node', () => of(votes([1, 1], { witness: 1 }), [4_000]), 96_000],
     [
       'two nodes: with a view that may act',
-      of(votes([1, 1], { twoNode: true }), [undefined], { quorate: true }),
+      () => of(votes([1, 1], { twoNode: true }), [undefined], { quorate: true }),
       100_000,
     ],
-    ['two nodes: not without such a view', of(votes([1, 1], { twoNode: true }), [100]), undefined],
+    ['two nodes: not without such a view', () => of(votes([1, 1], { twoNode: true }), [100]), undefined],
   ])('%s', (_title, found, expected) => {
-    expect(found).toBe(expected);
+    expect(found()).toBe(expected);
   });
 });

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { nextDrbdState } from '#src/cluster/drbd/call-machine.ts';
 import { createDrbdClaims } from '#src/cluster/drbd/claims.ts';
-import { type DrbdFacts, decideDrbd } from '#src/cluster/drbd/decision.ts';
+import { type DrbdFacts, decideDrbd, type PeerCopy } from '#src/cluster/drbd/decision.ts';
 import { connectionTo, findDrbdPeer } from '#src/cluster/drbd/peer.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -41,6 +41,14 @@ const BOOTED = {
 } as const;
 const PROMOTING: DrbdResource = { ...FROZEN, role: 'Secondary', suspended: [] };
 const ONE_BAD = { ...FROZEN, disks: ['UpToDate', 'Consistent'] };
+const LOST = { name: 'node2', peerId: 1, state: 'Connecting', peerRole: 'Unknown', peerDisks: [] };
+const replied = (state: PeerCopy['state']): DrbdFacts['peer'] => ({ ...PEER, copy: { state, why: 'REPLY' } });
+const renewing = (lastError: string): DrbdFacts['peer'] => ({ ...BOOTED, renewal: { lastError } });
+const chosen = (...disks: string[]): Partial<DrbdFacts> => ({
+  drbd: { ...PROMOTING, disks },
+  chosen: true,
+  peer: PROVEN,
+});
 
 type Row = readonly [what: string, facts: Partial<DrbdFacts>, kind: string, why: string];
 
@@ -97,6 +105,31 @@ const ROWS: readonly Row[] = [
     'renew',
     'since it was fenced',
   ],
+  ['a chosen copy that is complete', chosen('UpToDate', 'Consistent', 'Outdated'), 'fenced', ''],
+  ['a chosen copy that is incomplete', chosen('UpToDate', 'Inconsistent'), 'refuse', 'needs the data'],
+  ['a chosen copy without a disk', chosen(), 'refuse', 'no disk'],
+  ['no data, and one peer', { drbd: { ...ONE_BAD, connections: [LOST] }, isReplaceable: true }, 'yield', ''],
+  [
+    'no data, and two peers',
+    { drbd: { ...ONE_BAD, connections: [LOST, LOST] }, isReplaceable: true },
+    'refuse',
+    '',
+  ],
+  ['no data on a Secondary', { drbd: { ...ONE_BAD, role: 'Secondary' }, isReplaceable: true }, 'refuse', ''],
+  ['the peer has outdated its copy', { peer: replied('outdated') }, 'outdated', 'node2 REPLY'],
+  ['the peer has not replied yet', { peer: replied('pending') }, 'announce', 'REPLY'],
+  ['the peer keeps its copy', { peer: replied('refused') }, 'claim', 'node2 is a live member'],
+  ['a promotion before the reply', { drbd: PROMOTING, peer: replied('pending') }, 'outdate', 'REPLY'],
+  ['a promotion after a refusal', { drbd: PROMOTING, peer: replied('refused') }, 'refuse', 'REPLY'],
+  ['a healthier peer', { peer: replied('healthier') }, 'yield', 'REPLY'],
+  [
+    'a healthier peer during the grace period',
+    { peer: replied('healthier'), graceOver: false },
+    'will-yield',
+    'unless',
+  ],
+  ['a repeated fence in progress', { peer: renewing('') }, 'wait', 'powered on'],
+  ['a repeated fence that fails', { peer: renewing('timeout') }, 'wait', '(timeout)'],
   ...(['left', 'never', 'fenced'] as const).flatMap((standing): readonly Row[] => {
     const peer = { ...PEER, standing, heard: false };
     return [
@@ -126,7 +159,18 @@ const ROWS: readonly Row[] = [
 test.each(ROWS)('%s', (_what, facts, kind, why) => {
   const decision = decideDrbd({ ...FACTS, ...facts });
   expect(decision).toMatchObject({ kind, why: expect.stringContaining(why) });
-  expect(decision.ends !== '').toBe(kind !== 'fenced' && kind !== 'connected');
+  expect(decision.ends !== '').toBe(!['fenced', 'outdated', 'connected'].includes(kind));
+});
+
+test.each<[string, Partial<DrbdFacts>, string | undefined]>([
+  ['only a live peer has the data', { drbd: ONE_BAD }, 'fence-this-node'],
+  ['only a dead peer has the data', { drbd: ONE_BAD, peer: PROVEN }, undefined],
+  ['a repeated fence is in progress', { peer: renewing('') }, undefined],
+  ['a repeated fence fails', { peer: renewing('timeout') }, 'confirm-peer'],
+  ['the peer has left', { peer: { ...BOOTED, standing: 'left', isRenewable: false } }, 'confirm-peer'],
+  ['the peer will be fenced again', { peer: BOOTED, graceOver: false }, undefined],
+])('the remedy if %s', (_what, facts, remedy) => {
+  expect(decideDrbd({ ...FACTS, ...facts }).remedy).toBe(remedy);
 });
 
 test('time alone never proves that a peer is off', () => {

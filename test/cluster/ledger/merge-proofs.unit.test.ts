@@ -50,6 +50,11 @@ describe('a lost node is recorded', () => {
     expect(nodeRecord(without3([], starts), 3).incarnation).toEqual(incarnation(3, 3));
   });
 
+  test('with the highest start count of its own boots', () => {
+    const boots = [member(3, incarnation(3, 5)), member(3, incarnation(4, 2)), member(1, incarnation(1, 9))];
+    expect(nodeRecord(without3([], boots), 3).incarnation).toEqual(incarnation(3, 5));
+  });
+
   test('with the incarnation that is sending heartbeats, which is the one that is fenced', () => {
     const heard = (id: number): Incarnation | undefined => (id === 3 ? incarnation(3, 7) : undefined);
     expect(nodeRecord(without3([], starts, { heard }), 3).incarnation).toEqual(incarnation(3, 7));
@@ -89,4 +94,16 @@ test('after the clock was set back, the new fence is kept and older ones are pru
   const ids = fenceRecords(ledger).map(({ id }) => id);
   expect(ids).toContain('9-3');
   expect(ids.length).toBeLessThanOrEqual(FENCE_HISTORY + 1);
+});
+
+test.each([
+  ['drops the oldest fence', 5, false],
+  ['keeps a new fence, even if its epoch is the lowest', 50, true],
+])('a full history %s', (_, number, keepsFirst) => {
+  const done = { ...newFence(2, 1, { asked: false, lookFirst: false }, NOW), state: 'fenced' };
+  const history = Array.from({ length: FENCE_HISTORY }, (_, index) =>
+    record(fenceKey(`${number + index}-2`), done),
+  );
+  const ledger = without3(history, [member(3)]);
+  expect([ledger.has(fenceKey(`${number}-2`)), ledger.has(fenceKey('9-3'))]).toEqual([keepsFirst, true]);
 });

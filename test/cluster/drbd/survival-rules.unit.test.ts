@@ -32,6 +32,7 @@ test.each<[string, Partial<ObservedCopy>, boolean, boolean]>([
   ['connected without a disk', { replica: undefined, isConnected: true }, false, false],
   ['Outdated', { replica: { ...CONSISTENT, outdated: true } }, false, false],
   ['Inconsistent', { replica: { ...CONSISTENT, inconsistent: true } }, false, false],
+  ['one of three', { replica: { ...UP_TO_DATE, peers: 2 } }, false, false],
   ['stale by the ledger', { isStale: true }, false, false],
 ])('whether a copy that is %s is recorded as current, and stays recorded', (_, copy, isAdded, isKept) => {
   const facts = { role: ROLE, boot: 'old', peer: 'gone', copies: () => [{ ...COPY, ...copy }] } as const;
@@ -60,4 +61,13 @@ test.each<[string, WitnessRole, typeof VOTE | undefined, readonly string[]]>([
   ['the peer was independent until its fence', { ...ROLE, confirmedIn: ['new'] }, VOTE, []],
 ])('the proven copies if %s', (_, role, peerVote, expected) => {
   expect(provenCopies(RECORD, { role, boot: 'new' }, peerVote)).toEqual(expected);
+});
+
+test.each([
+  ['gone', 'old', RECORD],
+  ['unknown', 'old', undefined],
+  ['gone', 'new', undefined],
+] as const)('the first record if the peer is %s in the %s boot', (peer, boot, expected) => {
+  const copies = () => [COPY, { ...COPY, name: 'r1', isStale: true }];
+  expect(nextSurvival(undefined, { role: ROLE, boot, peer, copies })).toEqual(expected);
 });

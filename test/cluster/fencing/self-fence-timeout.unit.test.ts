@@ -2,6 +2,8 @@
 import { expect, it } from 'vitest';
 import { createSelfFenceTimeouts } from '#src/cluster/fencing/self-fence-timeout.ts';
 import { type WatchdogTerms, watchdogKey } from '#src/cluster/ledger/watchdog-terms.ts';
+import { WITNESS_ROLE_KEY, type WitnessRole } from '#src/cluster/ledger/witness-role.ts';
+import type { FenceJob } from '#src/fencing/fence-types.ts';
 import { pause } from '#src/host/ports.ts';
 import { nodeKey } from '#src/membership/ledger.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
@@ -20,6 +22,7 @@ const CONFIG = {
 const TERMS: WatchdogTerms = { boot: 'c', armed: true, patience: 10_000, timeout: 10_000, strict: true };
 /** 8 s + three times 5 s. */
 const FEEDER = { patience: 8_000, timeout: 13_000, deviceTimeout: 5_000 };
+const SETTLING = { state: { what: 'settling' } } as FenceJob;
 
 interface Case {
   readonly terms?: Partial<WatchdogTerms> | null;
@@ -29,6 +32,13 @@ interface Case {
   readonly answerMs?: number;
   /** How long the witness has not granted node 3 a request when the wait begins. By default, its vote is not needed. */
   readonly ungranted?: number;
+  readonly config?: typeof BASE;
+  readonly role?: WitnessRole;
+  readonly isBound?: (now: number) => boolean;
+  readonly isSpared?: (now: number) => boolean;
+  readonly isSettling?: (now: number) => boolean;
+  readonly isLost?: (now: number) => boolean;
+  readonly isHeard?: (member: number, now: number) => boolean;
 }
 
 interface Waited {
@@ -36,10 +46,12 @@ interface Waited {
   /** When node 3 was treated as fenced, in ms since the start. */
   fencedAt: number | undefined;
   readonly reports: string[];
+  readonly waits: { at: number; until: number | null; unanswered: boolean }[];
+  stop(): void;
   go(ms: number): Promise<void>;
 }
 
-function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinity }: Case): Waited {
+function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinity, ...given }: Case): Waited {
   const clock = manualClock();
   const record = (key: string, value: unknown): [string, LedgerRecord] => [
     key,
@@ -48,45 +60,54 @@ function begin({ terms = {}, silence = [0, 0], answerMs = 0, ungranted = Infinit
   const lost = { standing: 'lost', incarnation: incarnation('c'), since: 0, why: '' };
   const ledger: Ledger = new Map([
     record(nodeKey(3), lost),
+    record(WITNESS_ROLE_KEY, given.role ?? {}),
     ...(terms === null ? [] : [record(watchdogKey(3), { ...TERMS, ...terms })]),
   ]);
   const waited: Waited = {
     clock,
     fencedAt: undefined,
     reports: [],
+    waits: [],
+    stop: () => timeouts.stop(),
     async go(ms) {
       for (const end = clock.now() + ms; clock.now() < end; clock.advance(100))
         for (let turn = 0; turn < 20; turn++) await Promise.resolve();
     },
   };
-  createSelfFenceTimeouts({
+  const timeouts = createSelfFenceTimeouts({
     self: 1,
     view: {
       epoch: EPOCH,
       members: [1, 2].map((id) => ({ id, incarnation: incarnation('ab'.charAt(id - 1)) })),
     },
-    config: () => CONFIG,
+    config: () => given.config ?? CONFIG,
     ledger,
-    isBoundByTerms: () => true,
+    isBoundByTerms: () => given.isBound?.(clock.now()) ?? true,
     fences: {
-      job: () => undefined,
-      isSpared: () => false,
-      lost: () => (waited.fencedAt === undefined ? [3] : []),
-      async fencedByTimeout() {
+      job: () => (given.isSettling?.(clock.now()) ? SETTLING : undefined),
+      isSpared: () => given.isSpared?.(clock.now()) ?? false,
+      lost: () => (waited.fencedAt === undefined && given.isLost?.(clock.now()) !== false ? [3] : []),
+      async fencedByTimeout(_node, evidence) {
+        waited.reports.push(evidence);
         waited.fencedAt = clock.now();
         return true;
       },
-      awaitingTimeout: (_node, why) => void waited.reports.push(why),
+      awaitingTimeout(_node, why, until, unanswered) {
+        waited.reports.push(why);
+        waited.waits.push({ at: clock.now(), until, unanswered });
+      },
     },
     async echoAge({ id }) {
       const reported = silence[id - 1];
-      if (id === 2) await pause(clock, answerMs);
+      if (id === 2 && answerMs > 0) await pause(clock, answerMs);
+      if (given.isHeard?.(id, clock.now())) return 0;
       return reported === undefined ? undefined : reported + clock.now();
     },
     witnessSilence: () => ungranted + clock.now(),
     nodeName: (id) => `node${id}`,
     clock,
-  }).begin();
+  });
+  timeouts.begin();
   return waited;
 }
 
@@ -138,4 +159,81 @@ it('a member that does not report its last heartbeat from the node blocks the fe
   await waited.go(100_000);
   expect(waited.fencedAt).toBeUndefined();
   expect(waited.reports.at(-1)).toContain('they are no longer acknowledged');
+});
+
+const OVERDUE = { silence: [1e6, 1e6] } as const;
+
+it.each<[string, Case, readonly RegExp[]]>([
+  ['has no self method', { config: BASE }, []],
+  ['is spared', { isSpared: () => true }, []],
+  ['may be independent by the ledger', { role: { optional: true } }, [/on its own/]],
+  ['may be independent by the witness', { isBound: () => false }, [/on its own/]],
+  [
+    'may have become independent during the query',
+    { answerMs: 500, isBound: (now) => now === 0 },
+    [/on its own/],
+  ],
+  ['rejoins during the query', { answerMs: 500, isLost: (now) => now === 0 }, []],
+])('a timeout proves nothing for a node that %s', async (_title, given, reports) => {
+  const waited = begin({ ...OVERDUE, ...given });
+  await waited.go(5_000);
+  expect(waited.fencedAt).toBeUndefined();
+  expect(waited.reports).toEqual(reports.map((one) => expect.stringMatching(one)));
+  expect(waited.waits).toMatchObject(reports.map(() => ({ until: null, unanswered: false })));
+});
+
+it('a reply after the end of the view proves nothing', async () => {
+  const waited = begin({ ...OVERDUE, answerMs: 500 });
+  waited.stop();
+  await waited.go(5_000);
+  expect(waited.fencedAt).toBeUndefined();
+});
+
+it.each<[string, Case, number]>([
+  ['the timeout has just expired', { silence: [40_000, 40_000] }, 0],
+  ['less than a keepalive remains', { silence: [39_800, 39_800] }, 500],
+  ['less than a keepalive remains for a feeder', { silence: [22_800, 22_800], terms: FEEDER }, 200],
+  ['the node was spared at first', { ...OVERDUE, isSpared: (now) => now < 2_000 }, 2_000],
+  [
+    "the witness's report arrives during a query",
+    { ...OVERDUE, answerMs: 500, isBound: (now) => now > 0 },
+    1_500,
+  ],
+])('the simulated time of the proof if %s', async (_title, given, expected) => {
+  const waited = begin(given);
+  await waited.go(5_000);
+  expect(waited.fencedAt).toBe(expected);
+});
+
+it('the wait for a silent node reports its end, and then the evidence', async () => {
+  const waited = begin({ silence: [5_000, 5_000], terms: FEEDER });
+  const until = waited.clock.wall() + 18_000;
+  await waited.go(20_000);
+  expect(waited.waits).toEqual([{ at: 0, until, unanswered: false }]);
+  expect(waited.reports).toEqual([
+    expect.stringMatching(/will be reset/),
+    expect.stringMatching(/ 23 s.* 5 s.* 8 s/),
+  ]);
+});
+
+it.each<[string, Case, number]>([
+  ['both members receive them', { isHeard: (_id, now) => now < 16_000 }, 15_500],
+  ['a fence command delays the return', { isHeard: () => true, isSettling: (now) => now < 2_000 }, 17_500],
+  [
+    'a spared node reaches only another member',
+    { isHeard: (id) => id === 2, isSpared: (now) => now < 2_000 },
+    17_500,
+  ],
+  ['only another member receives them', { isHeard: (id) => id === 2 }, 15_500],
+  ['the coordinator receives them only later', { isHeard: (id, now) => id === 2 || now >= 4_000 }, 19_500],
+  ['the node was spared at first', { isHeard: () => true, isSpared: (now) => now < 2_000 }, 17_500],
+])('heartbeats are acknowledged for three more deadtimes if %s', async (_title, given, at) => {
+  const waited = begin({ silence: [5_000, 5_000], ...given });
+  await waited.go(25_000);
+  expect(waited.fencedAt).toBeUndefined();
+  expect(waited.reports[0]).toMatch(/^node\d still receives/);
+  expect(waited.waits).toMatchObject([
+    { until: null, unanswered: false },
+    { at, unanswered: true },
+  ]);
 });

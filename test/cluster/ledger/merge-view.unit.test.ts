@@ -494,3 +494,47 @@ describe('records of a later version', () => {
     expect(merged.get('node:2')?.value).toMatchObject({ standing: 'member', rack: 7 });
   });
 });
+
+test.each<[string, ServiceEntry, readonly LocalState[], Partial<ServiceEntry>]>([
+  [
+    "the owner's report is applied first",
+    entry('started', { owner: 3 }),
+    ['running', 'stopped', 'stopped'],
+    { state: 'started', owner: 1 },
+  ],
+  [
+    'a third copy during a migration is a conflict',
+    between,
+    ['running', 'stopped', 'running'],
+    { state: 'error' },
+  ],
+  [
+    'two copies of a stopped service are a conflict',
+    entry('stopped'),
+    ['running', 'running', 'stopped'],
+    { state: 'error' },
+  ],
+])('of three members, %s', (_, before, states, after) => {
+  const ledger = ledgerOf(web(before), ...known(1, 2, 3));
+  expect(
+    serviceEntry(merge(states.map((state, index) => acceptance(index + 1, state, ledger))), WEB),
+  ).toMatchObject(after);
+});
+
+test('a conflict names every node that runs the service', () => {
+  const ledger = ledgerOf(web(entry('started', { owner: 1 })), ...known(1, 2, 3));
+  const merged = merge([1, 2, 3].map((id) => acceptance(id, 'running', ledger)));
+  expect(JSON.stringify(serviceEntry(merged, WEB))).toMatch(/node1.*node2.*node3/);
+});
+
+test('a service without a record is in doubt only where it may run', () => {
+  expect(findDoubts([acceptance(1, 'stopped'), acceptance(2, 'may-run')], ledgerOf())).toEqual([
+    { service: WEB, node: 2 },
+  ]);
+});
+
+test("a joining node's predecessors are the incarnations that it has stored itself", () => {
+  const first = { ...acceptance(1, 'stopped'), known: [member(2, incarnation(7))] };
+  const second = { ...acceptance(2, 'stopped'), known: [member(1), member(2, incarnation(8))] };
+  expect(nodeRecord(merge([first, second]), 2).predecessors).toEqual([incarnation(8)]);
+});

@@ -1,0 +1,74 @@
+/** What a node may conclude about its peer from the record of the witness's role. */
+import { expect, test } from 'vitest';
+import {
+  dependsOnWitness,
+  hasHandedOver,
+  isWitnessedPair,
+  mayBeIndependent,
+  mayBeWaived,
+  mayRunIndependently,
+  unopposedBoots,
+  votesWithout,
+  type WitnessRole,
+} from '#src/cluster/ledger/witness-role.ts';
+import type { Ledger, NodeStanding } from '#src/membership/types.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { boot, epoch, incarnation, ledgerOf, nodeEntry, record } from '#test/membership/support/samples.ts';
+
+const ledger = (role: WitnessRole, peer: NodeStanding = 'member'): Ledger =>
+  ledgerOf(record('witness-role', role), record('node:2', nodeEntry(peer, incarnation(2))));
+const INDEPENDENT: WitnessRole = { optional: true, agreed: true, independent: [boot(2)] };
+const VOTED: WitnessRole = { optional: true, lastVote: epoch(5) };
+
+test.each([
+  [[1, 1], 1, true],
+  [[1, 1], 0, false],
+  [[1, 1], 2, false],
+  [[1, 2], 1, false],
+  [[1, 1, 1], 1, false],
+])('whether nodes with the votes %j and a witness with %i can be independent', (each, votes, isPair) => {
+  const witness = votes === 0 ? undefined : { host: '192.0.2.1', port: 694, votes };
+  const base = clusterConfig({ nodes: each.length, services: [], quorum: { twoNode: false, witness } });
+  const config = { ...base, nodes: base.nodes.map((node, index) => ({ ...node, votes: each[index] ?? 0 })) };
+  expect(isWitnessedPair(config)).toBe(isPair);
+  expect([1, 2].map((lost) => votesWithout(config, ledger(INDEPENDENT), lost).twoNode)).toEqual([
+    isPair,
+    false,
+  ]);
+});
+
+test.each<[string, WitnessRole, lastVote: number, mayBeIndependent: boolean, fencesItself: boolean]>([
+  ['the witness is required', {}, 6, false, true],
+  ['the witness confirms the last vote', VOTED, 5, false, true],
+  ['the peer has had a later vote', VOTED, 6, false, false],
+  ['no vote is recorded', { optional: true }, 5, true, false],
+])('whether a timeout is a proof if %s', (_, role, vote, ...expected) => {
+  const former = [
+    { node: 1, epoch: epoch(5) },
+    { node: 2, epoch: epoch(vote) },
+  ];
+  expect([mayBeIndependent(ledger(role)), dependsOnWitness(ledger(role), 2, former)]).toEqual(expected);
+});
+
+test.each<[NodeStanding, WitnessRole, hasHandedOver: boolean, mayRun: boolean]>([
+  ['left', VOTED, true, false],
+  ['left', INDEPENDENT, false, false],
+  ['fenced', INDEPENDENT, false, false],
+  ['lost', INDEPENDENT, false, true],
+  ['lost', { ...INDEPENDENT, independent: [boot(9)] }, false, false],
+])('a peer that is recorded as %s with %j', (standing, role, ...expected) => {
+  const stored = ledger(role, standing);
+  expect([hasHandedOver(stored, 2), mayRunIndependently(stored, 2)]).toEqual(expected);
+});
+
+test.each<[WitnessRole, mayBeWaived: boolean, unopposed: readonly string[]]>([
+  [{}, false, []],
+  [{ waivable: true, confirmedIn: ['old'] }, true, []],
+  [{ waivable: true, confirmedIn: ['old', 'new'] }, false, ['old', 'new']],
+])('a new boot with %j', (role, ...expected) => {
+  expect([mayBeWaived(role, 'new'), unopposedBoots(ledger(role), 'new')]).toEqual(expected);
+});
+
+test('an empty ledger has no independent node', () => {
+  expect([mayBeIndependent(ledgerOf()), mayRunIndependently(ledgerOf(), 2)]).toEqual([false, false]);
+});
