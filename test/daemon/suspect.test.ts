@@ -17,7 +17,12 @@ test('a killed daemon is suspect immediately, but is not declared dead before de
 });
 
 test('with fast_death, the node is fenced without waiting for deadtime', async () => {
-  const cluster = await createCluster({ heartbeat: `${SOON_LATE} fast_death="yes"` });
+  // n1 has the first turn in the fence race, which the delay extends. Otherwise, a stall of one second would postpone
+  // the fence until the next cycle, more than a deadtime later.
+  const cluster = await createCluster({
+    heartbeat: `${SOON_LATE} fast_death="yes"`,
+    fencing: 'fence_delay="25"',
+  });
   const [n1, n2] = await cluster.startPair();
   n2.signal('SIGKILL');
   const dead = await n1.event('peer.dead', { node: 'n2' });
