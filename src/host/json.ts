@@ -11,5 +11,5 @@ export function parseJson<T = unknown>(text: string, read = (value: unknown) => 
 
 /** The order of keys matters. */
 export function sameJson<T>(a: T, b: T): boolean {
-  return JSON.stringify(a) === JSON.stringify(b);
+  return a === b || JSON.stringify(a) === JSON.stringify(b);
 }

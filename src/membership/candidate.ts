@@ -28,6 +28,7 @@ export function hearCandidate(
 
 /** The time of the candidate's last heartbeat on any link, or -Infinity if there is no candidate. */
 export function candidateHeardAt(candidate: Candidate | undefined): Millis {
+  if (candidate === undefined) return -Infinity;
   // Links without a heartbeat may be array holes, which `map` would skip.
-  return Math.max(-Infinity, ...Array.from(candidate?.heard ?? [], (one) => one?.at ?? -Infinity));
+  return Math.max(-Infinity, ...Array.from(candidate.heard, (one) => one?.at ?? -Infinity));
 }

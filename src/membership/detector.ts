@@ -286,7 +286,7 @@ export class Detector {
 
   peers(now: Millis): readonly PeerView[] {
     if (this.#shown?.now !== now) {
-      this.#shown = { now, peers: Array.from(this.#peers.values(), (peer) => this.#show(peer, now)) };
+      this.#shown = { now, peers: [...this.#peers.values()].map((peer) => this.#show(peer, now)) };
     }
     return this.#shown.peers;
   }

@@ -38,7 +38,7 @@ export function wasHeard({ heardAt }: Link): boolean {
 
 /** The latest value of that timestamp across all links, or -Infinity if there is none. */
 export function latest(links: readonly Link[], what: 'heardAt' | 'echoedAt' | 'refusedAt'): Millis {
-  return Math.max(...links.map((link) => link[what] ?? -Infinity));
+  return links.reduce((last, link) => Math.max(last, link[what] ?? -Infinity), -Infinity);
 }
 
 const WIDTH = 64;

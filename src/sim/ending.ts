@@ -195,7 +195,7 @@ function isPassedOver(world: World, service: string): boolean {
 }
 
 function findOutsider({ hosts }: World): string | undefined {
-  const views = hosts.map(({ daemon }) => daemon?.status().view ?? undefined);
+  const views = hosts.map(({ daemon }) => daemon?.summary().view ?? undefined);
   return hosts.find((_, at) => {
     const view = views[at];
     return view?.members.length !== hosts.length || view.epoch !== views[0]?.epoch;

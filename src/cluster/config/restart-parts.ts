@@ -17,6 +17,7 @@ export function restartObjections(
   next: ClusterConfig,
   outdated: readonly string[] = [],
 ): readonly string[] {
+  if (running === next) return [];
   const objections: string[] = [];
   const upgrade =
     (next.heartbeat.fastFailover || next.bmcTimer !== undefined) && outdated.length > 0

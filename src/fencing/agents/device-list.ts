@@ -4,6 +4,7 @@ import { programOf } from '#src/config/fencing/idle-agents.ts';
 import { powerSource } from '#src/config/fencing/power-sources.ts';
 import type { FenceDevice, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { driverOf } from '#src/fencing/drivers/select.ts';
+import { sameJson } from '#src/host/json.ts';
 
 export interface ListedDevice {
   /** For example `ipmi_n02`, or `pdu (port 7)` if the node uses several outlets of the device. */
@@ -31,7 +32,7 @@ export function canReadTimer(node: Pick<NodeConfig, 'fence'>): boolean {
 }
 
 export function sameDevice(a: FenceDevice, b: FenceDevice): boolean {
-  return a.name === b.name && JSON.stringify(a.attributes) === JSON.stringify(b.attributes);
+  return a.name === b.name && sameJson(a.attributes, b.attributes);
 }
 
 /** Whether two devices of one node reach its BMC with different agents, such as IPMI and Redfish. */
