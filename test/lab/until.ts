@@ -3,7 +3,7 @@ import { missedDeadline } from '#test/runner/deadline.ts';
 
 /**
  * Resolves with the first value that is not undefined, or rejects after `deadline` ms. Polls every `pause` ms, and less often
- * when a check is slow, because a check that starts programs would otherwise occupy a CPU.
+ * when a check is slow or the wait is long, because the checks would otherwise occupy a CPU.
  */
 export async function until<T>(
   what: string,
@@ -12,7 +12,8 @@ export async function until<T>(
   explain: () => string | Promise<string> = () => '',
   pause = 10,
 ): Promise<T> {
-  const end = Date.now() + deadline;
+  const start = Date.now();
+  const end = start + deadline;
   for (;;) {
     const begun = Date.now();
     const value = await check();
@@ -20,6 +21,7 @@ export async function until<T>(
     const took = Date.now() - begun;
     if (Date.now() > end)
       throw missedDeadline(new Error(`${what}: not within ${deadline} ms ${await explain()}`));
-    await new Promise((resolve) => setTimeout(resolve, Math.max(pause, Math.min(2 * took, 1_000))));
+    const backoff = Math.min((begun - start) / 10, 100);
+    await new Promise((resolve) => setTimeout(resolve, Math.max(pause, backoff, Math.min(2 * took, 1_000))));
   }
 }

@@ -62,8 +62,8 @@ function talk(child: ChildProcessWithoutNullStreams, node: string): VirshShell {
       });
     },
     close() {
+      // Killing nsenter would orphan virsh, and the host could not power off until this machine's init has reaped it.
       child.stdin.end();
-      child.kill('SIGKILL');
     },
   };
 }

@@ -1,6 +1,9 @@
 /** Simulated clusters in their initial state, and queries for scenarios. */
 import type { CommandResult } from '#src/api/types/commands.ts';
 import type { ClusterEvent, StatusDocument } from '#src/api/types/status.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { CoreState } from '#src/cluster/reporter/view.ts';
+import { stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
@@ -15,13 +18,26 @@ export async function runningCluster(plan: ClusterPlan, seed = 1): Promise<World
 
 /** Whether every node is a member of one view and every enabled service is reported as started. */
 export function isWhole(world: World): boolean {
+  // Tests call this twenty times per simulated second, and building a status costs more than simulating that time.
+  if (!world.hosts.every(({ daemon }) => daemon && mayBeWhole(daemon.core.state, world.hosts.length)))
+    return false;
   return world.hosts.every(({ daemon }) => {
     const status = daemon?.status();
     return status?.view?.members.length === world.hosts.length && status.services.every(isSettled);
   });
 }
 
-function isSettled({ state }: StatusDocument['services'][number]): boolean {
+function mayBeWhole({ view, config, ledger }: CoreState, nodes: number): boolean {
+  return (
+    view?.members.length === nodes &&
+    config.services.every(({ id }) => {
+      const entry = serviceEntry(ledger, id);
+      return entry !== undefined && isSettled({ state: stateShown(entry) });
+    })
+  );
+}
+
+function isSettled({ state }: { readonly state: string }): boolean {
   return state === 'started' || state === 'disabled';
 }
 
