@@ -5,7 +5,7 @@ import { filesOf, type Suite } from './test/runner/suites.ts';
 
 /** vitest starts the largest files first. These are small but take minutes, so they would run alone at the end. */
 const LONG =
-  /(fencing\/(duel|methods)|migration\/commands|drbd\/(interrupted-)?migration|integration\/(guests\/start-guard|backup\/restore)|sim\/(scenarios|sabotage-runs))\./;
+  /(fencing\/duel|migration\/commands|drbd\/(interrupted-)?migration|integration\/(guests\/start-guard|backup\/restore)|sim\/(scenarios|seeds))\./;
 
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {

@@ -8,3 +8,11 @@ export const thorough: boolean = process.env['PICKET_THOROUGH'] !== undefined;
 export function ifThorough<Define>(define: Define): Define | (() => void) {
   return thorough ? define : () => {};
 }
+
+/**
+ * Returns all cases in a thorough run, and otherwise one in `step`. For a grid, choose a step that shares no factor with
+ * its dimensions, so that the sample varies all parameters.
+ */
+export function sample<Case>(cases: readonly Case[], step: number, offset = 0): readonly Case[] {
+  return cases.filter((_, index) => thorough || index % step === offset % step);
+}

@@ -67,7 +67,7 @@ describe('random scenarios', () => {
     const ended = await sim(
       '--sequences',
       '--seeds',
-      thorough ? '220' : '70',
+      thorough ? '220' : '24',
       '--from',
       FIRST,
       '--jobs',
@@ -76,7 +76,7 @@ describe('random scenarios', () => {
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     const { faults } = summaryOf(ended);
     expect(faults['remedy']).toBeGreaterThan(0);
-    expect(faults['loss-when-ready']).toBeGreaterThan(10);
+    expect(faults['loss-when-ready']).toBeGreaterThan(thorough ? 10 : 4);
   });
 
   test('are sequences for odd seeds, with a command that replays them', {

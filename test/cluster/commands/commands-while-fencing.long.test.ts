@@ -10,7 +10,7 @@ const PLAN = {
   domains: [prefers('first', 1, 2, 3)],
 };
 const VERBS = ['enable', 'disable', 'stop', 'restart', 'relocate', 'freeze', 'thaw'] as const;
-const SEEDS = Array.from({ length: thorough ? 12 : 3 }, (_, index) => index + 1);
+const SEEDS = Array.from({ length: thorough ? 12 : 1 }, (_, index) => index + 1);
 
 test.each(SEEDS)('seed %i', async (seed) => {
   const world = await runningCluster(PLAN, seed);

@@ -20,9 +20,9 @@ import { type Evidence, judgeHosts, judgeServices } from './judge.ts';
 import { createRunner, type Runner } from './runner.ts';
 
 const missing = await labMissing();
-// The default seeds of `npm test` give one quick episode for each kind of cluster.
+// The default seeds of CI give quick episodes on different kinds of clusters.
 const { PICKET_EPISODES, PICKET_SEED = thorough ? '1' : '13', PICKET_STEPS } = process.env;
-const count = Number(PICKET_EPISODES ?? (thorough ? 40 : 4));
+const count = Number(PICKET_EPISODES ?? (thorough ? 40 : 2));
 const episodes: readonly (readonly [string, Episode])[] =
   PICKET_STEPS === undefined
     ? Array.from({ length: count }, (_, index) => Number(PICKET_SEED) + index).map((seed) => [

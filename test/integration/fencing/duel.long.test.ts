@@ -8,7 +8,7 @@ import { type Events, followEvents } from '#test/lab/control.ts';
 import { labMissing } from '#test/lab/lab.ts';
 import { SOCKET } from '#test/lab/picket.ts';
 import { withContext } from '#test/runner/deadline.ts';
-import { thorough } from '#test/runner/full-length.ts';
+import { sample, thorough } from '#test/runner/full-length.ts';
 import { IPMI, IPMILAN, powerOrders } from '../support/fence-fixture.ts';
 import { overlaps } from '../support/witnessed.ts';
 import { type Cut, createDuel, type Duel, type Owners } from './duel.ts';
@@ -103,13 +103,12 @@ const REDFISH = {
   late: SLOW_BMC_S,
 };
 
-// These run concurrently because they mostly wait, and because real hosts are not idle either.
-test.skipIf(missing).concurrent.each([
+const DUELS = [
   {
     ...IPMILAN,
     delay: 'computed',
     fenceDaemon: '<fence_daemon fence_loop_limit="0"/>',
-    rounds: thorough ? 20 : 3,
+    rounds: 20,
     late: 0,
   },
   {
@@ -123,11 +122,15 @@ test.skipIf(missing).concurrent.each([
     ...IPMILAN,
     delay: 'of 4 s',
     fenceDaemon: '<fence_daemon fence_delay="4" fence_loop_limit="0"/>',
-    rounds: thorough ? 10 : 3,
+    rounds: 10,
     late: 0,
   },
-  ...(thorough ? [SHORTEST_TURNS, REDFISH] : []),
-])(
+  SHORTEST_TURNS,
+  REDFISH,
+];
+
+// These run concurrently because they mostly wait, and because real hosts are not idle either.
+test.skipIf(missing).concurrent.each(sample(DUELS, DUELS.length, 1))(
   '$rounds times, fence_delay $delay, $agent: exactly one survives',
   {
     timeout: 900_000,

@@ -7,7 +7,7 @@ import { OPERATIONS } from '#src/sim/pair/operations.ts';
 import type { Trial } from '#src/sim/pair/trial.ts';
 import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
 import { check } from '#src/views/status/check.ts';
-import { thorough } from '#test/runner/full-length.ts';
+import { sample, thorough } from '#test/runner/full-length.ts';
 import { type AlertedPair, MINUTE, startAlertedPair } from './alerted-pair.ts';
 
 const FAILOVER = /^NODE (stopped responding|is lost)/;
@@ -79,7 +79,7 @@ test('the table has every fault', () => {
   expect(Object.keys(CAUSES).toSorted()).toEqual(FAULTS.map(({ name }) => name).toSorted());
 });
 
-test.each(cases(FAULTS))(
+test.each(sample(cases(FAULTS), 3))(
   '$trial.name (seed $seed)',
   async (one) => {
     const pair = await run(one);
@@ -93,7 +93,7 @@ test.each(cases(FAULTS))(
   120_000,
 );
 
-test.each(cases(OPERATIONS))(
+test.each(sample(cases(OPERATIONS), 3))(
   '$trial.name causes no alert (seed $seed)',
   async (one) => {
     expect((await run(one)).transcript()).toBe('');

@@ -9,6 +9,7 @@ import { createWorld } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
 import { guest } from '#test/cluster/support/guests.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { operate, watchServices } from './steps.ts';
 
 /** Node 1 is the coordinator. Each node runs a guest. */
@@ -82,7 +83,7 @@ async function during(kind: OperationKind, nodes: number): Promise<World> {
   return world;
 }
 
-test.each(PAIRS)('%s, then %s', async (first, second) => {
+test.each(sample(PAIRS, 3))('%s, then %s', async (first, second) => {
   // Two nodes can reboot together only if the others keep quorum.
   const world = await during(first, first === 'reboot' && second === 'reboot' ? 5 : 3);
   expect(statusOf(world, 3).operations?.[0]).toMatchObject({ kind: first, who: 'alice' });

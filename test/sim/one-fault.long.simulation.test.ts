@@ -12,6 +12,7 @@ import { runTrial, type Trial, UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { WITNESS_FAULTS } from '#src/sim/pair/witness-faults.ts';
 import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { statusText } from '#src/views/status/text.ts';
+import { sample } from '#test/runner/full-length.ts';
 
 /** The number of the step in docs/acceptance.md, and the host that the step affects. */
 const STEPS: Readonly<Record<string, { readonly step: number; readonly host: number }>> = {
@@ -38,10 +39,13 @@ function rowOf(step: number): { readonly client: string; readonly quotes: readon
 
 describe.each(FAULTS)('$name', (fault) => {
   // The first host is the coordinator. The random scenarios of `npm run sim -- --calm` cover the other combinations.
-  test.each([
+  const listed = STEPS[fault.name];
+  const cases = [
     ...NODES.map((node) => ({ node, setup: 'the recommended setup', wiring: RECOMMENDED })),
     { node: 1 + (FAULTS.indexOf(fault) % 2), setup: 'two hosts alone', wiring: AS_IN_THE_GUIDE },
-  ])('on host $node of $setup', async ({ node, wiring }) => {
+  ];
+  const offset = listed === undefined ? FAULTS.indexOf(fault) : listed.host - 1;
+  test.each(sample(cases, 3, offset))('on host $node of $setup', async ({ node, wiring }) => {
     let shown = '';
     const undo: Trial['undo'] = (pair) => {
       const status = pair.world.host(3 - node).daemon?.status();
@@ -50,7 +54,6 @@ describe.each(FAULTS)('$name', (fault) => {
     };
     const { violation, log } = await runTrial({ ...fault, undo }, wiring, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
-    const listed = STEPS[fault.name];
     if (wiring === RECOMMENDED && listed?.host === node)
       for (const quote of rowOf(listed.step).quotes) expect(shown).toContain(quote);
   });
@@ -68,17 +71,20 @@ test.each(Object.entries(STEPS))('the acceptance checklist has the limits for: %
 });
 
 describe.each(WITNESS_FAULTS)('$name', (faults) => {
-  test.each(NODES)('beginning on host %i', async (node) => {
+  test.each(sample(NODES, 2, WITNESS_FAULTS.indexOf(faults)))('beginning on host %i', async (node) => {
     const { violation, log } = await runTrial(faults, AS_IN_THE_GUIDE, node, node);
     expect(violation, log.join('\n')).toBeUndefined();
   });
 });
 
 describe.each([AS_IN_THE_GUIDE, RECOMMENDED])('with a witness: $witness', (wiring) => {
-  test.each(OPERATIONS)('$name completes without disturbing the client', async (operation) => {
-    const { violation, log } = await runTrial(operation, wiring, 1, 1);
-    expect(violation, log.join('\n')).toBeUndefined();
-  });
+  test.each(sample(OPERATIONS, 2, Number(wiring.witness)))(
+    '$name completes without disturbing the client',
+    async (operation) => {
+      const { violation, log } = await runTrial(operation, wiring, 1, 1);
+      expect(violation, log.join('\n')).toBeUndefined();
+    },
+  );
 });
 
 describe('the rule', () => {

@@ -8,6 +8,7 @@ import { editCommand } from '#src/apps/cli/rolling/edit-command.ts';
 import { dialog } from '#test/cli/dialog.ts';
 import { BIN, type RunOptions, runCli } from '#test/cli/run-cli.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { createCluster, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
 
@@ -47,42 +48,46 @@ async function startPair(cluster: TestCluster, more = '') {
   };
 }
 
-test('a timing change that was killed is finished on the other node', async () => {
-  const { daemons, picket, read, undisturbed } = await startPair(await createCluster());
-  for (const [EDITOR, cause] of [
-    ['sed -i s,cwd/key,cwd/other,', 'other is missing'],
-    ['sed -i d', 'is empty'],
-    ['false', 'the editor failed'],
-  ] as const)
-    expect(await picket('n1', 'config edit --yes', { env: { EDITOR } })).toMatchObject({
-      code: 1,
-      stderr: expect.stringContaining(cause),
+ifThorough(test)(
+  'a timing change that was killed is finished on the other node',
+  async () => {
+    const { daemons, picket, read, undisturbed } = await startPair(await createCluster());
+    for (const [EDITOR, cause] of [
+      ['sed -i s,cwd/key,cwd/other,', 'other is missing'],
+      ['sed -i d', 'is empty'],
+      ['false', 'the editor failed'],
+    ] as const)
+      expect(await picket('n1', 'config edit --yes', { env: { EDITOR } })).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining(cause),
+      });
+
+    const env = { EDITOR: `sed -i 's/deadtime="20s"/deadtime="25s"/; s/plug="n2"/& passwd="swordfish"/'` };
+    const dry = await picket('n1', 'config edit --dry-run --json', { env });
+    expect(JSON.parse(dry.stdout)).toMatchObject({ ok: true, changed: false, restarts: ['n1', 'n2'] });
+    expect(await read('n1/cluster.xml')).toContain('deadtime="20s"');
+
+    const killed = await picket('n1', 'config edit --yes', {
+      env,
+      enough: (text) => text.includes('restarting'),
     });
+    expect(killed).toMatchObject({ code: null, stdout: expect.stringMatching(/^\+.*deadtime="25s"/m) });
+    expect(dry.stdout + killed.stdout).not.toMatch(/hunter2|swordfish/);
+    expect(await picket('n2', 'config edit --yes', { env })).toMatchObject({ code: 0 });
+    for (const daemon of daemons) {
+      expect(await daemon.status()).toMatchObject({ configVersion: 2, timing: { deadtime: 25_000 } });
+      expect(await read(`${daemon.node}/cluster.xml`)).toMatch(/hunter2.*swordfish/s);
+    }
+    const again = await picket('n1', 'config apply cluster.xml --json');
+    expect(JSON.parse(again.stdout)).toMatchObject({ ok: true, changed: false });
 
-  const env = { EDITOR: `sed -i 's/deadtime="20s"/deadtime="25s"/; s/plug="n2"/& passwd="swordfish"/'` };
-  const dry = await picket('n1', 'config edit --dry-run --json', { env });
-  expect(JSON.parse(dry.stdout)).toMatchObject({ ok: true, changed: false, restarts: ['n1', 'n2'] });
-  expect(await read('n1/cluster.xml')).toContain('deadtime="20s"');
-
-  const killed = await picket('n1', 'config edit --yes', {
-    env,
-    enough: (text) => text.includes('restarting'),
-  });
-  expect(killed).toMatchObject({ code: null, stdout: expect.stringMatching(/^\+.*deadtime="25s"/m) });
-  expect(dry.stdout + killed.stdout).not.toMatch(/hunter2|swordfish/);
-  expect(await picket('n2', 'config edit --yes', { env })).toMatchObject({ code: 0 });
-  for (const daemon of daemons) {
-    expect(await daemon.status()).toMatchObject({ configVersion: 2, timing: { deadtime: 25_000 } });
-    expect(await read(`${daemon.node}/cluster.xml`)).toMatch(/hunter2.*swordfish/s);
-  }
-  const again = await picket('n1', 'config apply cluster.xml --json');
-  expect(JSON.parse(again.stdout)).toMatchObject({ ok: true, changed: false });
-
-  const text = (await read('n1/cluster.xml')).replace('config_version="2"', 'config_version="3"');
-  expect(await picket('n2', 'restart-daemon')).toMatchObject({ code: 0 });
-  expect(await daemons[0].client.config.push({ text, who: 'root', why: '' })).toMatchObject({ ok: true });
-  await undisturbed();
-}, 180_000);
+    const text = (await read('n1/cluster.xml')).replace('config_version="2"', 'config_version="3"');
+    expect(await picket('n2', 'restart-daemon')).toMatchObject({ code: 0 });
+    expect(await daemons[0].client.config.push({ text, who: 'root', why: '' })).toMatchObject({ ok: true });
+    await undisturbed();
+  },
+  180_000,
+);
 
 test('an invalid edit is kept privately, reopened, and merged with a concurrent change', async () => {
   const { daemons, picket, read } = await startPair(await createCluster());

@@ -10,6 +10,7 @@ import { BIN } from '#test/cli/run-cli.ts';
 import { run } from '#test/lab/run.ts';
 import { until } from '#test/lab/until.ts';
 import { missedDeadline } from '#test/runner/deadline.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 let temporary: string;
@@ -77,7 +78,7 @@ test('npm run demo runs the scenario, prints its times as JSON and cleans up', {
   expect(readdirSync(temporary).filter((name) => name !== 'node-compile-cache')).toEqual([]);
 });
 
-test('Ctrl-C during the demo cleans up everything', async () => {
+ifThorough(test)('Ctrl-C during the demo cleans up everything', async () => {
   const { child, output } = start();
   await until(
     'the first service',
@@ -106,7 +107,7 @@ test('a killed demo leaves nothing running', async () => {
   );
 });
 
-test('--keep leaves the cluster running, and the commands it shows work', async () => {
+ifThorough(test)('--keep leaves the cluster running, and the commands it shows work', async () => {
   const { child, output } = start('--keep');
   const socket = await until('the hint', () => /PICKET_SOCKET=(\S+)/.exec(output())?.[1], 90_000, output);
   const picket = (...args: readonly string[]) =>

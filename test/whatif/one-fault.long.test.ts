@@ -9,6 +9,7 @@ import { readEvents } from '#src/sim/whatif/event-text.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
 import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { read, serviceOf } from './support.ts';
 
 const SWITCH = ['cut link lan', 'repair link lan of node1 at 100s', 'repair link lan of node2 at 130s'];
@@ -69,7 +70,13 @@ function textOf(result: Simulated): string {
   return simulatedText(result, { palette, width: 200 });
 }
 
-test.each(FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0))('$name', async (fault) => {
+const PREDICTABLE = FAULTS.filter(({ name }) => EVENTS[name]?.length !== 0);
+
+test('the table has every fault', () => {
+  expect(FAULTS.filter(({ name }) => !(name in EVENTS))).toEqual([]);
+});
+
+test.each(sample(PREDICTABLE, 3))('$name', async (fault) => {
   const { services, story } = await predict(
     realXml(fault.needs ?? {}),
     EVENTS[fault.name] ?? ['missing events'],

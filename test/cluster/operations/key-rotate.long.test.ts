@@ -4,6 +4,7 @@ import { parseKeys } from '#src/config/key-file.ts';
 import type { ClusterPlan } from '#src/sim/cluster-config.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { type Operator, operate, watchServices } from './steps.ts';
 
 const PATH = '/etc/picket/key';
@@ -39,7 +40,7 @@ const INTERRUPTIONS = [2, 3].flatMap((nodes) =>
   ).flat(),
 );
 
-test.each(INTERRUPTIONS)(
+test.each(sample(INTERRUPTIONS, 3))(
   '$nodes nodes: node $at finishes a rotation that was killed after $steps steps',
   async ({ nodes, steps, at }) => {
     const world = await cluster({ nodes }, steps);

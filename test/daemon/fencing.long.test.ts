@@ -1,6 +1,7 @@
 /** While the fence agent fails, no service fails over and the status shows why. Repairing the agent is sufficient. */
 import { expect, test } from 'vitest';
 import { until } from '#test/lab/until.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { type FenceMode, setFenceMode } from './fence-agent.ts';
 import { createCluster, type Daemon, type TestCluster } from './harness.ts';
 
@@ -38,7 +39,7 @@ const BROKEN: readonly (readonly [what: string, mode: FenceMode, reason: string]
   ['prints garbage', 'garbage', '[exit code 3]'],
 ];
 
-test.each(BROKEN)('failover waits for an agent that %s', async (_what, mode, reason) => {
+test.each(sample(BROKEN, 3, 1))('failover waits for an agent that %s', async (_what, mode, reason) => {
   const cluster = await createCluster({ fenceTimeout: mode === 'hangs' ? '1s' : '15s' });
   const [n1, n2] = await cluster.startPair();
   const a = await cluster.processes('service:a');

@@ -10,6 +10,7 @@ import { change, simAgent } from '#src/sim/services.ts';
 import { createWorldFrom } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { problemSections } from '#src/views/status/problems.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { asked, isWhole, prefers, runningCluster, serviceOn, statusOf } from '../support/cluster.ts';
 
 const UPS = { poweroff: true, within: 60_000 };
@@ -86,18 +87,21 @@ test.each(CLUSTERS)(
   },
 );
 
-test.each(CLUSTERS)('%s stays up without --poweroff, and resumes when the daemons start', async (name) => {
-  const world = await clusterFrom(name, 4);
-  const before = places(world);
-  await shutDown(world, 2, {});
-  await world.run(120_000);
-  for (const host of world.hosts) expect([host.hasDaemon, host.losses]).toEqual([false, 0]);
-  for (const device of world.drbd.devices)
-    for (const node of [1, 2]) expect(world.drbd.side(device, node)).toMatchObject({ up: false });
-  for (const host of world.hosts) host.startDaemon();
-  await world.until('everything runs', () => isWhole(world));
-  expect(places(world)).toEqual(before);
-});
+test.each(sample(CLUSTERS, 4))(
+  '%s stays up without --poweroff, and resumes when the daemons start',
+  async (name) => {
+    const world = await clusterFrom(name, 4);
+    const before = places(world);
+    await shutDown(world, 2, {});
+    await world.run(120_000);
+    for (const host of world.hosts) expect([host.hasDaemon, host.losses]).toEqual([false, 0]);
+    for (const device of world.drbd.devices)
+      for (const node of [1, 2]) expect(world.drbd.side(device, node)).toMatchObject({ up: false });
+    for (const host of world.hosts) host.startDaemon();
+    await world.until('everything runs', () => isWhole(world));
+    expect(places(world)).toEqual(before);
+  },
+);
 
 test('stops soft dependents first and then by priority, across nodes and as planned', async () => {
   const world = await runningCluster({

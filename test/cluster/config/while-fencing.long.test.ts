@@ -6,6 +6,7 @@ import type { Dice } from '#src/sim/random.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { isWhole, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import { sample } from '#test/runner/full-length.ts';
 
 const NAMES = ['a', 'b', 'c'];
 const DOMAINS = [prefers('first', 1, 2, 3), prefers('second', 2, 3, 1)];
@@ -52,7 +53,7 @@ async function watched(world: World, ms: number): Promise<void> {
 }
 
 /** The higher seeds have found bugs. */
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8, 14, 18, 20, 37, 38, 94, 134, 135, 179];
+const SEEDS = [...sample([1, 2, 3, 4, 5, 6, 7, 8], 8), 14, 18, 20, 37, 38, 94, 134, 135, 179];
 
 test.each(SEEDS)('seed %i', async (seed) => {
   const world = await runningCluster(

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { activeResources, follows, nextVersion, push, res, svc } from '#test/cluster/support/configs.ts';
+import { thorough } from '#test/runner/full-length.ts';
 
 const SERVICES = ['a', 'b', 'c'];
 const NAMES = ['p', 'q', 'r', 's', 't', 'u'];
@@ -83,6 +84,6 @@ test('any sequence of versions converges on the last one, and no resource ever r
         expect(failures).toEqual([]);
       },
     ),
-    { numRuns: 20, seed: 4, endOnFailure: false },
+    { numRuns: thorough ? 20 : 7, seed: 4, endOnFailure: false },
   );
 });

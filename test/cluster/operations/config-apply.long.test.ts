@@ -8,6 +8,7 @@ import { configText } from '#src/sim/daemon-run.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { asked, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { push } from '#test/cluster/support/configs.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { type Operator, operate, watchServices } from './steps.ts';
 
 const PAIR: ClusterPlan = { nodes: 2, services: [{ name: 'a' }, { name: 'b' }] };
@@ -30,7 +31,7 @@ const INTERRUPTIONS = [2, 3].flatMap((nodes) =>
   ).flat(),
 );
 
-test.each(INTERRUPTIONS)(
+test.each(sample(INTERRUPTIONS, 3))(
   '$nodes nodes: node $at finishes a change that was killed after $steps steps',
   async ({ nodes, steps, at }) => {
     const world = await runningCluster({ ...PAIR, nodes }, steps);

@@ -2,7 +2,8 @@
 import { execFile } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
-import { BIN } from '../cli/run-cli.ts';
+import { BIN } from '#test/cli/run-cli.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import { createCluster, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
 
@@ -56,7 +57,7 @@ test('the node hands over its services, leaves, reboots and rejoins', async () =
   await expect.poll(async () => (await n2.status()).waits).toEqual([]);
 });
 
-test('on the rebooting node itself, the command exits when the daemon does', async () => {
+ifThorough(test)('on the rebooting node itself, the command exits when the daemon does', async () => {
   const cluster = await createCluster({ heartbeat: TOLERANT });
   const env = await systemctl(cluster.directory);
   const [n1] = await cluster.startPair({ env });
@@ -67,23 +68,26 @@ test('on the rebooting node itself, the command exits when the daemon does', asy
   expect(await asked(cluster)).toBe('reboot\n');
 });
 
-test('if the reboot fails, the node rejoins, leaves standby, and the cause is reported', async () => {
-  const cluster = await createCluster({ heartbeat: TOLERANT });
-  const env = await systemctl(cluster.directory, 'echo "Failed to reboot: Access denied" >&2; exit 1');
-  const [n1, n2] = await cluster.startPair({ env });
-  const { code, stderr } = await reboot(cluster, 'n2', 'n1');
-  expect(code).toBe(1);
-  expect(stderr).toContain('picket: n1 could not be rebooted: ');
-  const why = '"systemctl reboot" failed: Failed to reboot: Access denied';
-  await n2.statusWhere('the reason', ({ nodes }) => nodes[0]?.reboot?.failed === why);
-  for (const daemon of [n1, n2])
-    await daemon.statusWhere('both are members', ({ view, nodes }) => {
-      return view?.members.length === 2 && nodes[0]?.standby === undefined;
+ifThorough(test)(
+  'if the reboot fails, the node rejoins, leaves standby, and the cause is reported',
+  async () => {
+    const cluster = await createCluster({ heartbeat: TOLERANT });
+    const env = await systemctl(cluster.directory, 'echo "Failed to reboot: Access denied" >&2; exit 1');
+    const [n1, n2] = await cluster.startPair({ env });
+    const { code, stderr } = await reboot(cluster, 'n2', 'n1');
+    expect(code).toBe(1);
+    expect(stderr).toContain('picket: n1 could not be rebooted: ');
+    const why = '"systemctl reboot" failed: Failed to reboot: Access denied';
+    await n2.statusWhere('the reason', ({ nodes }) => nodes[0]?.reboot?.failed === why);
+    for (const daemon of [n1, n2])
+      await daemon.statusWhere('both are members', ({ view, nodes }) => {
+        return view?.members.length === 2 && nodes[0]?.standby === undefined;
+      });
+    expect(await asked(cluster)).toBe('reboot\n');
+    expect(await cluster.powerCommands()).toEqual([]);
+    expect(await n2.client.restrict({ verb: 'online', node: 'n1', who: 'erika' })).toMatchObject({
+      code: 'SUCCESS',
     });
-  expect(await asked(cluster)).toBe('reboot\n');
-  expect(await cluster.powerCommands()).toEqual([]);
-  expect(await n2.client.restrict({ verb: 'online', node: 'n1', who: 'erika' })).toMatchObject({
-    code: 'SUCCESS',
-  });
-  await expect.poll(async () => (await n2.status()).waits).toEqual([]);
-});
+    await expect.poll(async () => (await n2.status()).waits).toEqual([]);
+  },
+);

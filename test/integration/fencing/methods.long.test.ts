@@ -4,6 +4,7 @@ import type { GeneratedMethod } from '#src/apps/cli/demo/cluster-xml.ts';
 import { bmcFence } from '#test/lab/picket.ts';
 import { addStrip, type Strip } from '#test/lab/strip.ts';
 import { until } from '#test/lab/until.ts';
+import { ifThorough } from '#test/runner/full-length.ts';
 import {
   failed,
   failures,
@@ -44,7 +45,7 @@ const ordersOf = async (all: readonly Strip[]): Promise<readonly string[]> => {
     .map(({ index, order }) => `strip-${index}: ${order}`);
 };
 
-test.each([IPMILAN])(
+ifThorough(test.each([IPMILAN]))(
   'the BMC does not respond, $agent: both outlets of the node are turned off, then on',
   {
     timeout: 150_000,
@@ -107,7 +108,7 @@ test('one of two outlets stays on: the node keeps running, and no service starts
   expect(await hosts.firstOn('n1', 'web', cut)).toBeGreaterThan(await wentOff(lab, 'n2', cut));
 });
 
-test.each([IPMI])(
+ifThorough(test.each([IPMI]))(
   'an agent hangs: it is killed with its children at the timeout, then $agent succeeds',
   {
     timeout: 150_000,

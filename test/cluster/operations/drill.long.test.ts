@@ -17,6 +17,7 @@ import {
   powerLosses,
   waitsOn,
 } from '#test/cluster/support/guests.ts';
+import { sample } from '#test/runner/full-length.ts';
 
 function drill(world: World, node: number, more: Partial<DrillCommand> = {}): Promise<PlanResult> {
   return asked(world, world.host(2).daemon?.reboots.drill({ node: `node${node}`, who: 'erika', ...more }));
@@ -65,19 +66,22 @@ const FAULTS = (['fails', 'hangs', 'does-nothing', 'lies'] as const).flatMap((mo
   [2, 3].flatMap((nodes) => [1, 2].map((node) => ({ mode, nodes, node }))),
 );
 
-test.each(FAULTS)('node $node of $nodes rejoins if its device $mode', async ({ mode, nodes, node }) => {
-  const world = await (nodes === 2 ? guestOnEachNode() : threeNodes());
-  await begin(world, node);
-  world.apply({ kind: 'device', node, mode });
-  await world.run(120_000);
-  expect(powerLosses(world)).not.toContain(1);
-  expect(resultOf(world, node)?.failed).toMatch(/^the power-off failed/);
-  expect(isWhole(world)).toBe(true);
-  expect(places(world)).toBe('1 2');
-  expectNoRestart(world);
-  await asked(world, world.host(1).daemon?.restrict({ verb: 'online', node: `node${node}` }));
-  expect(drillFindings(statusOf(world, 1))).toMatchObject([{ severity: 'warning' }]);
-});
+test.each(sample(FAULTS, 3))(
+  'node $node of $nodes rejoins if its device $mode',
+  async ({ mode, nodes, node }) => {
+    const world = await (nodes === 2 ? guestOnEachNode() : threeNodes());
+    await begin(world, node);
+    world.apply({ kind: 'device', node, mode });
+    await world.run(120_000);
+    expect(powerLosses(world)).not.toContain(1);
+    expect(resultOf(world, node)?.failed).toMatch(/^the power-off failed/);
+    expect(isWhole(world)).toBe(true);
+    expect(places(world)).toBe('1 2');
+    expectNoRestart(world);
+    await asked(world, world.host(1).daemon?.restrict({ verb: 'online', node: `node${node}` }));
+    expect(drillFindings(statusOf(world, 1))).toMatchObject([{ severity: 'warning' }]);
+  },
+);
 
 test.each([1, 2])('node %i takes the guests over if its peer loses power instead', async (node) => {
   const world = await guestOnEachNode();
