@@ -91,7 +91,14 @@ export function hasCode({ code }: Pick<Condition, 'code'>, ...codes: readonly (C
 
 /** Whether every member derives this warning from the ledger or cluster.xml, so that it is not about the node that reports it. */
 export function isClusterWide(one: Pick<Condition, 'code'>): boolean {
-  return hasCode(one, 'backup.failed', 'backup.overdue', 'restore.interrupted', 'watchdog.drill-failed');
+  return hasCode(
+    one,
+    'backup.failed',
+    'backup.overdue',
+    'ledger.record-invalid',
+    'restore.interrupted',
+    'watchdog.drill-failed',
+  );
 }
 
 export function concerns({ node, nodes = [] }: Condition, name: string): boolean {

@@ -392,6 +392,14 @@ export const WARNINGS = {
     meaning: 'The stored ledger could not be loaded at startup.',
     render: causeOnly,
   },
+  'ledger.record-invalid': {
+    area: 'disk',
+    meaning: 'A ledger record is damaged or in a newer format, so it is not used as a proof.',
+    render: ({ key, field, repair }: Named<'key' | 'field' | 'repair'>) => ({
+      summary: `the ledger record ${key} is invalid${field === '' ? '' : ` (field ${field})`}`,
+      remedies: [advise`if a newer version of Picket wrote it, upgrade all nodes. Otherwise ${repair}`],
+    }),
+  },
   'ledger.write-failed': {
     area: 'disk',
     meaning: 'A node cannot write its ledger.',

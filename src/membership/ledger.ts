@@ -1,4 +1,5 @@
 /** The replicated ledger as a map of stamped records, and the rules for merging ledgers. */
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import { compareStamps, sameIncarnation } from './epoch.ts';
 import type { Incarnation, Ledger, LedgerRecord, NodeId, NodeRecord } from './types.ts';
 
@@ -18,12 +19,33 @@ export function committedLedger(agreement: {
   return agreement.ledgerBeforeDoubt ?? agreement.ledger;
 }
 
+/** A node with an invalid record may be running services, so a view that lacks the node must fence it. */
+export const NODE_RECORD = kindOfFields<NodeRecord, Exclude<keyof NodeRecord, 'why'>>({
+  deciding: {
+    standing: is.oneOf('never', 'member', 'left', 'lost', 'held', 'fenced'),
+    incarnation: is.optional(is.incarnation),
+    predecessors: is.optional(is.list(is.incarnation)),
+    since: is.number,
+    byTime: is.optionalFlag,
+    unwritable: is.optionalFlag,
+    before: is.optional(is.shape({ standing: is.text, since: is.number, epoch: is.number })),
+  },
+  details: { why: is.text },
+  defaults: { since: 0, why: '' },
+  substitute: ({ byTime: _, standing, incarnation, since = 0, ...rest }) => ({
+    ...rest,
+    standing: standing === 'lost' || standing === 'held' ? standing : 'member',
+    incarnation,
+    since,
+    why: 'its record was invalid',
+  }),
+});
+
+const NEVER_SEEN: NodeRecord = { standing: 'never', incarnation: undefined, since: 0, why: 'never seen' };
+
 /** Returns the ledger's record of a node. A node without a record has never been a member. */
 export function nodeRecord(ledger: Ledger, id: NodeId): NodeRecord {
-  const value = ledger.get(nodeKey(id))?.value;
-  return isNodeRecord(value)
-    ? value
-    : { standing: 'never', incarnation: undefined, since: 0, why: 'never seen' };
+  return NODE_RECORD.read(ledger.get(nodeKey(id))?.value) ?? NEVER_SEEN;
 }
 
 /** Returns the lost nodes. Their services cannot start elsewhere until they are confirmed off. */
@@ -65,10 +87,6 @@ export function succeeds({ predecessors = [] }: NodeRecord, incarnation: Incarna
   return predecessors.some((one) => sameIncarnation(one, incarnation));
 }
 
-function isNodeRecord(value: unknown): value is NodeRecord {
-  return typeof value === 'object' && value !== null && 'standing' in value;
-}
-
 /** Applies changes in order. A `null` value removes the record. */
 export function applyChanges(ledger: Ledger, changes: readonly LedgerRecord[]): Ledger {
   const next = new Map(ledger);
@@ -103,14 +121,16 @@ function beats(record: LedgerRecord, other: LedgerRecord): boolean {
  * admitted the later incarnation. Start counts decide only if neither record lists the other's incarnation as a
  * predecessor.
  */
-function isOldProof({ key, value }: LedgerRecord, other: LedgerRecord): boolean {
-  if (!key.startsWith('node:') || !isNodeRecord(value) || !isNodeRecord(other.value)) return false;
+function isOldProof(record: LedgerRecord, other: LedgerRecord): boolean {
+  if (!record.key.startsWith('node:')) return false;
+  const [value, later] = [NODE_RECORD.read(record.value), NODE_RECORD.read(other.value)];
+  if (value === undefined || later === undefined) return false;
   if (value.standing !== 'fenced' && value.standing !== 'left') return false;
-  if (!sameIncarnation(value.incarnation, other.value.incarnation)) {
-    if (succeeds(other.value, value.incarnation)) return true;
-    if (succeeds(value, other.value.incarnation)) return false;
+  if (!sameIncarnation(value.incarnation, later.incarnation)) {
+    if (succeeds(later, value.incarnation)) return true;
+    if (succeeds(value, later.incarnation)) return false;
   }
-  return (value.incarnation?.count ?? 0) < (other.value.incarnation?.count ?? 0);
+  return (value.incarnation?.count ?? 0) < (later.incarnation?.count ?? 0);
 }
 
 /** Returns the keys of `after` whose values differ from `before`. */

@@ -27,10 +27,10 @@ export function findLost(input: LostInput): readonly NodeId[] {
     if (present.has(member.id) || includesMember(members, member)) continue;
     if (!isProvenDown(nodeRecord(ledger, member.id), member)) lost.add(member.id);
   }
-  for (const [key, { value }] of ledger) {
+  for (const key of ledger.keys()) {
     if (!key.startsWith('node:')) continue;
     const id = Number(key.slice('node:'.length));
-    const standing = (value as NodeRecord).standing;
+    const { standing } = nodeRecord(ledger, id);
     if (!present.has(id) && (standing === 'lost' || standing === 'held' || standing === 'member'))
       lost.add(id);
   }

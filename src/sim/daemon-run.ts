@@ -44,6 +44,7 @@ import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
 import { simulatedRequirements } from './requirements.ts';
+import { withRecordCheck } from './rules/record-invariants.ts';
 import type { SharedSealers } from './sealers.ts';
 import { createSessions, type SessionWorld } from './sessions.ts';
 import { createWebhooks, HTTP_PROGRAM } from './webhooks.ts';
@@ -72,6 +73,7 @@ export interface WorldParts {
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
   /** Called with each version of cluster.xml that the daemon reads. */
   readonly configured: (config: ClusterConfig) => void;
+  readonly wroteInvalid: (description: string) => void;
 }
 
 export interface DaemonParts extends WorldParts {
@@ -135,7 +137,7 @@ export async function runDaemon(
     keys: parts.keys,
     makeSealer: parts.sealers.make,
     readHeartbeat: parts.sealers.readHeartbeat,
-    store,
+    store: withRecordCheck(store, incarnation, parts.wroteInvalid),
     initial: state,
     agents: typeof agents === 'function' ? agents() : agents,
     catalog: createAgentCatalog({ commands, clock, log }),

@@ -386,6 +386,7 @@ export function createWorldFrom(
       },
       made: (daemon) => requests.watch(host(self.id), daemon),
       configured: (version) => stops.configured(version),
+      wroteInvalid: (description) => invariants.report('S8', description),
       powerLost() {
         counter.lost(self.id);
         contact.powerLost(self.id);

@@ -2,8 +2,10 @@
  * Validates what a peer has sent. Valibot's parser would reject the fields and enumerated values of a newer version, and
  * apply the limits that are meant for API clients, so this checks only the structure. The value itself is not changed.
  */
+
 import * as v from 'valibot';
 import type { Schema } from '#src/api/types/schema.ts';
+import { type RecordKind, recordKind } from '#src/wire/record-kind.ts';
 
 /** The properties of valibot's schemas. Each applies to some values of `type`. */
 interface Node extends Schema {
@@ -31,6 +33,14 @@ export function cachedCheck<T extends object>(schema: Schema<T>): (value: unknow
     valid.add(value);
     return true;
   };
+}
+
+/** The kind of a ledger record that a node publishes under this schema. An invalid record is read as undefined. */
+export function kindOfSchema<T>(schema: Schema<T>): RecordKind<T | undefined> {
+  return recordKind((stored) => {
+    const path = invalidPath(schema, stored);
+    return path === undefined ? { value: stored as T } : { value: undefined, invalid: path.slice(1) };
+  });
 }
 
 /** Returns the path of the first invalid field, such as `.guests.0.name`. It has no values, which may be secret. */

@@ -13,7 +13,7 @@ import {
   namedStarts,
   validConfirmations,
 } from '#src/cluster/ledger/down-confirmations.ts';
-import { fenceKey, lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { fenceKey, lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { confirmDown } from '#src/conditions/picket.ts';
 import { REPLACE_WITNESS, START_WITNESS } from '#src/conditions/remedies.ts';
@@ -212,7 +212,7 @@ export function createConfirmDown(deps: NodeCommandsDeps): ConfirmDown {
 /** Records that an operator wants a fenced node to stay off. Returns true if it was being powered on. */
 export function keepOff({ coordinator, ledger }: NodeCommandsDeps, node: NodeId): boolean {
   if (coordinator()?.fences.leaveOff(node) === true) return true;
-  const last = nodeRecord(ledger(), node).standing === 'fenced' ? lastFenceOf(ledger(), node) : undefined;
+  const last = nodeRecord(ledger(), node).standing === 'fenced' ? lastFenceFacts(ledger(), node) : undefined;
   if (last?.record.state === 'fenced')
     coordinator()?.facts.store(fenceKey(last.id), { ...last.record, leftOff: true, staysOff: true });
   return false;

@@ -9,7 +9,7 @@ import type { CommandResult, FenceCommand } from '#src/api/types/commands.ts';
 import { FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { WhyFenced } from '#src/cluster/ledger/merge-view.ts';
-import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { quorumLoss } from '#src/cluster/ledger/reset-advice.ts';
 import { mayFenceWithoutView, votesOf } from '#src/cluster/ledger/votes.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -106,7 +106,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
     const incarnation = membership.peer(node.id)?.incarnation ?? record.incarnation;
     // A drill's request can be withdrawn, so it must not replace another one.
     if (drill && requests.has(node.id)) return result('AGAIN', `${node.name} is already being fenced`);
-    const before = lastFenceOf(ledger, node.id)?.id;
+    const before = lastFenceFacts(ledger, node.id)?.id;
     const fencedSince = record.standing === 'fenced' ? record.since : undefined;
     const request = { incarnation, wish, why, drill, before, fencedSince };
     // The request excludes the node from the next view, where it becomes lost and is fenced like any lost node.
@@ -210,7 +210,7 @@ export function createNodeCommands(deps: NodeCommandsDeps): NodeCommands {
 
   /** The result when the request was dropped because the node restarted or there is no quorum to fence it. */
   function requestDropped(node: NodeConfig, { before, why }: FenceRequest, ledger: Ledger): CommandResult {
-    const last = lastFenceOf(ledger, node.id);
+    const last = lastFenceFacts(ledger, node.id);
     if (last !== undefined && last.id !== before && last.record.state === 'fenced') {
       return result('SUCCESS', `${node.name} was fenced with ${last.record.method} and has restarted`);
     }

@@ -4,10 +4,10 @@
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
+  isWaivable,
   isWitnessedPair,
   WITNESS_ROLE_KEY,
   type WitnessRole,
-  witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { WitnessClient } from '#src/membership/witness-client.ts';
@@ -37,14 +37,14 @@ export function createWaiver(deps: WaiverDeps): Waiver {
 
   /** A peer that does not allow for a waiver would rely on a timeout even after the witness has returned. */
   function mayWaive(): boolean {
-    const { waivable } = witnessRole(membership().agreement.ledger);
+    const waivable = isWaivable(membership().agreement.ledger);
     // A shared disk may have been added just before the peer failed.
     if (deps.disks.allowsWaiver() === false) return false;
     // A witness with a faulty disk still renews the vote of a running peer.
     const recently = clock.now() - config().heartbeat.deadtime;
     if (config().nodes.some(({ id }) => id !== deps.self && (quorum.lastGrantTo(id) ?? -Infinity) > recently))
       return false;
-    return quorum.lacksWitness() && config().quorum.witness?.optional === true && waivable === true;
+    return quorum.lacksWitness() && config().quorum.witness?.optional === true && waivable;
   }
 
   async function waive(unplugged: NodeId): Promise<void> {

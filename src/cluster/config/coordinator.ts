@@ -15,7 +15,12 @@ import {
   type TextToCheck,
 } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { CONFIG_KEY, type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
+import {
+  CONFIG_KEY,
+  CONFIG_RECORD,
+  type ConfigRecord,
+  configRecord,
+} from '#src/cluster/ledger/config-record.ts';
 import { isServiceKey, serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Advice } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -330,6 +335,7 @@ export function createConfigCoordinator(deps: ConfigCoordinatorDeps): ConfigCoor
       if (!done.ok) deps.log.error({ problems: done.problems }, done.message);
     },
     nothingRuns,
+    isRecordInvalid: () => CONFIG_RECORD.isInvalid(deps.ledger().get(CONFIG_KEY)?.value),
     stopped: () => stopped,
   };
 

@@ -27,12 +27,14 @@ export interface FirstDeps extends Pick<NodeContext, 'clock' | 'log' | 'nodeName
   /** Applies a text in the same way as a push. */
   readonly push: (text: string, who: string, why: string) => Promise<unknown>;
   readonly nothingRuns: () => boolean;
+  readonly isRecordInvalid: () => boolean;
   readonly stopped: () => boolean;
 }
 
 /** Number of attempts to query an unresponsive member. An older release of Picket never responds. */
 const TRIES = 3;
 const RETRY_MS: Millis = 2_000;
+const IS_CORRECT = { kind: 'repaired', what: 'this is the correct file' } as const;
 
 interface MemberVersions {
   readonly node: NodeId;
@@ -44,6 +46,10 @@ interface MemberVersions {
  * its remedy. Resolves with undefined if a version was selected, or if a member did not respond.
  */
 export async function findFirst(deps: FirstDeps): Promise<Advice | undefined> {
+  if (deps.isRecordInvalid()) {
+    const push = { ...picket('config', 'push', deps.path), condition: IS_CORRECT };
+    return advise`the record of the active cluster.xml is invalid. Apply the correct file: ${push}`;
+  }
   const all = await queryMembers(deps);
   if (all === undefined) return undefined;
   const highest = Math.max(...all.map(({ versions }) => versions.inUse.version));
@@ -94,10 +100,9 @@ function conflict(version: number, all: readonly MemberVersions[], { nodeName, p
   const different = [...Map.groupBy(all, ({ versions }) => versions.inUse.digest).values()].flatMap(
     ([one]) => one ?? [],
   );
-  const condition = { kind: 'repaired', what: 'this is the correct file' } as const;
   const pushes = different.map(({ node }) => {
     const on = nodeName(node);
-    return advise`on ${on}: ${{ ...picket('config', 'push', path), on, condition }}`;
+    return advise`on ${on}: ${{ ...picket('config', 'push', path), on, condition: IS_CORRECT }}`;
   });
   const what = `cluster.xml version ${version} has different content on different nodes (${list})`;
   return advise`${what}. Apply the correct file ${joined(pushes, ', or ')}`;

@@ -3,7 +3,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
-import { type LetIn, letInKey } from '#src/cluster/fencing/fence-loop.ts';
+import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
@@ -12,6 +12,7 @@ import {
   createClusterPrerequisites,
 } from '#src/cluster/health/cluster-prerequisites.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
+import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, lostByMove, regainedByMove } from '#src/cluster/ledger/network-records.ts';
@@ -144,7 +145,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return silent === undefined ? undefined : `${nodeName(silent)} has missed heartbeats`;
   }
 
-  /** See FenceRecord.spared. A spared node blocks all starts, so it must not delay the failover of another node. */
+  /** See FenceFacts.spared. A spared node blocks all starts, so it must not delay the failover of another node. */
   function whySpared(node: NodeId): string | undefined {
     const lacksDaemon = (id: NodeId): boolean =>
       deps.membership.lacksDaemon(id, nodeRecord(ledger, id).incarnation?.boot);

@@ -4,9 +4,11 @@
 
 import type { ReplicaState, Unready } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { lastFenceInBoot } from '#src/cluster/fencing/false-fence.ts';
+import { lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import {
+  areCopiesInvalid,
   type CopyRecord,
+  copyRecordOf,
   copyRecordsOf,
   type Divergence,
   drbdKey,
@@ -124,11 +126,13 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   /** For each resource, the IDs of the fences that the members had survived when it was last in sync. */
   const fencesBeforeSync = new Map<string, ReadonlySet<string>>();
   const stored = (resource: string): CopyRecord | undefined =>
-    copyRecordsOf(committedLedger(agreement()), self.id)[resource];
+    copyRecordOf(committedLedger(agreement()), self.id, resource);
   const publisher = createPublisher({
     key: drbdKey(self.id),
     fact: () => (records.size === 0 ? undefined : Object.fromEntries(records)),
-    isStored: (fact) => JSON.stringify(fact) === JSON.stringify(copyRecordsOf(agreement().ledger, self.id)),
+    isStored: (fact) =>
+      !areCopiesInvalid(agreement().ledger, self.id) &&
+      JSON.stringify(fact) === JSON.stringify(copyRecordsOf(agreement().ledger, self.id)),
     epoch: () => agreement().activeView?.epoch,
     sendReport: deps.sendReport,
     clock,
@@ -146,7 +150,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     const { ledger, activeView } = agreement();
     const copy = ({ id, name }: CopyTrackerDeps['self']): Copy => ({
       node: name,
-      record: id === self.id ? records.get(resource) : copyRecordsOf(ledger, id)[resource],
+      record: id === self.id ? records.get(resource) : copyRecordOf(ledger, id, resource),
       memberBoot: activeView?.members.find((member) => member.id === id)?.incarnation.boot,
     });
     const peers = deps.config().nodes.filter(({ id }) => id !== self.id);
@@ -158,25 +162,36 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   function connectedCopies({ name: resource, connections }: DrbdResource): readonly string[] {
     return connections.flatMap(({ name, state }) => {
       const node = state === 'Connected' ? nodeOfHost(deps.config().nodes, name) : undefined;
-      return node && copyRecordsOf(agreement().ledger, node.id)[resource] ? [name] : [];
+      return node && copyRecordOf(agreement().ledger, node.id, resource) ? [name] : [];
     });
   }
 
   function survivedFences(): readonly string[] {
     const { ledger, activeView } = agreement();
     return (activeView?.members ?? []).flatMap(
-      ({ id, incarnation }) => lastFenceInBoot(ledger, id, incarnation.boot)?.id ?? [],
+      ({ id, incarnation }) => lastPossibleFence(ledger, id, incarnation.boot) ?? [],
     );
   }
 
   function isFencedSinceSync(resource: string, node: NodeId, nodeBoot: string | undefined): boolean {
-    const fence = lastFenceInBoot(agreement().ledger, node, nodeBoot);
-    return fence !== undefined && fencesBeforeSync.get(resource)?.has(fence.id) !== true;
+    const fence = lastPossibleFence(agreement().ledger, node, nodeBoot);
+    return fence !== undefined && fencesBeforeSync.get(resource)?.has(fence) !== true;
   }
 
   const isOverdue = (): boolean => clock.now() - (deps.overdueAt() ?? -Infinity) < LOSS_DETECTION_MS;
 
+  /** An invalid record may not even name its resources, so they are taken from the configuration. */
+  function adoptInvalidRecord(): void {
+    const { ledger } = agreement();
+    if (!areCopiesInvalid(ledger, self.id)) return;
+    for (const { name } of known()) {
+      const record = records.get(name) ?? copyRecordOf(ledger, self.id, name);
+      if (record !== undefined) records.set(name, record);
+    }
+  }
+
   function follow(): void {
+    adoptInvalidRecord();
     if (isOverdue()) for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
     let survived: readonly string[] | undefined;
     for (const { name, replica, mayBeUp } of known()) {

@@ -1,7 +1,7 @@
 /** Collects the facts for decision.ts from the kernel, the ledger and the peer's power state. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { lastFenceFacts, lastFenceTexts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { fencesItself, guardsDisks } from '#src/cluster/ledger/watchdog-terms.ts';
 import { peerGrace } from '#src/config/membership/peer-grace.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -73,7 +73,7 @@ export function proofKey(resource: string, peer: NodeId): string {
 }
 
 export function lastFence(ledger: Ledger, node: NodeId): LastFence {
-  const last = lastFenceOf(ledger, node);
+  const last = lastFenceFacts(ledger, node);
   return last && { id: last.id, fenced: last.record.state === 'fenced' };
 }
 
@@ -109,7 +109,10 @@ export function drbdFacts(
       heard: heardAs(membership.peer(peer.id)) !== undefined,
       proof: drbdProof(deps, call)?.words,
       isRenewable: standing === 'fenced' && reading?.isOn === true && !mayTimeOut,
-      renewal: again && { lastError: again.attempts > 0 ? again.lastError : '' },
+      renewal: again && {
+        lastError:
+          again.attempts > 0 ? lastFenceTexts(committedLedger(membership.agreement), peer.id).lastError : '',
+      },
       copy,
       power: reading && { off: reading.off },
     },
@@ -147,10 +150,10 @@ export function drbdProof(
   if (isFenced && heard !== undefined && sameIncarnation(heard, incarnation)) return undefined;
   // The ID is the same whether the proof comes from the fence record or the node record.
   const id = `${incarnation?.boot ?? ''}/${incarnation?.count ?? 0}/${since}`;
-  const last = lastFenceOf(ledger, peer.id);
+  const last = lastFenceFacts(ledger, peer.id);
   const isNew = last?.record.state === 'fenced' && !(before?.id === last.id && before.fenced);
   if (isNew && (acceptsTimeout || last.record.method !== 'self')) {
-    const words = `fenced with ${last.record.method}: ${last.record.evidence}`;
+    const words = `fenced with ${last.record.method}: ${lastFenceTexts(ledger, peer.id).evidence}`;
     return { id: isFenced ? id : `fence ${last.id}`, words };
   }
   // The peer takes down only the resources in its own version of cluster.xml.

@@ -11,7 +11,7 @@ import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
-import { awaitsFence, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -144,7 +144,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     if (reading !== undefined) return reading !== 'unknown';
     if (!hasView) return undefined;
     if (awaitsFence(ledger(), peer.id))
-      return (lastFenceOf(ledger(), peer.id)?.record.attempts ?? 0) > 0 ? false : undefined;
+      return (lastFenceFacts(ledger(), peer.id)?.record.attempts ?? 0) > 0 ? false : undefined;
     // A recorded proof is sufficient even if the device no longer responds.
     return standing === 'fenced' && byTime !== true ? true : undefined;
   }
@@ -152,7 +152,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   /** Whether the peer will probably join or be fenced without an operator. */
   function isExpected({ id, name }: NodeConfig): boolean {
     if (membership().agreement.activeView === undefined) return deps.power().isExpected(id);
-    const last = lastFenceOf(ledger(), id)?.record;
+    const last = lastFenceFacts(ledger(), id)?.record;
     if (!awaitsFence(ledger(), id)) return last?.restore !== undefined || deps.power().isExpected(id);
     // A host whose fence device does not respond probably has no power, so it is not booting.
     if (last?.mayBeBooting && deviceFaults(ledger(), self.id).some(({ node }) => node === name)) return false;

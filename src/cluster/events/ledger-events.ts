@@ -3,10 +3,11 @@
 import { shortDigest } from '#src/cluster/base/configuration.ts';
 import type { EventFields, EventLog } from '#src/cluster/base/event-log.ts';
 import { numberedLine } from '#src/cluster/base/rgmanager-messages.ts';
-import { type LetIn, letInNode } from '#src/cluster/fencing/fence-loop.ts';
-import { CONFIG_KEY, type ConfigRecord, readConfigRecord } from '#src/cluster/ledger/config-record.ts';
+import { letInNode } from '#src/cluster/fencing/fence-loop.ts';
+import { CONFIG_KEY, CONFIG_RECORD, type ConfigRecord } from '#src/cluster/ledger/config-record.ts';
 import {
   byWhom,
+  DIRECTIVE_RECORD,
   type DirectiveRecord,
   isDirectiveKey,
   isPostponed,
@@ -15,22 +16,18 @@ import {
   restrictedNode,
 } from '#src/cluster/ledger/directive-records.ts';
 import { failoverOf } from '#src/cluster/ledger/failover-id.ts';
-import {
-  type FenceRecord,
-  isOpen,
-  isServiceKey,
-  lastFenceOf,
-  readFence,
-} from '#src/cluster/ledger/records.ts';
-import { SHUTDOWN, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
+import { FENCE_RECORD, LET_IN_RECORD, type LetIn } from '#src/cluster/ledger/fence-record.ts';
+import { type FenceRecord, isOpen, isServiceKey, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { SHUTDOWN, SHUTDOWN_RECORD, type ShutdownRecord } from '#src/cluster/ledger/shutdown-record.ts';
 import { forcedOffEvent } from '#src/cluster/services/forced-off-reports.ts';
 import { sameParts } from '#src/cluster/services/part-reports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
-import { nodeRecord } from '#src/membership/ledger.ts';
+import { NODE_RECORD, nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, LedgerRecord, NodeId, NodeRecord } from '#src/membership/types.ts';
 import { migrationPause } from '#src/resources/rules/service-record.ts';
-import { readEntry, stateShown } from '#src/resources/rules/stored-entry.ts';
+import { SERVICE_RECORD, stateShown } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { RecordKind } from '#src/wire/record-kind.ts';
 import { JOINED } from '#src/wire/released-phrases.ts';
 import { plannedRebootEvents } from './planned-reboot-events.ts';
 import { serviceMessage } from './service-message.ts';
@@ -89,20 +86,28 @@ export function ledgerEvents(
   return changed
     .toSorted((a, b) => order(a.key) - order(b.key))
     .flatMap(({ key, value }) => {
-      const old = before.get(key)?.value ?? undefined;
+      const read = <T>(
+        kind: RecordKind<T | undefined>,
+        events: (old: T | undefined, record: T) => readonly EventFields[],
+      ): readonly EventFields[] => {
+        const record = kind.read(value);
+        return record === undefined ? [] : events(kind.read(before.get(key)?.value), record);
+      };
       if (isServiceKey(key))
-        return serviceEvents(key, readEntry(old), readEntry(value) as ServiceEntry, takenOver, nodeName);
+        return read(SERVICE_RECORD, (old, entry) => serviceEvents(key, old, entry, takenOver, nodeName));
       if (key.startsWith('node:'))
-        return nodeEvents(Number(key.slice(5)), old as NodeRecord, value as NodeRecord, after, nodeName);
+        return read(NODE_RECORD, (old, record) =>
+          nodeEvents(Number(key.slice(5)), old, record, after, nodeName),
+        );
       if (key.startsWith('fence:'))
-        return fenceEvents(key.slice(6), readFence(old), readFence(value) as FenceRecord, after, nodeName);
-      if (key === CONFIG_KEY)
-        return configEvents(readConfigRecord(old), readConfigRecord(value) as ConfigRecord);
-      if (key === SHUTDOWN) return shutdownEvents(old as ShutdownRecord, value as ShutdownRecord);
+        return read(FENCE_RECORD, (old, record) => fenceEvents(key.slice(6), old, record, after, nodeName));
+      if (key === CONFIG_KEY) return read(CONFIG_RECORD, configEvents);
+      if (key === SHUTDOWN) return read(SHUTDOWN_RECORD, shutdownEvents);
       const invited = letInNode(key);
-      if (invited !== undefined) return letInEvents(nodeName(invited), old as LetIn, value as LetIn);
+      if (invited !== undefined)
+        return read(LET_IN_RECORD, (old, record) => letInEvents(nodeName(invited), old, record));
       if (isDirectiveKey(key))
-        return directiveEvents(key, old as DirectiveRecord, value as DirectiveRecord, nodeName);
+        return read(DIRECTIVE_RECORD, (old, record) => directiveEvents(key, old, record, nodeName));
       return plannedRebootEvents(key, before, after, nodeName);
     });
 }
@@ -239,7 +244,7 @@ function takeoversIn(ledger: Ledger): (entry: ServiceEntry) => string | undefine
   const found = new Map<NodeId, string | undefined>();
   return ({ lastOwner, owner }) => {
     if (lastOwner === 0 || lastOwner === owner) return undefined;
-    const { standing } = (ledger.get(`node:${lastOwner}`)?.value ?? {}) as Partial<NodeRecord>;
+    const { standing } = nodeRecord(ledger, lastOwner);
     if (standing === 'fenced' && !found.has(lastOwner)) found.set(lastOwner, failoverOf(lastOwner, ledger));
     return found.get(lastOwner);
   };

@@ -3,7 +3,7 @@
  * that cannot reach each other could form views with a third node in alternation, and each would fence the other.
  */
 
-import { type FenceRecord, lastFenceOf, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { type FenceFacts, lastFenceFacts, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -19,7 +19,7 @@ export function isAwaitingTimeout(ledger: Ledger, node: NodeId): boolean {
 }
 
 /** The latest fence of a node that is lost, or is being fenced again. */
-export function currentFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
+export function currentFence(ledger: Ledger, node: NodeId): FenceFacts | undefined {
   if (nodeRecord(ledger, node).standing !== 'lost') return repeatedFence(ledger, node);
-  return lastFenceOf(ledger, node)?.record;
+  return lastFenceFacts(ledger, node)?.record;
 }

@@ -9,7 +9,7 @@
  * power-off would hit a member.
  */
 
-import { fenceId, fenceKey, isOpen, readFence, repeatedFence } from '#src/cluster/ledger/records.ts';
+import { fenceId, isOpen, readFence, repeatedFence } from '#src/cluster/ledger/records.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
 import type { FenceJob, FenceJobState } from '#src/fencing/fence-types.ts';
 import { landingTime } from '#src/fencing/power-times.ts';
@@ -31,7 +31,7 @@ export interface FenceController extends Pick<Proofs, 'offFor' | 'confirmDown' |
   job(node: NodeId): FenceJob | undefined;
   /** Stops powering on a fenced node. Returns true if that was in progress. */
   leaveOff(node: NodeId): boolean;
-  /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceRecord for `unanswered`. */
+  /** Records the wait for the node's watchdog. `until` is in wall-clock ms. See FenceFacts for `unanswered`. */
   awaitingTimeout(node: NodeId, why: string, until: Millis | null, unanswered: boolean): void;
   /** Reports that the permit for the node's fence waits for the next turn in the fence race. */
   awaitingTurn(node: NodeId, wait: Millis): void;
@@ -67,7 +67,7 @@ export function createFenceController(deps: FenceControllerDeps): FenceControlle
 
   async function begin(node: NodeId): Promise<void> {
     const id = fenceId(deps.epoch.number, node);
-    const record = readFence(deps.ledger.get(fenceKey(id))?.value);
+    const record = readFence(deps.ledger, id);
     if (record === undefined)
       throw new Error(`node ${node} is lost, but the view has no fence record for it`);
     const run: Run = { id, record, job: undefined };

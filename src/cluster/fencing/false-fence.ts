@@ -4,7 +4,7 @@
  * refutation.ts has the node fenced again.
  */
 
-import { fenceRecords } from '#src/cluster/ledger/records.ts';
+import { fenceFacts, isInvalidFence } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -35,10 +35,23 @@ export function lastFenceInBoot(
   ledger: Ledger,
   id: NodeId,
   boot: string | undefined,
-): ReturnType<typeof fenceRecords>[number] | undefined {
-  return fenceRecords(ledger).findLast(
+): ReturnType<typeof fenceFacts>[number] | undefined {
+  return fenceFacts(ledger).findLast(
     ({ record }) => record.node === id && record.state === 'fenced' && record.boot === boot,
   );
+}
+
+/** The ID of the last fence that may have succeeded in that boot of the node, which includes one with an invalid record. */
+export function lastPossibleFence(
+  ledger: Ledger,
+  node: NodeId,
+  boot: string | undefined,
+): string | undefined {
+  return fenceFacts(ledger).findLast(({ id, record }) => {
+    if (record.node !== node) return false;
+    if (record.state === 'fenced') return record.boot === boot;
+    return (record.boot ?? boot) === boot && isInvalidFence(ledger, id);
+  })?.id;
 }
 
 /** Whether this exact incarnation is lost because it responded after it had been confirmed off. */

@@ -3,7 +3,8 @@
  * count comes from the ledger, which every member has. The returning node is excluded (loop-guard.ts).
  */
 
-import { type FenceRecord, fenceRecords } from '#src/cluster/ledger/records.ts';
+import { LET_IN_RECORD, type LetIn } from '#src/cluster/ledger/fence-record.ts';
+import { type FenceFacts, fenceFacts } from '#src/cluster/ledger/records.ts';
 import { times } from '#src/conditions/format.ts';
 import { type ClusterConfig, FENCE_LOOP_LIMIT } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -24,15 +25,6 @@ export interface FenceLoop {
   readonly until: Millis;
 }
 
-/** The value of the record `let-in:ID`: an operator has admitted the node, and earlier fences are ignored. */
-export interface LetIn {
-  readonly who: string;
-  /** Wall-clock ms. */
-  readonly since: Millis;
-  /** The IDs of the ignored fences. A timestamp would not work, because clocks may differ or be set back. */
-  readonly fences: readonly string[];
-}
-
 const LET_IN = 'let-in:';
 
 export function letInKey(node: NodeId): string {
@@ -46,7 +38,7 @@ export function letInNode(key: string): NodeId | undefined {
 
 /** Builds the record that admits the node. It covers all fences so far in which the node was fencer or target. */
 export function letIn(ledger: Ledger, node: NodeId, who: string, now: Millis): LetIn {
-  const fences = fenceRecords(ledger).filter(({ record }) => record.node === node || record.by === node);
+  const fences = fenceFacts(ledger).filter(({ record }) => record.node === node || record.by === node);
   return { who, since: now, fences: fences.map(({ id }) => id) };
 }
 
@@ -58,7 +50,7 @@ export function loopLimit({ fencing }: Pick<ClusterConfig, 'fencing'>): number {
 /** The end times of the fences between two nodes that are counted at `now` (wall-clock ms), oldest first. */
 export function fencesBetween(ledger: Ledger, a: NodeId, b: NodeId, now: Millis): readonly Millis[] {
   const settled = new Set([a, b].flatMap((node) => admissionOf(ledger, node)?.fences ?? []));
-  return fenceRecords(ledger)
+  return fenceFacts(ledger)
     .filter(({ id, record }) => isBetween(record, a, b) && !settled.has(id))
     .flatMap(({ record }) => (counts(record) ? [record.ended ?? record.began] : []))
     .filter((ended) => ended > now - LOOP_WINDOW_MS)
@@ -96,14 +88,14 @@ export function loopText(
 }
 
 function admissionOf(ledger: Ledger, node: NodeId): LetIn | undefined {
-  return (ledger.get(letInKey(node))?.value ?? undefined) as LetIn | undefined;
+  return LET_IN_RECORD.read(ledger.get(letInKey(node))?.value);
 }
 
-function isBetween({ node, by }: FenceRecord, a: NodeId, b: NodeId): boolean {
+function isBetween({ node, by }: FenceFacts, a: NodeId, b: NodeId): boolean {
   return (node === a && by === b) || (node === b && by === a);
 }
 
 /** A fence is counted if a device powered the node off and no operator requested it. */
-function counts({ state, asked, method, alreadyOff }: FenceRecord): boolean {
+function counts({ state, asked, method, alreadyOff }: FenceFacts): boolean {
   return state === 'fenced' && !asked && method !== 'operator' && method !== 'self' && alreadyOff !== true;
 }

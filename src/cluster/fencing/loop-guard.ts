@@ -5,6 +5,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Monitor } from '#src/cluster/base/monitor.ts';
+import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { votesOf } from '#src/cluster/ledger/votes.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -12,7 +13,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type FenceLoop, findLoop, type LetIn, letIn, loopLimit, loopText } from './fence-loop.ts';
+import { type FenceLoop, findLoop, letIn, loopLimit, loopText } from './fence-loop.ts';
 
 export interface LoopGuardDeps extends NodeContext {
   /** Whether the active view has quorum, including the witness's vote if there is a witness. */

@@ -12,7 +12,7 @@ import type { EventFields } from '#src/cluster/base/event-log.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { isWanted, mayFollowBlackout } from '#src/cluster/ledger/power-intent.ts';
-import { lastFenceOf, powerOnOf } from '#src/cluster/ledger/records.ts';
+import { lastFenceFacts, powerOnOf } from '#src/cluster/ledger/records.ts';
 import { shutdownOf, wasPoweringOff } from '#src/cluster/ledger/shutdown-record.ts';
 import { mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { condition } from '#src/conditions/catalog.ts';
@@ -135,7 +135,9 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
   function wasRestored(id: NodeId): boolean {
     const isFenced = nodeRecord(ledger(), id).standing === 'fenced';
     return (
-      isFenced && lastFenceOf(ledger(), id)?.record.method !== 'self' && powerOnOf(ledger(), id) === undefined
+      isFenced &&
+      lastFenceFacts(ledger(), id)?.record.method !== 'self' &&
+      powerOnOf(ledger(), id) === undefined
     );
   }
 
@@ -181,7 +183,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
   /** A fence may have restarted the node, unless it was only a timeout during the node's boot. */
   function noteFence({ id }: NodeConfig): void {
-    const last = lastFenceOf(ledger(), id);
+    const last = lastFenceFacts(ledger(), id);
     if (last === undefined || fenceSeen.get(id) === last.id) return;
     fenceSeen.set(id, last.id);
     if (last.record.method !== 'self' || last.record.mayBeBooting !== true) bootsFrom.set(id, clock.now());
@@ -200,7 +202,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
   /** Whether the node has been on for too long, and no fence has reset it yet. */
   function isHung({ id }: NodeConfig): boolean {
-    const last = lastFenceOf(ledger(), id)?.record;
+    const last = lastFenceFacts(ledger(), id)?.record;
     if (nodeRecord(ledger(), id).standing !== 'fenced' || wasReset.has(id)) return false;
     const mayHaveWaived = mayBeWaived(witnessRole(ledger()), deps.boot) && !wasFencedAgain(id);
     const wasNotReset = last?.method === 'self' || last?.alreadyOff === true || mayHaveWaived;
@@ -282,7 +284,7 @@ export function createPowerUp(deps: PowerUpDeps): PowerUp {
 
   /** Whether the node was reset because it had not joined within its boot time. */
   function hasFailedToBoot(id: NodeId): boolean {
-    const { mayBeBooting, method, alreadyOff } = lastFenceOf(ledger(), id)?.record ?? {};
+    const { mayBeBooting, method, alreadyOff } = lastFenceFacts(ledger(), id)?.record ?? {};
     const wasFenced = nodeRecord(ledger(), id).standing === 'fenced' && method !== 'self' && !alreadyOff;
     return wasReset.has(id) || (wasFenced && mayBeBooting === true && clock.now() - startedAt >= bootTime());
   }

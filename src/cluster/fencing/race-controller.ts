@@ -39,7 +39,7 @@ export interface RaceControllerDeps
     Pick<RaceInput, 'self' | 'peer' | 'ledger' | 'ledgerBeforeDoubt' | 'mayBeOutdated'> {
   /** The timing of the loss. Undefined if this daemon has never received a heartbeat from the peer. */
   readonly times: () => LossTimes | undefined;
-  /** See FenceRecord.refuted. */
+  /** See FenceFacts.refuted. */
   readonly isRefuted?: boolean;
   readonly lastHeard: () => Pick<Heartbeat, 'feedsBmc' | 'unfedLimit' | 'race'> | undefined;
   /** The evidence on which the peer was declared dead before the deadtime. See evidence-watch.ts. */

@@ -6,7 +6,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { type FenceRecord, fenceRecords, lastFenceOf, serviceEntry } from '#src/cluster/ledger/records.ts';
+import { type FenceFacts, fenceFacts, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { votesIn } from '#src/cluster/ledger/witness-role.ts';
 import { isStorageMethod } from '#src/config/fencing/storage-agents.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -118,10 +118,10 @@ export function createRefutation(deps: RefutationDeps): Refutation {
   }
 
   /** Whether the last such fence of the node was meant to power it off. */
-  function cutsPower(id: NodeId, isProof: (record: FenceRecord) => boolean): boolean {
+  function cutsPower(id: NodeId, isProof: (record: FenceFacts) => boolean): boolean {
     const node = config().nodes.find((one) => one.id === id);
-    const used = fenceRecords(ledger()).findLast(({ record }) => record.node === id && isProof(record))
-      ?.record.method;
+    const used = fenceFacts(ledger()).findLast(({ record }) => record.node === id && isProof(record))?.record
+      .method;
     return node?.fence.some((method) => method.name === used && isStorageMethod(node, method)) === false;
   }
 
@@ -160,7 +160,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (peer === undefined || incarnation === undefined) return false;
     if (peer.heartbeat?.contained !== true && !isConfirmedOff(ledger(), { id, incarnation })) return false;
     const offFor = fenceTimes.offFor(id) ?? 0;
-    if (lastFenceOf(ledger(), id)?.record.refuted === true && offFor < REPEAT_AFTER_MS) return false;
+    if (lastFenceFacts(ledger(), id)?.record.refuted === true && offFor < REPEAT_AFTER_MS) return false;
     return hasRespondedSinceFence(id);
   }
 
@@ -182,7 +182,7 @@ export function createRefutation(deps: RefutationDeps): Refutation {
     if (standing === 'left' && !hasOnePeer()) return;
     // A peer that had to be fenced again has yielded to this node, which was reported at that time.
     const isOut = standing === 'lost' || standing === 'fenced';
-    if (isOut && lastFenceOf(ledger(), peer.id)?.record.refuted === true) return;
+    if (isOut && lastFenceFacts(ledger(), peer.id)?.record.refuted === true) return;
     const fencedAt = fenceTimes.firstOf(peer.id);
     if (fencedAt === undefined) {
       if (containment.mayRunServices()) containment.contain(peer.id);

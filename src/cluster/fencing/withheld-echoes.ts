@@ -3,7 +3,7 @@
  * Also reports to the coordinator how long ago this node last acknowledged one of them.
  */
 
-import { isSpared, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { isSpared, lastFenceFacts } from '#src/cluster/ledger/records.ts';
 import { includesMember, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
@@ -19,7 +19,7 @@ export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boo
   const { standing, incarnation: lost } = nodeRecord(ledger, id);
   // After a reboot the node runs none of its old services, so it may join.
   if (standing !== 'lost' || lost?.boot !== incarnation.boot) return false;
-  return lastFenceOf(ledger, id)?.record.unanswered === true;
+  return lastFenceFacts(ledger, id)?.record.unanswered === true;
 }
 
 /** Whether the keeper of that boot may renew its lease, because no fence of the node is in progress or complete. */

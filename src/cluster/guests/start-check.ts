@@ -2,6 +2,7 @@
 import {
   guestName,
   guestRecord,
+  invalidGuestKey,
   isGuestKey,
   type UsageRecord,
   usageRecord,
@@ -41,6 +42,9 @@ export async function whyDisksOutdated({
   commands,
   timeout,
 }: StartCheck): Promise<string | undefined> {
+  const invalid = invalidGuestKey(ledger, guest);
+  if (invalid !== undefined)
+    return `cannot verify that its disk images are current: the ledger record ${invalid} is invalid`;
   const usage = usageRecord(ledger, guest);
   const used = usage?.disks ?? [];
   const edit = `picket guest edit ${guest}`;

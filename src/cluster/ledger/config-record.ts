@@ -2,10 +2,12 @@
  * The ledger's record of the configuration: the active version, and the services to which it has not been applied yet.
  * A version becomes active once all members have stored it.
  */
+
 import type { HistoryEntry } from '#src/cluster/base/config-history.ts';
 import type { Acceptance } from '#src/membership/agreement.ts';
 import { compareStamps } from '#src/membership/epoch.ts';
 import type { Ledger, LedgerRecord } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 
 export const CONFIG_KEY = 'config';
 
@@ -26,15 +28,21 @@ export interface ChangingService {
   readonly leave?: true;
 }
 
-export function configRecord(ledger: Ledger): ConfigRecord | undefined {
-  return readConfigRecord(ledger.get(CONFIG_KEY)?.value);
-}
+/** With an invalid record, no version is active, and config/coordinator.ts blocks starts until an operator pushes one. */
+export const CONFIG_RECORD = kindOfFields<ConfigRecord, 'version' | 'digest' | 'changing'>({
+  deciding: {
+    version: is.number,
+    digest: is.text,
+    changing: is.list(
+      is.shape({ service: is.text, what: is.text, stops: is.list(is.text), leave: is.optionalFlag }),
+    ),
+  },
+  details: { at: is.number, by: is.text, why: is.text },
+  defaults: { changing: [], at: 0, by: '', why: '' },
+});
 
-/** Reads a ConfigRecord. Another version of Picket may have omitted an empty `changing`. */
-export function readConfigRecord(value: unknown): ConfigRecord | undefined {
-  const record = value as ConfigRecord | null | undefined;
-  if (record === undefined || record === null) return undefined;
-  return Array.isArray(record.changing) ? record : { ...record, changing: [] };
+export function configRecord(ledger: Ledger): ConfigRecord | undefined {
+  return CONFIG_RECORD.read(ledger.get(CONFIG_KEY)?.value);
 }
 
 export function isChanging(ledger: Ledger, service: string): boolean {
@@ -53,6 +61,9 @@ export function withHighestConfig(merged: Ledger, acceptances: readonly Acceptan
 }
 
 function compare(a: LedgerRecord, b: LedgerRecord): number {
-  const version = ({ value }: LedgerRecord): number => (value as ConfigRecord | null)?.version ?? 0;
+  const version = ({ value }: LedgerRecord): number => CONFIG_RECORD.read(value)?.version ?? 0;
+  // An invalid record may be of any version, so an earlier record must not replace it.
+  if (CONFIG_RECORD.isInvalid(a.value) || CONFIG_RECORD.isInvalid(b.value))
+    return compareStamps(a.stamp, b.stamp) || version(a) - version(b);
   return version(a) - version(b) || compareStamps(a.stamp, b.stamp);
 }

@@ -4,8 +4,8 @@
  */
 import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
 import { mayRunOn } from '#src/resources/rules/service-record.ts';
-import type { ServiceEntry } from '#src/resources/service-entry.ts';
-import { type DirectiveRecord, isDirectiveKey } from './directive-records.ts';
+import { readEntry, SERVICE_RECORD } from '#src/resources/rules/stored-entry.ts';
+import { DIRECTIVE_RECORD, isDirectiveKey } from './directive-records.ts';
 import {
   countsOf,
   type DirectiveVersions,
@@ -35,15 +35,16 @@ type Kind = Omit<Facet, 'key' | 'counts'>;
 
 const DIRECTIVE: Kind = {
   name: 'on',
-  restricts: (value) => (value as DirectiveRecord | null)?.on === true,
-  made: (value, on, like) => like ?? { ...(value as DirectiveRecord), on },
+  restricts: (value) => DIRECTIVE_RECORD.read(value)?.on === true,
+  made: (value, on, like) => like ?? { ...DIRECTIVE_RECORD.read(value), on },
 };
 
 const FROZEN: Kind = {
   name: 'frozen',
-  restricts: (value) => (value as ServiceEntry | null)?.frozen === true,
+  restricts: (value) => readEntry(value)?.frozen === true,
   made(value, frozen) {
-    const entry = value as ServiceEntry;
+    const entry = readEntry(value);
+    if (entry === undefined) return value;
     return { ...entry, frozen, why: `${entry.why}; ${frozen ? 'frozen' : 'thawed'}${ELSEWHERE}` };
   },
 };
@@ -51,12 +52,13 @@ const FROZEN: Kind = {
 const DISABLED: Kind = {
   name: 'disabled',
   restricts(value) {
-    const entry = value as ServiceEntry | null;
+    const entry = readEntry(value);
     return entry?.state === 'disabled' || entry?.after === 'disable';
   },
   made(value, disabled, like) {
-    const entry = value as ServiceEntry;
-    const other = like as ServiceEntry | undefined;
+    const entry = readEntry(value);
+    if (entry === undefined) return value;
+    const other = readEntry(like);
     // A service that runs in the other partition should keep running, so that partition's entry is used, provided that
     // it lists every node that may be running the service.
     if (!disabled && other !== undefined && mayRunOn(entry).every((node) => mayRunOn(other).includes(node)))
@@ -90,6 +92,11 @@ export function facetsOf(key: string): readonly Facet[] {
   ];
 }
 
+/** An invalid service record must not be rewritten as a valid one, and its restrictions must not be counted as lifted. */
+export function isInvalidService(key: string, value: unknown): boolean {
+  return isServiceKey(key) && SERVICE_RECORD.isInvalid(value);
+}
+
 type Counted = Pick<LedgerRecord, 'value'>;
 
 /**
@@ -106,6 +113,7 @@ export function directiveChanges(
 ): ReadonlyMap<string, DirectiveVersions> {
   const changes = new Map<string, DirectiveVersions>();
   for (const [key, value] of values) {
+    if (isInvalidService(key, value)) continue;
     for (const { name, counts, restricts } of facetsOf(key)) {
       const before = countsOf(ledger.get(counts));
       const isOn = restricts(value);

@@ -2,8 +2,10 @@
  * The ledger records of operators' restrictions: standby, lock and maintenance. A lifted restriction keeps its record,
  * so that a returning node cannot bring the old restriction back.
  */
+
 import type { Millis } from '#src/host/ports.ts';
 import type { Epoch, Incarnation, Ledger, NodeId } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import { serviceEntry } from './records.ts';
 
 /** Value of the records `standby:ID`, `reboot:ID`, `lock` and `maintenance`. */
@@ -42,6 +44,32 @@ export interface Reboot {
   /** Why the reboot failed. The record is then only informational, and no longer keeps the node in standby. */
   readonly failed?: string;
 }
+
+/**
+ * A restriction whose state is unreadable is active, unless a new view finds it lifted in its counters (merge-directives.ts).
+ * An invalid record never reboots a node.
+ */
+export const DIRECTIVE_RECORD = kindOfFields<DirectiveRecord, 'on' | 'reboot'>({
+  deciding: {
+    on: is.flag,
+    reboot: is.optional(
+      is.shape({
+        target: is.incarnation,
+        patience: is.number,
+        drainedAt: is.optional(is.number),
+        reset: is.optional(is.text),
+        drill: is.optionalFlag,
+        watchdog: is.optionalFlag,
+        failedStop: is.optional(is.shape({ lastReset: is.optional(is.number) })),
+        told: is.optional(is.epoch),
+        failed: is.optional(is.text),
+      }),
+    ),
+  },
+  details: { who: is.text, since: is.number, stop: is.optionalFlag },
+  defaults: { who: '', since: 0 },
+  substitute: ({ on = true, who = '', since = 0 }) => ({ on, who, since }),
+});
 
 export const LOCK = 'lock';
 export const MAINTENANCE = 'maintenance';
@@ -86,7 +114,7 @@ export function standbyDirective(ledger: Ledger, node: NodeId): DirectiveRecord 
 
 /** The restriction, if it is active. */
 export function directive(ledger: Ledger, key: string): DirectiveRecord | undefined {
-  const value = ledger.get(key)?.value as DirectiveRecord | null | undefined;
+  const value = DIRECTIVE_RECORD.read(ledger.get(key)?.value);
   return value?.on === true ? value : undefined;
 }
 

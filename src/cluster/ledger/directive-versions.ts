@@ -4,7 +4,9 @@
  * known at that point, so a merge can identify the directives that the lifting partition had not seen. This is an
  * observed-remove flag (https://inria.hal.science/inria-00555588).
  */
+
 import type { LedgerRecord, NodeId } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 
 /** Directive numbers, by the place where they were issued. */
 type Counts = Readonly<Record<string, number>>;
@@ -26,12 +28,15 @@ export const FROM_CONFIG = 'nobody';
 
 export const NO_DIRECTIVES: DirectiveVersions = { said: {}, lifted: {} };
 
+/** A new view derives invalid counters from the restricted record again (merge-directives.ts). */
+export const COUNTS_RECORD = kindOfFields<DirectiveVersions, keyof DirectiveVersions>({
+  deciding: { said: is.map(is.number), lifted: is.map(is.number), by: is.optional(is.list(is.number)) },
+  details: {},
+  defaults: NO_DIRECTIVES,
+});
+
 export function countsOf(record: Pick<LedgerRecord, 'value'> | undefined): DirectiveVersions {
-  const counts = record?.value as Partial<DirectiveVersions> | null | undefined;
-  if (counts === undefined || counts === null) return NO_DIRECTIVES;
-  // Another version of Picket may have omitted empty fields.
-  const isWhole = counts.said !== undefined && counts.lifted !== undefined;
-  return isWhole ? (counts as DirectiveVersions) : { ...NO_DIRECTIVES, ...counts };
+  return COUNTS_RECORD.read(record?.value) ?? NO_DIRECTIVES;
 }
 
 export function hasActiveDirective({ said, lifted }: DirectiveVersions): boolean {

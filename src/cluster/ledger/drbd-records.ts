@@ -2,6 +2,7 @@
  * The history of each node's DRBD copies (`drbd:ID`). Only the node itself changes its record, so a merge of two
  * ledgers keeps the latest statement of every node. See drbd/copy-rules.ts.
  */
+
 import * as v from 'valibot';
 import {
   flag,
@@ -14,7 +15,9 @@ import {
   record,
   text,
 } from '#src/api/types/schema.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { conforms, kindOfSchema } from '#src/cluster/base/validation.ts';
+import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
+import { isObject } from '#src/wire/record-kind.ts';
 
 /** Marks a copy that may have data that its peers lack. */
 export type Divergence = Infer<typeof Divergence>;
@@ -60,6 +63,34 @@ export function drbdKey(node: NodeId): string {
   return `drbd:${node}`;
 }
 
-export function copyRecordsOf(ledger: Ledger, node: NodeId): CopyRecords {
-  return (ledger.get(drbdKey(node))?.value ?? {}) as CopyRecords;
+export const COPIES_RECORD = kindOfSchema(CopyRecords);
+
+export function areCopiesInvalid(ledger: Ledger, node: NodeId): boolean {
+  return COPIES_RECORD.isInvalid(ledger.get(drbdKey(node))?.value);
+}
+
+/** An invalid entry does not affect the other resources. If no entry is recognizable, each of `expected` is invalid. */
+export function copyRecordsOf(ledger: Ledger, node: NodeId, expected: readonly string[] = []): CopyRecords {
+  const stored = ledger.get(drbdKey(node));
+  if (stored === undefined || !COPIES_RECORD.isInvalid(stored.value))
+    return COPIES_RECORD.read(stored?.value) ?? {};
+  const entries = isObject(stored.value)
+    ? Object.entries(stored.value)
+    : expected.map((name) => [name, undefined] as const);
+  return Object.fromEntries(
+    entries.map(([name, copy]) => [name, conforms(CopyRecord, copy) ? copy : unknownCopy(stored)]),
+  );
+}
+
+export function copyRecordOf(ledger: Ledger, node: NodeId, resource: string): CopyRecord | undefined {
+  return copyRecordsOf(ledger, node, [resource])[resource];
+}
+
+/**
+ * A copy with an invalid record may be behind its peers or ahead of them. No copy is then started until DRBD has compared them,
+ * or an operator has chosen one. The mark's ID comes from the stamp, so that such a decision covers only this record.
+ */
+function unknownCopy({ stamp }: LedgerRecord): CopyRecord {
+  const since = -(stamp.epoch.number * 1_000_000 + stamp.version);
+  return { boot: '', verified: false, needsComparison: true, diverged: { since, historyLost: true } };
 }

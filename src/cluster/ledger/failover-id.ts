@@ -5,10 +5,10 @@
 import type { Millis } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
-import { fenceEpoch, fenceId, lastFenceOf } from './records.ts';
+import { fenceEpoch, fenceId, lastFenceFacts } from './records.ts';
 
 export function failoverOf(node: NodeId, ledger: Ledger): string | undefined {
-  return confirmedFailover(node, ledger) ?? lastFenceOf(ledger, node)?.id;
+  return confirmedFailover(node, ledger) ?? lastFenceFacts(ledger, node)?.id;
 }
 
 /** The ID of a failover that has no fence. Undefined otherwise. */
@@ -16,7 +16,7 @@ export function confirmedFailover(node: NodeId, ledger: Ledger): string | undefi
   const { standing } = nodeRecord(ledger, node);
   const stamp = ledger.get(nodeKey(node))?.stamp;
   if (standing !== 'fenced' || stamp === undefined) return undefined;
-  const last = lastFenceOf(ledger, node);
+  const last = lastFenceFacts(ledger, node);
   const isProof =
     last !== undefined && (last.record.ended === null || fenceEpoch(last.id) >= stamp.epoch.number);
   return isProof ? undefined : fenceId(stamp.epoch.number, node);
@@ -31,7 +31,7 @@ export function lastConfirmation(
   const id = confirmedFailover(node, ledger);
   if (id !== undefined) return { id, at: since };
   if (standing !== 'member' || before?.standing !== 'fenced') return undefined;
-  const last = lastFenceOf(ledger, node);
+  const last = lastFenceFacts(ledger, node);
   const isProof = last !== undefined && fenceEpoch(last.id) >= before.epoch;
   return isProof ? undefined : { id: fenceId(before.epoch, node), at: before.since };
 }

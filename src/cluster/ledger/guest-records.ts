@@ -3,9 +3,10 @@
 import * as v from 'valibot';
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
 import { fingerprint, replacementList } from '#src/cluster/base/call-schemas.ts';
-import { conforms, strict } from '#src/cluster/base/validation.ts';
+import { conforms, kindOfSchema, strict } from '#src/cluster/base/validation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 
 /** The kinds of guest state that every member stores in files. See guests/text-store.ts. */
 export const PARTS = ['definition', 'snapshots', 'firmware'] as const;
@@ -82,23 +83,40 @@ export function guestName(key: string): string {
   return key.slice(key.indexOf(':') + 1);
 }
 
+export const GUEST_RECORD = kindOfFields<GuestRecord, 'digest'>({
+  deciding: { digest: is.text },
+  details: { earlier: is.list(is.text), at: is.number, by: is.text },
+  defaults: { earlier: [], at: 0, by: '' },
+});
+export const USAGE_RECORD = kindOfSchema(UsageRecord);
+
+/** The key of an invalid record of the guest. Such a record is read as absent, so guests/start-check.ts refuses the start. */
+export function invalidGuestKey(ledger: Ledger, guest: string): string | undefined {
+  const texts = PARTS.map((part) => guestKey(guest, part));
+  const usages = [guestKey(guest, 'usage'), guestKey(guest, 'held')];
+  return (
+    texts.find((key) => GUEST_RECORD.isInvalid(ledger.get(key)?.value)) ??
+    usages.find((key) => USAGE_RECORD.isInvalid(ledger.get(key)?.value))
+  );
+}
+
 export function guestRecord(
   ledger: Ledger,
   guest: string,
   part: Part = 'definition',
 ): GuestRecord | undefined {
-  return (ledger.get(guestKey(guest, part))?.value ?? undefined) as GuestRecord | undefined;
+  return GUEST_RECORD.read(ledger.get(guestKey(guest, part))?.value);
 }
 
 export function usageRecord(ledger: Ledger, guest: string): UsageRecord | undefined {
   const value = ledger.get(guestKey(guest, 'usage'))?.value;
-  return conforms(UsageRecord, value) ? value : undefined;
+  return USAGE_RECORD.read(value);
 }
 
 /** From a rollback until the guest's next start, this is the record from before the rollback. */
 export function lastUsage(ledger: Ledger, guest: string): UsageRecord | undefined {
   const held = ledger.get(guestKey(guest, 'held'))?.value;
-  return usageRecord(ledger, guest) ?? (conforms(UsageRecord, held) ? held : undefined);
+  return usageRecord(ledger, guest) ?? USAGE_RECORD.read(held);
 }
 
 /**
@@ -147,7 +165,7 @@ export function nextGuestRecord(
   at: Millis,
 ): GuestRecord | UsageRecord | undefined {
   if (isUsage(key, report)) return report;
-  const before = (ledger.get(key)?.value ?? undefined) as GuestRecord | undefined;
+  const before = GUEST_RECORD.read(ledger.get(key)?.value);
   const { digest, by, replaces } = report;
   if (digest === before?.digest || (replaces !== undefined && replaces !== (before?.digest ?? '')))
     return undefined;

@@ -1,4 +1,5 @@
 /** The health of each node, kept in the ledger (`health:ID`). It decides whether a node meets a service's `needs`. */
+
 import {
   flag,
   type Infer,
@@ -10,6 +11,7 @@ import {
   record,
   text,
 } from '#src/api/types/schema.ts';
+import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
@@ -85,8 +87,11 @@ export function healthKey(node: NodeId): string {
   return `${HEALTH}${node}`;
 }
 
+/** With an invalid record, the node's checks have not run yet, which prevents starts and moves no service. */
+export const HEALTH_RECORD = kindOfSchema(HealthRecord);
+
 export function healthRecord(ledger: Ledger, node: NodeId): HealthRecord | undefined {
-  return (ledger.get(healthKey(node))?.value ?? undefined) as HealthRecord | undefined;
+  return HEALTH_RECORD.read(ledger.get(healthKey(node))?.value);
 }
 
 /** The problem on a node with the given boot ID, or undefined if the node passes the check. */

@@ -5,15 +5,17 @@
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { compareEpochs, compareStamps, sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
-import type { Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
-import { type Facet, facetsOf, isCounts } from './directive-effects.ts';
+import type { Epoch, Ledger, LedgerRecord, NodeId } from '#src/membership/types.ts';
+import { type Facet, facetsOf, isCounts, isInvalidService } from './directive-effects.ts';
 import {
+  COUNTS_RECORD,
   countsOf,
   type DirectiveVersions,
   fromOperators,
   hasActiveDirective,
   knowsAllOf,
   NO_DIRECTIVES,
+  oneMore,
   united,
   withoutObsolete,
 } from './directive-versions.ts';
@@ -37,7 +39,11 @@ export function mergeWithDirectives(
 
   for (const key of [...merged.keys()].filter(isCounts)) {
     const sides = acceptances.map((one) => ({ ...one, missed: missedBy(one, key, acceptances) }));
-    const known = sides.map((side) => effectiveCounts(side, key));
+    const known = sides.map((side) =>
+      COUNTS_RECORD.isInvalid(side.ledger.get(key)?.value)
+        ? recount(side.ledger, facets.get(key), epoch)
+        : effectiveCounts(side, key),
+    );
     // A restriction that comes only from cluster.xml is dropped if any member has the record without it.
     const isFree = sides.some(
       ({ ledger, missed }) => missed.length === 0 && isFreeIn(ledger, facets.get(key)),
@@ -47,6 +53,7 @@ export function mergeWithDirectives(
     merged.set(key, { key, stamp, value });
   }
   for (const key of merged.keys()) {
+    if (isInvalidService(key, merged.get(key)?.value)) continue;
     for (const facet of facetsOf(key)) {
       const stands = hasActiveDirective(countsOf(merged.get(facet.counts)));
       const value = merged.get(key)?.value;
@@ -57,6 +64,12 @@ export function mergeWithDirectives(
     }
   }
   return merged;
+}
+
+/** Replaces invalid counters. Empty counters would lift the restriction, so it is counted as a new directive. */
+function recount(ledger: Ledger, facet: Facet | undefined, { number, proposer }: Epoch): DirectiveVersions {
+  const isActive = facet?.restricts(ledger.get(facet.key)?.value) === true;
+  return isActive ? oneMore(NO_DIRECTIVES, `recounted-${number}-${proposer}`) : NO_DIRECTIVES;
 }
 
 function isFreeIn(ledger: Ledger, facet: Facet | undefined): boolean {
@@ -104,7 +117,7 @@ function newest(
 ): LedgerRecord | undefined {
   return ledgers
     .flatMap((ledger) => ledger.get(key) ?? [])
-    .filter(({ value }) => value !== null && restricts(value) === stands)
+    .filter(({ value }) => value !== null && !isInvalidService(key, value) && restricts(value) === stands)
     .toSorted((a, b) => compareStamps(a.stamp, b.stamp))
     .at(-1);
 }

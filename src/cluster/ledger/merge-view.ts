@@ -28,6 +28,7 @@ import { withHighestConfig } from './config-record.ts';
 import { directiveChanges } from './directive-effects.ts';
 import { inMaintenance } from './directive-records.ts';
 import { FROM_CONFIG } from './directive-versions.ts';
+import { withRepairs } from './invalid-records.ts';
 import { withForeignFields } from './kept-fields.ts';
 import { mergeWithDirectives } from './merge-directives.ts';
 import { isKeptOff, isWanted, mayFollowBlackout } from './power-intent.ts';
@@ -38,8 +39,10 @@ import {
   fenceId,
   fenceKey,
   fenceRecords,
+  isInvalidFence,
   isOpen,
   isSilent,
+  lastFenceFacts,
   lastFenceOf,
   newFence,
   repeatedFence,
@@ -106,7 +109,8 @@ export function mergeView(proposal: MergeInput, given: MergeContext): Ledger {
   const startUp = proposal.startUp || isReplaced || mayHaveForgotten(proposal, given.config);
   const nodes = given.config.nodes.map(({ id }) => id);
   const combined = withHighestConfig(mergeWithDirectives(proposal, nodes), proposal.acceptances);
-  const base = withCurrentShutdown(combined, proposal);
+  const repaired = withRepairs({ ledger: combined, members: proposal.members, configured: nodes });
+  const base = withCurrentShutdown(repaired, proposal);
   const input: Merge = {
     ...proposal,
     startUp,
@@ -288,7 +292,7 @@ function fencedAgain(input: Merge, context: MergeContext, base: Ledger): readonl
 function isRefuted(id: NodeId, { members }: MergeInput, context: MergeContext, base: Ledger): boolean {
   if (members.every((member) => hasBooted(member, base))) return false;
   const { standing } = nodeRecord(base, id);
-  if (standing === 'lost') return lastFenceOf(base, id)?.record.refuted === true;
+  if (standing === 'lost') return lastFenceFacts(base, id)?.record.refuted === true;
   return isFalselyFenced(id, context, base);
 }
 
@@ -454,7 +458,7 @@ function powerIntent(
   base: Ledger,
 ): Pick<FenceRecord, 'mayBeBooting' | 'staysOff'> {
   const { standing } = nodeRecord(base, id);
-  const wasBooting = standing === 'lost' && lastFenceOf(base, id)?.record.mayBeBooting === true;
+  const wasBooting = standing === 'lost' && lastFenceFacts(base, id)?.record.mayBeBooting === true;
   // post_join_delay replaces the default time for a boot.
   const isAllowedTime = startUp && standing !== 'never' && config.fencing.postJoinDelay === undefined;
   const hasBootedToo = isAllowedTime && members.every((one) => mayFollowBlackout(base, one));
@@ -488,7 +492,7 @@ function askedFor(
       ? { asked: false }
       : { asked: true, wish: now.wish, ...(now.drill && { drill: true }) };
   if (!awaitsFence(base, id)) return { asked: false };
-  const last = lastFenceOf(base, id)?.record;
+  const last = lastFenceFacts(base, id)?.record;
   return {
     asked: last?.asked === true,
     ...(last?.wish && { wish: last.wish }),
@@ -498,9 +502,11 @@ function askedFor(
 
 /** Whether an earlier fence may have powered the node off without that being recorded. */
 function mayBePoweredOff(id: NodeId, base: Ledger): boolean {
-  const last = lastFenceOf(base, id)?.record;
+  const fence = lastFenceFacts(base, id);
+  const last = fence?.record;
   if (last?.restore !== undefined) return true;
   if (!awaitsFence(base, id)) return false;
+  if (fence !== undefined && isInvalidFence(base, fence.id)) return true;
   return last !== undefined && isOpen(last) && (last.resumed === true || last.state !== 'waiting');
 }
 

@@ -1,8 +1,10 @@
 /** The ledger records of the last rolling reboot, and of each node's last drill of each kind. */
+
 import type { DrillStatus, RollingRebootStatus } from '#src/api/types/status.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import { lastReboot } from './reboot-records.ts';
 
 export const ROLLING_REBOOT = 'rolling-reboot';
@@ -32,8 +34,32 @@ export interface DrillRecord extends DrillStatus {
   readonly view: Epoch;
 }
 
+/** An invalid record ends the sequence, so no further node is rebooted. */
+export const ROLLING_REBOOT_RECORD = kindOfFields<
+  RollingRebootRecord,
+  'state' | 'nodes' | 'begun' | 'services' | 'timeout'
+>({
+  deciding: {
+    state: is.text,
+    nodes: is.list(is.shape({ id: is.number, boot: is.text })),
+    begun: is.number,
+    services: is.list(is.text),
+    timeout: is.number,
+  },
+  details: {
+    who: is.text,
+    since: is.number,
+    failed: is.optional(is.nullable(is.text)),
+    oneWay: is.optional(is.list(is.text)),
+    stay: is.flag,
+    isFixed: is.optionalFlag,
+    migratedAt: is.optional(is.number),
+  },
+  defaults: { who: '', since: 0, stay: false },
+});
+
 export function rollingReboot(ledger: Ledger): RollingRebootRecord | undefined {
-  return (ledger.get(ROLLING_REBOOT)?.value ?? undefined) as RollingRebootRecord | undefined;
+  return ROLLING_REBOOT_RECORD.read(ledger.get(ROLLING_REBOOT)?.value);
 }
 
 export function drillKey(node: NodeId, isWatchdog = false): string {

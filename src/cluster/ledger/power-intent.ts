@@ -3,7 +3,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import { directive, rebootKey, standbyKey } from './directive-records.ts';
 import { confirmedFailover } from './failover-id.ts';
-import { lastFenceOf } from './records.ts';
+import { lastFenceFacts } from './records.ts';
 import { wasShutDownWithCluster } from './shutdown-record.ts';
 
 /** Whether `self` may power the node on, because it was in use and no operator has turned it off through Picket. */
@@ -25,7 +25,7 @@ function wasStoppedAlone(ledger: Ledger, node: NodeId): boolean {
 export function isKeptOff(ledger: Ledger, node: NodeId): boolean {
   const { standing } = nodeRecord(ledger, node);
   if (standing !== 'lost' && standing !== 'fenced') return false;
-  const last = lastFenceOf(ledger, node)?.record;
+  const last = lastFenceFacts(ledger, node)?.record;
   if (last === undefined || confirmedFailover(node, ledger) !== undefined) return standing === 'fenced';
   if (last.restore !== undefined) return false;
   if (last.staysOff === true || last.wish === 'off' || last.method === 'operator') return true;

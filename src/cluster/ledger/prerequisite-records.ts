@@ -5,7 +5,7 @@
 
 import { COPY_FAULTS, type Unready } from '#src/agents/agent.ts';
 import { type Infer, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
-import { conforms } from '#src/cluster/base/validation.ts';
+import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const reason = optional(text());
@@ -47,9 +47,12 @@ export function unreadyBy(
   return record.services[service] ?? {};
 }
 
+/** With an invalid record, the node has not reported yet, which prevents starts. */
+export const PREREQUISITE_RECORD = kindOfSchema(PrerequisiteRecord);
+
 export function prerequisiteRecordOf(ledger: Ledger, node: NodeId): PrerequisiteRecord | undefined {
-  const value = ledger.get(prerequisitesKey(node))?.value;
-  if (!conforms(PrerequisiteRecord, value)) return undefined;
+  const value = PREREQUISITE_RECORD.read(ledger.get(prerequisitesKey(node))?.value);
+  if (value === undefined) return undefined;
   return prerequisiteRecord(value.boot, Object.entries(value.services));
 }
 

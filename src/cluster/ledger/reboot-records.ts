@@ -7,6 +7,7 @@ import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Epoch, Ledger, Member, NodeId, NodeStanding } from '#src/membership/types.ts';
 import {
+  DIRECTIVE_RECORD,
   type DirectiveRecord,
   directive,
   failing,
@@ -71,7 +72,7 @@ export function expectedBackFor(record: DirectiveRecord | undefined, now: Millis
 
 /** The node's last reboot directive, even if it has ended. */
 export function lastReboot(ledger: Ledger, node: NodeId): DirectiveRecord | undefined {
-  return (ledger.get(rebootKey(node))?.value ?? undefined) as DirectiveRecord | undefined;
+  return DIRECTIVE_RECORD.read(ledger.get(rebootKey(node))?.value);
 }
 
 /**

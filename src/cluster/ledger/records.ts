@@ -1,101 +1,28 @@
-/** The ledger records of services and fences. */
+/**
+ * The ledger records of services and fences. Decisions read fences with `fenceFacts` and `lastFenceFacts`. The readers of whole
+ * records are for display, and for code that rewrites a record.
+ */
 import { legacy, SILENT_LOSS } from '#src/conditions/legacy.ts';
-import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { readEntry } from '#src/resources/rules/stored-entry.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import { FENCE_RECORD, type FenceFacts, type FenceRecord } from './fence-record.ts';
 
-/** Value of the record `fence:ID`. */
-export interface FenceRecord {
-  readonly node: NodeId;
-  /** The boot ID in the node's record when the fence began. Older versions omit it. */
-  readonly boot?: string;
-  readonly by: NodeId;
-  /** An operator requested the fence with `picket fence`. */
-  readonly asked: boolean;
-  /** The fence is part of `picket drill`. `asked` is then set too. */
-  readonly drill?: true;
-  /** The requested power action, kept for any coordinator that continues the fence. The default is as configured. */
-  readonly wish?: RequestedFenceAction;
-  /** The node was missing at another node's startup and is probably off, so its power state is read first. */
-  readonly lookFirst: boolean;
-  /** A member has just booted or has powered the node on. The node is not powered off before it has had time for that. */
-  readonly mayBeBooting?: true;
-  /** An operator has turned the node off, so Picket powers it on only if it was seen on. See power-intent.ts. */
-  readonly staysOff?: true;
-  readonly state: 'waiting' | 'running' | 'retrying' | 'fenced' | 'called-off';
-  readonly method: string;
-  /** The last device that was sent a command, if any. Older versions omit this field and the following ones. */
-  readonly device?: string;
-  /** Why the node was declared lost. */
-  readonly why?: string;
-  /** The only known cause is that its heartbeats stopped. Read it with `isSilent`. */
-  readonly silent?: boolean;
-  /** For each link, the ms since the last heartbeat when the node was lost. Null if the link never received one. */
-  readonly silence?: Readonly<Record<string, number | null>>;
-  /** The evidence on which fast failover declared the node dead before the deadtime. Only for display. */
-  readonly early?: string;
-  /** The address at which the host responded to ping after the loss. */
-  readonly answered?: string;
-  /** The host did not respond to ping after the loss. */
-  readonly hostSilent?: true;
-  /** Time spent in fence agents, in the attempt that succeeded. */
-  readonly agentMs?: number;
-  /** The time from the first command until the power read off, in the attempt that succeeded. See off-times.ts. */
-  readonly offMs?: number;
-  /** The node was known to be on when that command was sent, so `offMs` shows how fast its device is. */
-  readonly wasOn?: true;
-  /** Wall-clock ms. */
-  readonly began: number;
-  readonly ended: number | null;
-  readonly attempts: number;
-  readonly lastError: string;
-  /** The device did not respond in the last attempt. Read it with `isMute`. */
-  readonly unreachable?: boolean;
-  /** The last attempt is known to have failed for another reason than the password. */
-  readonly notPassword?: boolean;
-  /** The time of the next attempt in wall-clock ms, or null if none is scheduled. */
-  readonly retryAt: number | null;
-  readonly evidence: string;
-  /** The node responded after an earlier proof that it was off, so it cannot avoid this fence by rejoining. */
-  readonly refuted?: true;
-  /**
-   * The node is recorded as fenced, but DRBD needs a newer proof. The value is the `since` of that node record. The node
-   * runs no services, so it stays `fenced`, and this fence blocks no starts.
-   */
-  readonly repeats?: number;
-  /** The node was already off, so no command was sent. */
-  readonly alreadyOff?: true;
-  /** A fence in an earlier view may have powered the node off without that being recorded. */
-  readonly resumed?: boolean;
-  /** The action of the fence, set until the fenced node has been powered on again. */
-  readonly restore?: RequestedFenceAction;
-  /** Why the node could not be powered on again. */
-  readonly powerOnError?: string;
-  /** Picket does not power the node on again, because of the fence action or an operator's command. */
-  readonly leftOff?: true;
-  /** The member that is attempting or has confirmed the fence after the coordinator's own attempts failed. */
-  readonly helper?: NodeId;
-  /** The fence was canceled because the node had rebooted in the meantime. */
-  readonly booted?: true;
-  /** The node has survived this fence, and these are the members of its first view with quorum since. */
-  readonly rejoinedWith?: readonly NodeId[];
-  /**
-   * The members no longer acknowledge the node's heartbeats, so it must stop its services or be reset by its watchdog.
-   */
-  readonly unanswered?: true;
-  /** The node has lost only its daemon, and a fence would stop a guest that cannot start elsewhere. See `lastError`. */
-  readonly spared?: boolean;
+export type { FenceFacts, FenceRecord };
+
+interface Fence<T> {
+  readonly id: string;
+  readonly record: T;
 }
 
 const FENCE = 'fence:';
 /** The number of fences kept in the ledger. */
 export const FENCE_HISTORY = 100;
 
-/** See FenceRecord.spared. */
+/** See FenceFacts.spared. */
 export function isSpared(ledger: Ledger, node: NodeId): boolean {
-  return nodeRecord(ledger, node).standing === 'lost' && lastFenceOf(ledger, node)?.record.spared === true;
+  return nodeRecord(ledger, node).standing === 'lost' && lastFenceFacts(ledger, node)?.record.spared === true;
 }
 
 export function fenceKey(id: string): string {
@@ -149,19 +76,22 @@ export function newFence(
   };
 }
 
-const DEFAULTS = newFence(0, 0, { asked: false, lookFirst: false }, 0);
-const DEFAULT_FIELDS = Object.entries(DEFAULTS);
+export function readFence(ledger: Ledger, id: string): FenceRecord | undefined {
+  return fenceOf(id, ledger.get(fenceKey(id))?.value);
+}
 
-/** Reads a FenceRecord, filling in any fields that another version has omitted. */
-export function readFence(value: unknown): FenceRecord | undefined {
-  if (value === undefined || value === null) return undefined;
-  const record = value as FenceRecord;
-  const isComplete = DEFAULT_FIELDS.every(([field, usual]) => usual === null || field in record);
-  return isComplete ? record : { ...DEFAULTS, ...record };
+/** An invalid record gets its node from the ID, so that an earlier fence cannot appear to be that node's last one. */
+function fenceOf(id: string, value: unknown): FenceRecord | undefined {
+  const record = FENCE_RECORD.read(value);
+  return record?.node === 0 ? { ...record, node: Number(id.split('-')[1]) } : record;
+}
+
+export function isInvalidFence(ledger: Ledger, id: string): boolean {
+  return FENCE_RECORD.isInvalid(ledger.get(fenceKey(id))?.value);
 }
 
 /** Whether the fence is neither confirmed nor canceled. */
-export function isOpen({ state }: FenceRecord): boolean {
+export function isOpen({ state }: FenceFacts): boolean {
   return state === 'waiting' || state === 'running' || state === 'retrying';
 }
 
@@ -176,29 +106,39 @@ export function isMute({ hostSilent, attempts, unreachable, lastError }: FenceRe
 }
 
 /** Fences in the ledger, oldest first. They are ordered by epoch, because wall clocks differ and can be set back. */
-export function fenceRecords(
-  ledger: Ledger,
-): readonly { readonly id: string; readonly record: FenceRecord }[] {
-  const found: { id: string; record: FenceRecord }[] = [];
+export function fenceRecords(ledger: Ledger): readonly Fence<FenceRecord>[] {
+  const found: Fence<FenceRecord>[] = [];
   for (const [key, { value }] of ledger) {
-    const record = key.startsWith(FENCE) ? readFence(value) : undefined;
-    if (record !== undefined) found.push({ id: key.slice(FENCE.length), record });
+    if (!key.startsWith(FENCE)) continue;
+    const id = key.slice(FENCE.length);
+    const record = fenceOf(id, value);
+    if (record !== undefined) found.push({ id, record });
   }
   return found.sort((a, b) => fenceEpoch(a.id) - fenceEpoch(b.id) || (a.id < b.id ? -1 : 1));
 }
 
 /** The node's most recently started fence. */
-export function lastFenceOf(
-  ledger: Ledger,
-  node: NodeId,
-): ReturnType<typeof fenceRecords>[number] | undefined {
+export function lastFenceOf(ledger: Ledger, node: NodeId): Fence<FenceRecord> | undefined {
   return fenceRecords(ledger).findLast(({ record }) => record.node === node);
 }
 
-/** The open fence of a node that is still recorded as fenced. See FenceRecord.repeats. */
-export function repeatedFence(ledger: Ledger, node: NodeId): FenceRecord | undefined {
+export function fenceFacts(ledger: Ledger): readonly Fence<FenceFacts>[] {
+  return fenceRecords(ledger);
+}
+
+export function lastFenceFacts(ledger: Ledger, node: NodeId): Fence<FenceFacts> | undefined {
+  return lastFenceOf(ledger, node);
+}
+
+/** The texts of the node's last fence, for the message that explains a decision. */
+export function lastFenceTexts(ledger: Ledger, node: NodeId): Pick<FenceRecord, 'evidence' | 'lastError'> {
+  return lastFenceOf(ledger, node)?.record ?? { evidence: '', lastError: '' };
+}
+
+/** The open fence of a node that is still recorded as fenced. See FenceFacts.repeats. */
+export function repeatedFence(ledger: Ledger, node: NodeId): FenceFacts | undefined {
   const { standing, since } = nodeRecord(ledger, node);
-  const last = standing === 'fenced' ? lastFenceOf(ledger, node)?.record : undefined;
+  const last = standing === 'fenced' ? lastFenceFacts(ledger, node)?.record : undefined;
   return last?.repeats === since && isOpen(last) ? last : undefined;
 }
 
@@ -209,7 +149,8 @@ export function awaitsFence(ledger: Ledger, node: NodeId): boolean {
 
 /** Whether a fenced node still has to be powered on, and whether Picket is doing that or an operator must. */
 export function powerOnOf(ledger: Ledger, node: NodeId): 'pending' | 'manual' | undefined {
-  const last = nodeRecord(ledger, node).standing === 'fenced' ? lastFenceOf(ledger, node)?.record : undefined;
+  const last =
+    nodeRecord(ledger, node).standing === 'fenced' ? lastFenceFacts(ledger, node)?.record : undefined;
   if (last?.restore !== undefined) return 'pending';
   return last?.leftOff === true || last?.powerOnError !== undefined ? 'manual' : undefined;
 }

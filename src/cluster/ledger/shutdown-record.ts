@@ -1,9 +1,11 @@
 /** The ledger record of `picket shutdown`. It names the daemons that take part, so it expires when they have exited. */
+
 import type { Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
 import { includesMember } from '#src/membership/epoch.ts';
 import { mergeLedgers, nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 
 export const SHUTDOWN = 'shutdown';
 
@@ -25,8 +27,22 @@ export interface ShutdownRecord extends ShutdownTerms {
   readonly cancels?: Millis | undefined;
 }
 
+/** An invalid record ends the shutdown, because it must not stop services or power off hosts. */
+export const SHUTDOWN_RECORD = kindOfFields<ShutdownRecord, Exclude<keyof ShutdownRecord, 'who'>>({
+  deciding: {
+    phase: is.text,
+    members: is.list(is.shape({ id: is.number, incarnation: is.incarnation })),
+    poweroff: is.flag,
+    within: is.optional(is.number),
+    since: is.number,
+    cancels: is.optional(is.number),
+  },
+  details: { who: is.text },
+  defaults: { who: '' },
+});
+
 function stored(ledger: Ledger): ShutdownRecord | undefined {
-  return (ledger.get(SHUTDOWN)?.value ?? undefined) as ShutdownRecord | undefined;
+  return SHUTDOWN_RECORD.read(ledger.get(SHUTDOWN)?.value);
 }
 
 /** The last shutdown, unless it was canceled or is recorded as over. */

@@ -6,12 +6,13 @@
 
 import * as v from 'valibot';
 import { flag, type Infer, object, onlyTrue, optional, text } from '#src/api/types/schema.ts';
-import { conforms, strict } from '#src/cluster/base/validation.ts';
+import { conforms, invalidPath, strict } from '#src/cluster/base/validation.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis, Watchdog } from '#src/host/ports.ts';
 import { compareEpochs } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { isObject, recordKind } from '#src/wire/record-kind.ts';
 import type { FormerHolder } from '#src/wire/witness-types.ts';
 import { dependsOnWitness, mayBeIndependent } from './witness-role.ts';
 
@@ -60,9 +61,18 @@ export function watchdogKey(node: NodeId): string {
   return `${WATCHDOG}${node}`;
 }
 
+/** No node relies on a watchdog whose terms are invalid, so its host must be fenced by a device or confirmed down. */
+export const WATCHDOG_RECORD = recordKind<WatchdogTerms | undefined>((stored) => {
+  if (conforms(WatchdogTerms, stored)) return { value: stored };
+  if (!isObject(stored)) return { value: undefined, invalid: '' };
+  const { tested: _, ...terms } = stored;
+  return conforms(WatchdogTerms, terms)
+    ? { value: terms, ignored: 'tested' }
+    : { value: undefined, invalid: invalidPath(WatchdogTerms, terms)?.slice(1) };
+});
+
 export function watchdogTerms(ledger: Ledger, node: NodeId): WatchdogTerms | undefined {
-  const value = ledger.get(watchdogKey(node))?.value;
-  return conforms(WatchdogTerms, value) ? value : undefined;
+  return WATCHDOG_RECORD.read(ledger.get(watchdogKey(node))?.value);
 }
 
 /** Like `watchdogTerms`, but without the terms of an earlier boot, whose watchdog no longer runs. */

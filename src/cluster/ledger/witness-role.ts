@@ -13,11 +13,13 @@
  *
  * Independence ends with the boot, so a node that has been powered off needs its peer or the witness's vote again.
  */
+
 import type { ClusterConfig } from '#src/config/model.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Votes } from '#src/membership/quorum.ts';
 import type { Epoch, Ledger, NodeId } from '#src/membership/types.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import type { FormerHolder } from '#src/wire/witness-types.ts';
 import { votesOf } from './votes.ts';
 
@@ -40,8 +42,40 @@ export interface WitnessRole {
   readonly confirmedIn?: readonly string[];
 }
 
+/**
+ * With an invalid record, the peer may be independent or may have waived the witness, so neither a timeout nor a vote proves
+ * anything. An intact `independent` still applies, because a node would otherwise lose its quorum and stop its services.
+ */
+export const ROLE_RECORD = kindOfFields<WitnessRole, Exclude<keyof WitnessRole, 'unplugged'>>({
+  deciding: {
+    optional: is.optionalFlag,
+    agreed: is.optionalFlag,
+    waivable: is.optionalFlag,
+    independent: is.optional(is.list(is.text)),
+    lastVote: is.optional(is.epoch),
+    confirmedIn: is.optional(is.list(is.text)),
+  },
+  details: { unplugged: is.optional(is.number) },
+  defaults: {},
+  substitute: ({ independent, unplugged }) => ({
+    optional: true,
+    waivable: true,
+    ...(independent && { independent }),
+    ...(unplugged !== undefined && { unplugged }),
+  }),
+});
+
 export function witnessRole(ledger: Ledger): WitnessRole {
-  return (ledger.get(WITNESS_ROLE_KEY)?.value ?? {}) as WitnessRole;
+  return ROLE_RECORD.read(ledger.get(WITNESS_ROLE_KEY)?.value) ?? {};
+}
+
+export function isRoleInvalid(ledger: Ledger): boolean {
+  return ROLE_RECORD.isInvalid(ledger.get(WITNESS_ROLE_KEY)?.value);
+}
+
+/** Whether both nodes are known to allow for a waiver. */
+export function isWaivable(ledger: Ledger): boolean {
+  return witnessRole(ledger).waivable === true && !isRoleInvalid(ledger);
 }
 
 export function isWitnessedPair({ nodes, quorum }: ClusterConfig): boolean {
@@ -84,13 +118,17 @@ export function mayBeWaived({ waivable, confirmedIn = [] }: WitnessRole, boot: s
 /** Whether the node left while it was using the witness, so that its peer can be independent only because of that. */
 export function hasHandedOver(ledger: Ledger, node: NodeId): boolean {
   const { standing, incarnation } = nodeRecord(ledger, node);
-  return standing === 'left' && !isIndependent(ledger, incarnation?.boot);
+  return standing === 'left' && !isRoleInvalid(ledger) && !isIndependent(ledger, incarnation?.boot);
 }
 
 /** Whether the node's last known boot is independent, and may still be running. */
 export function mayRunIndependently(ledger: Ledger, node: NodeId): boolean {
   const { standing, incarnation } = nodeRecord(ledger, node);
-  return standing !== 'fenced' && standing !== 'left' && isIndependent(ledger, incarnation?.boot);
+  return (
+    standing !== 'fenced' &&
+    standing !== 'left' &&
+    (isRoleInvalid(ledger) || isIndependent(ledger, incarnation?.boot))
+  );
 }
 
 /** The boots of this node, including the current one, across which its peer has not run on its own. */

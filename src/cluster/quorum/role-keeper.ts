@@ -3,6 +3,8 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import {
   isIndependent,
+  isRoleInvalid,
+  isWaivable,
   isWitnessedPair,
   WITNESS_ROLE_KEY,
   type WitnessRole,
@@ -74,7 +76,8 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
       epoch: view.epoch,
       boots,
       isOptional: isAccepted,
-      isWaivable: hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? current.waivable === true),
+      isWaivable:
+        hasAbility(seen, 'allows-waiver') && (deps.allowsWaiver?.() ?? isWaivable(agreement.ledger)),
       witness: witnessState(seen),
       remaining,
     });
@@ -96,7 +99,8 @@ export function startRoleKeeper(deps: RoleKeeperDeps): RoleKeeper {
   }
 
   async function alone(node: NodeConfig): Promise<void> {
-    if (!watch.hasOwnVote()) return;
+    // Only both nodes together can replace an invalid record, because the peer may rely on its contents.
+    if (!watch.hasOwnVote() || isRoleInvalid(agreement.ledger)) return;
     const mayBeOutlived = await (deps.mayBeOutlived?.() ?? false);
     if (!watch.hasOwnVote()) return;
     const current = witnessRole(agreement.ledger);

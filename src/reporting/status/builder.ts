@@ -10,6 +10,7 @@ import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
+import { invalidRecordWarnings } from '#src/cluster/ledger/invalid-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { powerOnOf, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { shutdownOf } from '#src/cluster/ledger/shutdown-record.ts';
@@ -147,6 +148,7 @@ function withoutEarlyConfirmation(wait: Condition, { quorum }: StatusInput): Con
 function allWarnings(input: StatusInput): readonly Condition[] {
   const all = [
     ...unstoredWarnings(input),
+    ...invalidRecordWarnings(input.ledger),
     ...(input.isContained === true ? [] : falseFenceWarnings(input)),
     ...(input.view === undefined ? [] : powerOnWarnings(input)),
     ...joinWarnings(input),

@@ -4,7 +4,7 @@ import type { NodeFencing } from '#src/api/types/fencing-status.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
-import { type FenceRecord, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { type FenceRecord, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
 import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import type { CoreState } from '#src/cluster/reporter/view.ts';
@@ -53,7 +53,8 @@ function armedState(target: NodeConfig, input: FencingInput): NodeFencing {
   if (target.fence.length === 0) return fenced('no', 'no fence method in cluster.xml');
   // Without a view, this node does not fence, even if it had begun to.
   const fence = input.view === undefined ? undefined : currentFence(input.ledger, target.id);
-  if (fence !== undefined && fence.attempts > 0) return fenced('no', `fencing failed: ${fence.lastError}`);
+  if (fence !== undefined && fence.attempts > 0)
+    return fenced('no', `fencing failed: ${lastFenceTexts(input.ledger, target.id).lastError}`);
   const failed = failedFence(target.id, input.ledger);
   if (failed !== undefined) return fenced('no', `its last fence failed: ${failed.lastError}`);
   const others = present(input).filter(({ id }) => id !== target.id);

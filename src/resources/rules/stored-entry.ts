@@ -2,7 +2,9 @@
  * Normalizes the ledger record of a service, because other versions may omit fields or use states that this one does
  * not support. Every decision about a service reads its record through this module.
  */
+
 import type { ServiceEntry, ServiceState } from '#src/resources/service-entry.ts';
+import { is, kindOfFields } from '#src/wire/record-kind.ts';
 import { UNTOUCHED } from './service-record.ts';
 
 const STATES: Readonly<Record<ServiceState, true>> = {
@@ -19,56 +21,84 @@ const STATES: Readonly<Record<ServiceState, true>> = {
   error: true,
 };
 
-/** Records are immutable and read many times, so their entries are cached. */
-const entries = new WeakMap<object, ServiceEntry>();
+const DEFAULTS = { ...UNTOUCHED, since: 0, why: '' };
+const { owner: _required, ...OMISSIBLE } = DEFAULTS;
+
+const { number, text, optional, list, shape } = is;
+const failures = list(shape({ node: number, at: number, why: text }));
+const attribution = { who: text, at: number };
+const cause = shape({ command: optional(text), summary: optional(text) });
+
+/** A service with an invalid record may be running anywhere. It is neither started nor stopped until an operator disables it. */
+export const SERVICE_RECORD = kindOfFields<
+  ServiceEntry,
+  'state' | 'owner' | 'migration' | 'after' | 'held' | 'frozen'
+>({
+  deciding: {
+    state: is.oneOf(...Object.keys(STATES)),
+    owner: number,
+    migration: optional(shape({ to: number })),
+    after: optional(text),
+    held: is.flag,
+    frozen: is.flag,
+  },
+  details: {
+    foreignState: optional(text),
+    lastOwner: number,
+    target: number,
+    targetBy: optional(text),
+    resumes: is.optionalFlag,
+    restarts: list(number),
+    failedOn: failures,
+    clearedFailures: optional(failures),
+    notTo: optional(failures),
+    canceled: optional(shape({ ...attribution, node: number })),
+    evacuation: optional(shape({ from: number, failed: optional(text) })),
+    home: optional(shape({ node: number })),
+    unsteady: optional(
+      shape({ since: number, count: number, node: number, last: number, next: number, why: text }),
+    ),
+    partial: optional(list(shape({ resource: text, state: text, why: text }))),
+    paused: optional(shape({ since: number, nodes: list(number) })),
+    checked: optional(shape({ since: number, from: text })),
+    arrival: optional(shape({ since: number, pause: number })),
+    choice: optional(
+      shape({
+        node: number,
+        at: number,
+        cause: text,
+        facts: optional(cause),
+        rule: text,
+        others: list(shape({ node: number, why: text })),
+      }),
+    ),
+    stoppedFor: optional(text),
+    cause: optional(cause),
+    frozenBy: optional(shape(attribution)),
+    told: optional(shape({ ...attribution, verb: text })),
+    forcedOff: optional(shape({ node: number, at: number, reason: text })),
+    since: number,
+    why: text,
+  },
+  defaults: OMISSIBLE,
+  substitute(valid, { state, migration }) {
+    const entry = { ...DEFAULTS, ...valid };
+    const hasLocation = valid.owner !== undefined && valid.migration === migration;
+    const foreignState = typeof state === 'string' ? state : 'none';
+    const unknown = valid.state === undefined ? `state "${foreignState}"` : 'a record in an unknown format';
+    const what = hasLocation ? unknown : 'a record without a recognizable owner';
+    const why = `${what} requires a newer version of Picket (${entry.why}); upgrade all nodes`;
+    const { migration: _migration, ...rest } = entry;
+    return { ...(hasLocation ? entry : rest), state: 'error', foreignState, why };
+  },
+});
 
 /** Returns the entry for a ledger record, or undefined if there is no record. Never throws. */
 export function readEntry(value: unknown): ServiceEntry | undefined {
-  if (value === undefined || value === null) return undefined;
-  if (typeof value !== 'object') return complete({});
-  const known = entries.get(value);
-  if (known !== undefined) return known;
-  const entry = isComplete(value) ? value : complete(value);
-  entries.set(value, entry);
-  return entry;
+  return SERVICE_RECORD.read(value);
 }
 
 /** Returns the state to display, which is `unknown` if only a newer version supports it. */
 export function stateShown({ state, foreignState }: ServiceEntry): ServiceState | 'unknown' {
   return foreignState === undefined ? state : 'unknown';
-}
-
-const FIELDS = Object.entries({ ...UNTOUCHED, since: 0, why: '' });
-
-/** Whether the record has all required fields. */
-function isComplete(value: Partial<ServiceEntry>): value is ServiceEntry {
-  return isState(value.state) && hasLocation(value) && FIELDS.every((field) => isValid(value, field));
-}
-
-function complete(value: Partial<ServiceEntry>): ServiceEntry {
-  const missing = Object.fromEntries(FIELDS.filter((field) => !isValid(value, field)));
-  const { state, ...entry } = { ...UNTOUCHED, since: 0, why: '', ...value, ...missing };
-  const where = hasLocation(value);
-  if (isState(state) && where) return { ...entry, state };
-  const foreignState = typeof state === 'string' ? state : 'none';
-  const what = where ? `state "${foreignState}"` : 'a record without a recognizable owner';
-  const why = `${what} requires a newer version of Picket (${entry.why}); upgrade all nodes`;
-  // A service whose record this version cannot interpret may be running anywhere.
-  const { migration: _migration, ...rest } = entry;
-  return { ...(where ? entry : rest), state: 'error', foreignState, why };
-}
-
-/** Whether the record shows where the service may run. A newer format may not, and a guess could start it twice. */
-function hasLocation({ owner, migration }: Partial<ServiceEntry>): boolean {
-  return typeof owner === 'number' && (migration === undefined || typeof migration?.to === 'number');
-}
-
-function isValid(value: Partial<ServiceEntry>, [field, usual]: readonly [string, unknown]): boolean {
-  const actual: unknown = value[field as keyof ServiceEntry];
-  if (usual === undefined) return actual === undefined || typeof actual === 'string';
-  return Array.isArray(usual) ? Array.isArray(actual) : typeof actual === typeof usual;
-}
-
-function isState(state: unknown): state is ServiceState {
-  return typeof state === 'string' && Object.hasOwn(STATES, state);
 }

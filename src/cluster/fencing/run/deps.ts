@@ -33,7 +33,7 @@ export interface FenceControllerDeps
   readonly epoch: Epoch;
   readonly forbidden: string | undefined;
   readonly startFence: (request: FenceRequest, observer: (progress: FenceProgress) => void) => FenceJob;
-  /** Why the node is not fenced yet. See FenceRecord.spared. */
+  /** Why the node is not fenced yet. See FenceFacts.spared. */
   readonly whySpared?: (node: NodeId) => string | undefined;
   /** Resolves when `delay` can be called, which takes a few seconds at most. */
   readonly ready?: () => Promise<void>;

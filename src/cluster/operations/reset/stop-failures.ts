@@ -3,6 +3,7 @@
  * reboot/coordinator.ts executes it once the node is drained. While the fence would do harm, the directive records the
  * reason instead, and the node keeps its other services.
  */
+
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import {
   type DirectiveRecord,
@@ -11,7 +12,7 @@ import {
   rebootKey,
 } from '#src/cluster/ledger/directive-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
-import { lastReset } from '#src/cluster/ledger/reboot-records.ts';
+import { lastReboot, lastReset } from '#src/cluster/ledger/reboot-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -57,7 +58,7 @@ export function createStopFailures(deps: StopFailuresDeps): StopFailures {
   let stopped = false;
 
   function initial(node: NodeId): DirectiveRecord | undefined {
-    return ledger.get(rebootKey(node))?.value as DirectiveRecord | undefined;
+    return lastReboot(ledger, node);
   }
 
   /** A stop that fails during a migration is left to an operator, because the guest may be on either node. */
