@@ -6,7 +6,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
-import { awaitsFence, type FenceFacts, readFence } from '#src/cluster/ledger/records.ts';
+import { awaitsFence, readFenceFacts } from '#src/cluster/ledger/records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import { deviceMethods } from '#src/fencing/agents/device-list.ts';
@@ -65,7 +65,7 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     if (agreement.version < version)
       return `the local ledger is at version ${agreement.version}, but the request requires version ${version}`;
     const { ledger } = agreement;
-    const record: FenceFacts | undefined = readFence(ledger, id);
+    const record = readFenceFacts(ledger, id);
     const { standing } = nodeRecord(ledger, node);
     if (node === deps.self || record?.node !== node) return 'the ledger has no record of that fence';
     if (step === 'power-on') return standing === 'fenced' ? undefined : 'the node is not recorded as fenced';
@@ -143,7 +143,8 @@ export function createFenceHelper(deps: FenceHelperDeps): FenceHelper {
     follow() {
       const { ledger } = deps.agreement();
       for (const { node, cancel } of attempts) if (!awaitsFence(ledger, node)) cancel.abort();
-      for (const [stop, id] of poweringOn) if (readFence(ledger, id)?.restore === undefined) stop.abort();
+      for (const [stop, id] of poweringOn)
+        if (readFenceFacts(ledger, id)?.restore === undefined) stop.abort();
     },
     async viewEnded() {
       for (const stop of poweringOn.keys()) stop.abort();

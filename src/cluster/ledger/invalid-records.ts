@@ -35,7 +35,7 @@ interface Handling {
   readonly repair?: (record: LedgerRecord, view: NewView) => unknown;
 }
 
-const NEW_VIEW = 'restart picketd on the coordinator';
+const NEW_VIEW = 'the next membership change repairs it';
 const REPUBLISHED = 'start its node, which replaces the record';
 const READD = 'if the guest is not running, verify its definition and disks, then remove it and add it again';
 const SERVICE: Handling = {

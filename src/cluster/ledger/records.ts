@@ -1,5 +1,5 @@
 /**
- * The ledger records of services and fences. Decisions read fences with `fenceFacts` and `lastFenceFacts`. The readers of whole
+ * The ledger records of services and fences. Decisions read fences as `FenceFacts`. The readers of whole
  * records are for display, and for code that rewrites a record.
  */
 import { legacy, SILENT_LOSS } from '#src/conditions/legacy.ts';
@@ -124,6 +124,10 @@ export function lastFenceOf(ledger: Ledger, node: NodeId): Fence<FenceRecord> | 
 
 export function fenceFacts(ledger: Ledger): readonly Fence<FenceFacts>[] {
   return fenceRecords(ledger);
+}
+
+export function readFenceFacts(ledger: Ledger, id: string): FenceFacts | undefined {
+  return readFence(ledger, id);
 }
 
 export function lastFenceFacts(ledger: Ledger, node: NodeId): Fence<FenceFacts> | undefined {

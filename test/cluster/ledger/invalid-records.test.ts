@@ -52,7 +52,9 @@ test('a guest with an invalid record keeps running', async () => {
 test('an invalid configuration record remains until an operator pushes cluster.xml', async () => {
   const { pair, warnings, expectUnharmed } = await restartWithInvalid(() => ['config']);
   expect(warnings()).toHaveLength(1);
-  const pushed = pair.world.host(1).daemon?.config.push({ text: configText(pair.world.config), who: 'root' });
+  const pushed = pair.world
+    .host(1)
+    .daemon?.config.push({ text: configText(pair.world.config), who: 'root', why: '' });
   await pair.run(10_000);
   expect(await pushed).toMatchObject({ code: 'SUCCESS' });
   expect(warnings()).toEqual([]);
