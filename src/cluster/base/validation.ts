@@ -24,17 +24,6 @@ export function conforms<T>(schema: Schema<T>, value: unknown): value is T {
   return invalidPath(schema, value) === undefined;
 }
 
-/** Like `conforms`, for large values that never change and are read often. Each is validated only once. */
-export function cachedCheck<T extends object>(schema: Schema<T>): (value: unknown) => value is T {
-  const valid = new WeakSet<object>();
-  return (value): value is T => {
-    if (valid.has(value as object)) return true;
-    if (!conforms(schema, value)) return false;
-    valid.add(value);
-    return true;
-  };
-}
-
 /** The kind of a ledger record that a node publishes under this schema. An invalid record is read as undefined. */
 export function kindOfSchema<T>(schema: Schema<T>): RecordKind<T | undefined> {
   return recordKind((stored) => {

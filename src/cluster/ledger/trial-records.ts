@@ -5,7 +5,7 @@
 
 import { trialFields } from '#src/api/types/readiness.ts';
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
-import { cachedCheck } from '#src/cluster/base/validation.ts';
+import { kindOfSchema } from '#src/cluster/base/validation.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
 import type { Ledger, Member, NodeId, View } from '#src/membership/types.ts';
 
@@ -23,7 +23,7 @@ export const TrialsRecord = object({
   guests: list(GuestTrial),
 });
 
-const isTrialsRecord = cachedCheck(TrialsRecord);
+const TRIALS_RECORD = kindOfSchema(TrialsRecord);
 
 export function trialsKey(node: NodeId): string {
   return `trials:${node}`;
@@ -32,7 +32,7 @@ export function trialsKey(node: NodeId): string {
 /** The node's last record, whichever daemon published it. */
 export function lastTrials(ledger: Ledger, node: NodeId): TrialsRecord | undefined {
   const value = ledger.get(trialsKey(node))?.value;
-  return isTrialsRecord(value) ? value : undefined;
+  return TRIALS_RECORD.read(value);
 }
 
 /** Undefined for a member that has just started, or that runs an earlier release. */
