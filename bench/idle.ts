@@ -10,13 +10,16 @@ import { options } from './lib/args.ts';
 import { installedDaemon } from './lib/installed.ts';
 import { rmXml, SURVIVOR, VICTIM } from './lib/services.ts';
 import { progress, report } from './lib/stats.ts';
-import { cpuSeconds, memoryMiB } from './lib/usage.ts';
+import { cpuSeconds, fileMiB, memoryMiB, processTree, sumOver } from './lib/usage.ts';
 
 const HELP = `Usage: npm run bench:idle -- [--seconds N] [--services K] [--keepalive MS]
 
 Run two real daemons with K services (1) and a keepalive of 1 s. As root, or where user namespaces are allowed, the
 benchmark runs in its own network namespace, so that loopback carries only cluster traffic. Otherwise "ownNetwork" is
-false and the packet counts include other programs. CPU time includes the daemons' exited children.`;
+false and the packet counts include other programs.
+
+cpuPercent and memoryMiB include all descendants of a daemon, such as picket-reporter and its two shells, with shared
+pages counted once. rssMiB is the daemon alone.`;
 
 const INSIDE = 'PICKET_BENCH_INSIDE';
 const { numbers } = options(HELP, { seconds: 30, services: 1, keepalive: 1_000 });
@@ -49,6 +52,16 @@ function traffic(): { readonly packets: number; readonly bytes: number } {
   return { bytes: fields[0] ?? 0, packets: fields[1] ?? 0 };
 }
 
+function cpuOfTree(pid: number): number {
+  return sumOver(processTree(pid, '/proc'), cpuSeconds);
+}
+
+function memoryOfTree(pid: number): { readonly processes: number; readonly memoryMiB: number } {
+  const tree = processTree(pid, '/proc');
+  const anonymous = sumOver(tree, (one) => memoryMiB(one, '/proc', 'RssAnon'));
+  return { processes: tree.length, memoryMiB: Math.round(anonymous + fileMiB(tree, '/proc')) };
+}
+
 if (process.env[INSIDE] === undefined) moveInside();
 const cluster = await prepareCluster(
   {
@@ -75,10 +88,10 @@ try {
   progress(`settling for 5 s, then measuring for ${numbers.seconds} s`);
   await sleep(5_000);
   const pids = cluster.nodes.map((node) => node.pid() ?? 0);
-  const before = { cpu: pids.map((pid) => cpuSeconds(pid)), traffic: traffic(), at: performance.now() };
+  const before = { cpu: pids.map(cpuOfTree), traffic: traffic(), at: performance.now() };
   await sleep(numbers.seconds * 1_000);
   const seconds = (performance.now() - before.at) / 1_000;
-  const after = { cpu: pids.map((pid) => cpuSeconds(pid)), traffic: traffic() };
+  const after = { cpu: pids.map(cpuOfTree), traffic: traffic() };
   const rate = (value: number): number => Math.round((value / seconds) * 100) / 100;
   report({
     bench: 'idle',
@@ -90,6 +103,7 @@ try {
       node: node.name,
       cpuPercent: rate(((after.cpu[index] ?? 0) - (before.cpu[index] ?? 0)) * 100),
       rssMiB: memoryMiB(pids[index] ?? 0),
+      ...memoryOfTree(pids[index] ?? 0),
     })),
     // Both nodes send the same heartbeats, so each accounts for half of the traffic.
     perNode: {

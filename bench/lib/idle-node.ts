@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { DAEMON_PID } from '#test/lab/disturbances.ts';
 import type { Lab } from '#test/lab/lab.ts';
-import { cpuSeconds, fileMiB, memoryMiB, processTree } from './usage.ts';
+import { cpuSeconds, fileMiB, memoryMiB, processTree, sumOver, unlessExited } from './usage.ts';
 
 const round = (value: number, digits = 1): number => Number(value.toFixed(digits));
 
@@ -12,10 +12,9 @@ export async function measureIdle(lab: Lab, node: string, seconds: number): Prom
   const pid = Number(readFileSync(await lab.inside(node, DAEMON_PID), 'utf8'));
   const proc = await lab.inside(node, '/proc');
   const nameOf = (one: number): string => readFileSync(`${proc}/${one}/comm`, 'utf8').trim();
-  const sum = (pids: readonly number[], measure: (one: number) => number): number =>
-    pids.reduce((total, one) => total + unlessExited(() => measure(one), 0), 0);
-  const cpu = (pids: readonly number[]): number => sum(pids, (one) => cpuSeconds(one, proc));
-  const anonymous = (pids: readonly number[]): number => sum(pids, (one) => memoryMiB(one, proc, 'RssAnon'));
+  const cpu = (pids: readonly number[]): number => sumOver(pids, (one) => cpuSeconds(one, proc));
+  const anonymous = (pids: readonly number[]): number =>
+    sumOver(pids, (one) => memoryMiB(one, proc, 'RssAnon'));
   const feeder = processTree(pid, proc).filter((one) =>
     /^picket-(feeder|keeper|reset)$/.test(unlessExited(() => nameOf(one), '')),
   );
@@ -30,7 +29,10 @@ export async function measureIdle(lab: Lab, node: string, seconds: number): Prom
   const cpuPercent = percent(cpu(processTree(pid, proc)) - before.all);
   const feederPercent = percent(cpu(feeder) - before.feeder);
   const anonymousMiB = samples.toSorted((a, b) => a - b)[samples.length >> 1] ?? 0;
-  const files = fileMiB([pid, ...feeder], proc);
+  const reporter = processTree(pid, proc).filter(
+    (one) => unlessExited(() => nameOf(one), '') === 'picket-reporter',
+  );
+  const files = fileMiB([pid, ...reporter, ...feeder], proc);
   const thread = ipmiThreadMiB(`${proc}/${pid}`);
   return {
     cpuPercent,
@@ -40,18 +42,10 @@ export async function measureIdle(lab: Lab, node: string, seconds: number): Prom
     ipmiThreadMiB: round(thread),
     feeder: {
       cpuPercent: feederPercent,
-      memoryMiB: round(anonymous(feeder) + files - fileMiB([pid], proc)),
-      rssMiB: sum(feeder, (one) => memoryMiB(one, proc)),
+      memoryMiB: round(anonymous(feeder) + files - fileMiB([pid, ...reporter], proc)),
+      rssMiB: sumOver(feeder, (one) => memoryMiB(one, proc)),
     },
   };
-}
-
-function unlessExited<T>(read: () => T, otherwise: T): T {
-  try {
-    return read();
-  } catch {
-    return otherwise;
-  }
 }
 
 /** `daemon` is the daemon's directory in /proc. */

@@ -46,6 +46,18 @@ export function processTree(pid: number, proc: string): readonly number[] {
   return [pid, ...readdirSync(`${proc}/${pid}/task`).flatMap(childrenOf)];
 }
 
+export function unlessExited<T>(read: () => T, otherwise: T): T {
+  try {
+    return read();
+  } catch {
+    return otherwise;
+  }
+}
+
+export function sumOver(pids: readonly number[], measure: (pid: number) => number): number {
+  return pids.reduce((total, pid) => total + unlessExited(() => measure(pid), 0), 0);
+}
+
 const PAGE_BYTES = Number(execFileSync('getconf', ['PAGESIZE'], { encoding: 'utf8' }));
 /** The bits 63 (present) and 61 (file page) in the last byte of an entry of /proc/PID/pagemap. */
 const PRESENT_FILE_PAGE = 0xa0;
@@ -53,7 +65,7 @@ const PRESENT_FILE_PAGE = 0xa0;
 /** The resident pages of files in MiB. Unlike in a sum of RssFile, a page that several of the processes map counts once. */
 export function fileMiB(pids: readonly number[], proc: string): number {
   const pages = new Set<string>();
-  for (const pid of pids) {
+  function addPagesOf(pid: number): void {
     const pagemap = openSync(`${proc}/${pid}/pagemap`, 'r');
     const maps = readFileSync(`${proc}/${pid}/maps`, 'latin1').matchAll(
       /^(\w+)-(\w+) \S+ (\w+) (\S+ \d+) +\//gm,
@@ -70,5 +82,6 @@ export function fileMiB(pids: readonly number[], proc: string): number {
     }
     closeSync(pagemap);
   }
+  for (const pid of pids) unlessExited(() => addPagesOf(pid), undefined);
   return (pages.size * PAGE_BYTES) / 1024 ** 2;
 }

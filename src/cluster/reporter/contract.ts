@@ -181,6 +181,12 @@ export interface Core {
   failed(culprit: Culprit, fault: Fault): void;
 }
 
+/** The core, within its own process. */
+export interface LocalCore extends Core {
+  /** Like `observe`, but the heartbeats continue in the meantime. */
+  observeInSlices(): Promise<Observations>;
+}
+
 /** The reporter, as the core sees it. No method throws or blocks. */
 export interface Reporter {
   enable(culprit: Culprit): void;

@@ -25,6 +25,8 @@ export interface MemoryBudget {
   needsMemory(service: string): boolean;
   /** The result is valid until an entry changes. */
   objections(service: ServiceConfig): (node: NodeId) => readonly Objection[];
+  /** A quick check for a waiting service. If it is true, `objections` returns one that will not clear automatically. */
+  isFull(service: ServiceConfig, node: NodeId): boolean;
   /** Whether a start of the waiting service on the node would leave no room for the guests that must run with it. */
   isCrowded(service: ServiceConfig, node: NodeId): boolean;
   /** Whether another member lacks the room for all guests on the node. */
@@ -155,8 +157,28 @@ export function createMemoryBudget(
     };
   }
 
+  function isFull(service: ServiceConfig, node: NodeId): boolean {
+    const own = index().entry(service.id);
+    if (!isEnforced() || own === undefined || own.resumes || homes.has(service.id)) return false;
+    if (own.lastOwner === 0 && deps.awaitsMemory(service)) return false;
+    const { entry, memoryHolders } = index();
+    const yielding = displacedBy(index(), [service], node);
+    if (!isSingle(service) || yielding.length > 0) return false;
+    return (
+      shortage(
+        node,
+        [service.id],
+        memoryHolders(node).filter((id) => !isLeaving(entry(id), node)),
+      ) !== undefined
+    );
+  }
+
+  function isSingle({ id, depend, keepTogether }: ServiceConfig): boolean {
+    return depend.length === 0 && keepTogether === undefined && index().dependents(id).length === 0;
+  }
+
   function isCrowded(service: ServiceConfig, node: NodeId): boolean {
-    if (!isEnforced() || index().entry(service.id)?.owner !== 0) return false;
+    if (!isEnforced() || index().entry(service.id)?.owner !== 0 || isSingle(service)) return false;
     const waiting = colocated(index(), service).flatMap(({ id }) => {
       const entry = index().entry(id);
       return entry !== undefined && wantsStart(entry) ? id : [];
@@ -191,6 +213,7 @@ export function createMemoryBudget(
       return service !== undefined && colocated(index(), service).some((one) => needsMemory(one.id));
     },
     objections,
+    isFull,
     isCrowded,
     isTight(node) {
       if (!isEnforced()) return false;

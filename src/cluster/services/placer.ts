@@ -374,6 +374,19 @@ export function createPlacement(deps: PlacingDeps): Placement {
     if (likely !== undefined) budget.claim(service, likely.node);
   }
 
+  /** In a full cluster, every placement would otherwise rank all nodes for each guest that is down. */
+  function fitsNowhere(service: ServiceConfig): boolean {
+    const { id } = service;
+    if (!budget.needsMemory(id) || index().entry(id)?.evacuation !== undefined) return false;
+    const unready = whyUnready(service);
+    return [...deps.members].every(
+      (node) =>
+        deps.standby(node) !== undefined ||
+        budget.isFull(service, node) ||
+        (unready(node) !== undefined && !deps.almostReady(node, id)),
+    );
+  }
+
   function unplaced(id: string): string | undefined {
     const service = index().find(id);
     const entry = index().entry(id);
@@ -404,6 +417,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
       const onlyInPlace = startsHeldBack !== undefined;
       if (onlyInPlace && deps.startsBlocked(true) !== undefined) return;
       for (const service of waiting) {
+        if (fitsNowhere(service)) continue;
         const { id } = service;
         const found = ranks(id);
         if (onlyInPlace && !found.some(({ node, eligible }) => eligible && node === backOn(id))) continue;
@@ -423,6 +437,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
     changed: (id) => void unplaceable.delete(id),
     unplaced,
     nextTry(id) {
+      if (index().entry(id)?.failedOn.length === 0) return undefined;
       const tries = ranks(id).flatMap(({ name, retryAt }) =>
         retryAt === undefined ? [] : [{ node: name, at: retryAt }],
       );

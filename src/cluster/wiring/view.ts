@@ -1,12 +1,13 @@
 /** Reads the view of reporter/view.ts from the parts of the node. Getters defer the work until a value is used. */
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { CoreState, Delay, Observations } from '#src/cluster/reporter/view.ts';
+import type { CoreState, Observations } from '#src/cluster/reporter/view.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
 import type { Clock, Millis } from '#src/host/ports.ts';
 import { committedLedger, toLedger } from '#src/membership/ledger.ts';
 import type { NodeParts } from './parts.ts';
+import type { PlacementView } from './placement-view.ts';
 
 /** Times are monotonic ms. */
 export interface NodeHistory {
@@ -17,6 +18,7 @@ export interface NodeHistory {
 
 export interface NodeObservations {
   readonly coordinator: Coordinator | undefined;
+  readonly placement: PlacementView | undefined;
   readonly warnings: readonly Condition[];
   /** Unfinished operator commands. */
   readonly commands: readonly Condition[];
@@ -90,7 +92,7 @@ export function coreState(parts: NodeParts, history: Readonly<NodeHistory>): Cor
 
 export function observe(
   parts: NodeParts,
-  { coordinator, warnings, commands }: NodeObservations,
+  { coordinator, placement, warnings, commands }: NodeObservations,
 ): Observations {
   const { membership, watches, quorum } = parts;
   const { nodes, services } = parts.config();
@@ -132,10 +134,7 @@ export function observe(
         return migration === undefined ? [] : [[id, parts.migrations.of(id, migration.since)] as const];
       }),
     ),
-    placement: coordinator && {
-      delays: new Map(services.map(({ id }) => [id, delayOf(coordinator, id)])),
-      left: new Map(nodes.map(({ id }) => [id, coordinator.drain.left(id)])),
-    },
+    placement: placement?.read(),
     watchdog: quorum.watchdog?.status(),
     offFor: new Map(nodes.map(({ id }) => [id, parts.fenceTimes.offFor(id)])),
     power: watches.powerObservations(),
@@ -151,10 +150,4 @@ export function observe(
       };
     },
   };
-}
-
-function delayOf({ services }: Coordinator, id: string): Delay {
-  const [stop, unplaced] = [services.stopWaits(id), services.unplaced(id)];
-  if (unplaced === undefined) return { stop };
-  return { stop, unplaced, nextTry: services.nextTry(id), keptByStandby: services.keptByStandby(id) };
 }

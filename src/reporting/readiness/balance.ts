@@ -55,15 +55,21 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
   const { ranks } = placementOn(survey, index, new Set(members), () => {});
   const units = unitsOf(survey, index, migratable);
 
-  function improvements(unit: Unit): readonly Improvement[] {
+  function improvements(unit: Unit, targets: Iterable<NodeId> = members): readonly Improvement[] {
     const { at, weight, preferences } = unit;
-    return members.flatMap((to) => {
-      const gains = preferences.get(to)?.map((rank, one) => (preferences.get(at)?.[one] ?? 0) - rank) ?? [];
-      if (to === at || gains.some((gain) => gain < 0)) return [];
-      const preference = gains.reduce((sum, gain) => sum + gain, 0);
-      const load = weight * (index.load(at).weight - index.load(to).weight - weight);
-      return preference > 0 || load > 0 ? { unit, to, preference, load } : [];
-    });
+    const here = preferences.get(at) ?? [];
+    const remaining = index.load(at).weight - weight;
+    // A worse rank for any service of the group excludes the node.
+    const addGain = (sum: number, rank: number, one: number): number =>
+      rank > (here[one] ?? 0) ? -Infinity : sum + (here[one] ?? 0) - rank;
+    const found: Improvement[] = [];
+    for (const to of targets) {
+      const preference = preferences.get(to)?.reduce(addGain, 0) ?? 0;
+      const load = weight * (remaining - index.load(to).weight);
+      if (to !== at && (preference > 0 || (preference === 0 && load > 0)))
+        found.push({ unit, to, preference, load });
+    }
+    return found;
   }
 
   /** Without `overcommit`, placement ignores memory. A rebalance must still not make the shortage worse. */
@@ -106,9 +112,7 @@ export function planBalance({ survey, migratable, obstacle }: BalanceInput): {
       units.flatMap((unit) => (unit.fixed === undefined ? [[unit, new Set(members)]] : [])),
     );
     for (;;) {
-      const candidates = [...open].flatMap(([unit, nodes]) =>
-        improvements(unit).filter(({ to }) => nodes.has(to)),
-      );
+      const candidates = [...open].flatMap(([unit, nodes]) => improvements(unit, nodes));
       const next = candidates.sort(compare).find((one) => {
         open.get(one.unit)?.delete(one.to);
         return whyNot(one) === undefined;

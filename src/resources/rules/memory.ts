@@ -46,8 +46,12 @@ export function memoryShortage(
 ): MemoryShortage | undefined {
   if (memory?.capacityMiB === undefined || !services.some((id) => (memory.needs[id] ?? 0) > 0))
     return undefined;
-  const usedMiB = demand(memory, holders);
-  const neededMiB = demand(memory, holders.concat(services.filter((id) => !holders.includes(id)))) - usedMiB;
+  const added = services.filter((id) => !holders.includes(id));
+  const { needs, hugePageNeeds, hugePagesMiB = 0 } = memory;
+  // Huge pages beyond the pool are treated as ordinary memory, because a libvirt hook can allocate them on demand.
+  const pooledMiB = Math.min(total(hugePageNeeds, holders), hugePagesMiB);
+  const usedMiB = total(needs, holders) - pooledMiB;
+  const neededMiB = total(needs, added) - Math.min(total(hugePageNeeds, added), hugePagesMiB - pooledMiB);
   const freeMiB = Math.floor(memory.capacityMiB * overcommit) - usedMiB;
   if (neededMiB === 0 || neededMiB <= freeMiB) return undefined;
   return { neededMiB, freeMiB, shortMiB: neededMiB - freeMiB };
@@ -61,15 +65,8 @@ export function holdsMemoryOn(entry: ServiceEntry): readonly number[] {
   return entry.after === 'relocate' && !nodes.includes(entry.target) ? [...nodes, entry.target] : nodes;
 }
 
-/** Huge pages beyond the pool are treated as ordinary memory, because a libvirt hook can allocate them on demand. */
-function demand({ needs, hugePageNeeds, hugePagesMiB = 0 }: NodeMemory, services: readonly string[]): number {
-  let all = 0;
-  let huge = 0;
-  for (const id of services) {
-    all += needs[id] ?? 0;
-    huge += hugePageNeeds?.[id] ?? 0;
-  }
-  return all - Math.min(huge, hugePagesMiB);
+function total(sizes: NodeMemory['hugePageNeeds'], services: readonly string[]): number {
+  return sizes === undefined ? 0 : services.reduce((sum, id) => sum + (sizes[id] ?? 0), 0);
 }
 
 export function shortageText({ neededMiB, freeMiB }: MemoryShortage): string {

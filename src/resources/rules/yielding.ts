@@ -17,6 +17,7 @@ export function displacedBy(
   services: readonly ServiceConfig[],
   node: number,
 ): readonly ServiceConfig[] {
+  if (services.every(({ id }) => index.yielders(id).length === 0)) return [];
   return [...new Set(services.flatMap(({ id }) => index.yielders(id)))].filter(({ id }) => {
     const entry = index.entry(id);
     return entry !== undefined && mayRunOn(entry).includes(node);

@@ -205,6 +205,10 @@ test('a cluster with an earlier release is not rebalanced', async ({ onTestFinis
       : { ...found, heartbeat: { ...found.heartbeat, abilities } };
   });
   onTestFinished(() => older.mockRestore());
+  const all = vi.spyOn(Membership.prototype, 'peers').mockImplementation(function (this: Membership) {
+    return [1, 2].flatMap((id) => this.peer(id) ?? []);
+  });
+  onTestFinished(() => all.mockRestore());
   expect(statusOf(world, 2).rebalance).toBeUndefined();
   expect((await asked(world, execute(world, plan))).message).toContain('Finish the upgrade first');
   expect(places(world)).toBe('1 1');

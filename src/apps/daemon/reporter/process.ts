@@ -31,6 +31,7 @@ export interface ProcessHandlers {
 }
 
 export interface ReporterProcess {
+  isReady(): boolean;
   /** Does nothing unless the process can take a batch. */
   send(batch: () => Batch): void;
   kill(cause: string): void;
@@ -143,5 +144,5 @@ export function startProcess(
   );
   const loop = createLoop(clock, tick, TICK_MS);
   loop.start();
-  return { send, kill };
+  return { isReady: () => !isBusy, send, kill };
 }

@@ -107,7 +107,10 @@ export interface Requests {
   rejectAll(): void;
 }
 
-export function createRequests(send: (request: Request) => void): Requests {
+export function createRequests(
+  send: (request: Request) => void,
+  decode: (bytes: Uint8Array) => unknown = deserialize,
+): Requests {
   const open = new Map<number, PromiseWithResolvers<unknown>>();
   let id = 0;
   return {
@@ -119,7 +122,7 @@ export function createRequests(send: (request: Request) => void): Requests {
     },
     settle({ id: answered, result }) {
       if (result instanceof Error) open.get(answered)?.reject(result);
-      else open.get(answered)?.resolve(deserialize(result));
+      else open.get(answered)?.resolve(decode(result));
       open.delete(answered);
     },
     rejectAll() {
