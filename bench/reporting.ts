@@ -118,6 +118,8 @@ phases.push(await measure('waiting', true));
 await Promise.all(standbys.map((node) => restrict({ verb: 'online', node, stay: true })));
 await allRun();
 phases.push(await measure('running', true));
+// A part that is running when the process is killed would be blamed, and left out of the restart.
+await reader.status();
 phases.push(await measure('running, reporter restarts', true, 'kill-reporter'));
 const statusKiB = JSON.stringify(await reader.status()).length >> 10;
 report({

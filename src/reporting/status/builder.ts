@@ -61,7 +61,7 @@ export interface StatusInput
   extends StartUpInput,
     SummaryInput,
     Pick<DrainEstimateInput, 'progress' | 'canMigrate'>,
-    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'canMigrate'> {
+    Omit<ServiceWaitsInput, 'members' | 'elsewhere' | 'entry' | 'memoryHolders' | 'canMigrate'> {
   /** See Heartbeat.contained. */
   readonly isContained?: boolean;
   /** The time since the node was confirmed off; undefined if it was not. */
