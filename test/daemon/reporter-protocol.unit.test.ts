@@ -19,7 +19,10 @@ test('messages arrive intact however the stream is split', () => {
 });
 
 test('the copy follows the state, and unchanged values keep their identity', () => {
-  const stamp = fc.constant({ epoch: { number: 1, proposer: 1 }, version: 1 });
+  const stamp = fc.constant({
+    epoch: { number: 1, proposer: 1, incarnation: { boot: 'a', count: 1 } },
+    version: 1,
+  });
   const change = fc.record({ key: fc.constantFrom('a', 'b', 'c'), stamp, value: fc.option(fc.nat()) });
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.array(change), fc.option(fc.nat(), { nil: undefined }))), (steps) => {

@@ -56,7 +56,9 @@ describe('the list of sabotages', () => {
     const directory = mkdtempSync(join(tmpdir(), 'picket-sabotage-'));
     try {
       const files = writeChanged(directory);
-      const checked = spawnSync(join(process.cwd(), 'node_modules/.bin/tsc'), ['--noEmit', '-p', directory]);
+      const checked = spawnSync(join(process.cwd(), 'node_modules/.bin/tsc'), ['--noEmit', '-p', '.'], {
+        cwd: directory,
+      });
       // Errors in the unpatched sources are left to the regular type check.
       const wrong = checked.stdout.toString().split('\n');
       expect(wrong.filter((line) => files.some((file) => line.startsWith(file)))).toEqual([]);

@@ -42,8 +42,8 @@ export const MIGRATIONS: readonly Sabotage[] = [
     patches: [
       {
         file: 'resources/rules/service-machine.ts',
-        find: "'owner-fenced': {\n          guard: 'ofPair',\n          target: 'checking',",
-        replace: "'owner-fenced': released[1], changed: {\n          guard: 'ofPair',\n          target: 'checking',",
+        find: "'owner-fenced': {\n          guard: 'ofPair',\n          target: 'checking',\n          actions: [set(update.oneLeft), order('probe')],\n        },",
+        replace: "'owner-fenced': released[1],",
       },
       {
         file: 'resources/rules/service-guards.ts',
@@ -77,7 +77,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       NO_GUEST_SEARCH,
       {
         file: 'cluster/services/migration-verdict.ts',
-        find: "if (target === 'running') return over('moved');",
+        find: "if (String(target) === 'running') return over('moved');",
         replace: "if (target === 'running') return over('gone');",
       },
     ],
@@ -92,7 +92,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       {
         file: 'cluster/services/migration-verdict.ts',
         find: 'if (waited < SOURCE_TIMEOUT_MS) return AGAIN;',
-        replace: "if (target === 'running') return over('moved');",
+        replace: "if (String(target) === 'running') return over('moved');",
       },
     ],
     seeds: 20,

@@ -28,7 +28,7 @@ export const WITNESS: readonly Sabotage[] = [
     name: 'times-out-after-a-waiver',
     what: 'A former survivor relies on a timeout after its boot, although its peer has power.',
     rules: ['S1', 'S2', 'S5', 'S6'],
-    patches: [{ file: 'cluster/drbd/survival.ts', find: 'if (!wasPeerOn) return false;', replace: 'return false;' }],
+    patches: [{ file: 'cluster/drbd/survival.ts', find: 'if (!wasPeerOn) return false;', replace: 'if (peer.id > 0) return false;' }],
     seeds: 1,
     scenario: 'survivor-waives-the-witness',
   },

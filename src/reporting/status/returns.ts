@@ -4,13 +4,14 @@ import type { ServiceStatus } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import { type DirectiveStatusInput, directiveReason } from '#src/cluster/reporter/directive-fields.ts';
+import { directiveReason } from '#src/cluster/reporter/directive-fields.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
+import type { DirectiveStatusInput } from './directives.ts';
 
 export function returnWaits({ config, ledger }: DirectiveStatusInput): readonly Condition[] {
   return config.services.flatMap(({ id: service }) => {
