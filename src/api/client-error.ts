@@ -40,11 +40,21 @@ export class ControlError extends Error {
   }
 }
 
-/** Whether the cause may be a daemon restart or a change of the membership. */
+/** Whether picketd is overloaded, or the reporting part that answers the request is down. */
+export function isUnavailable(error: unknown): boolean {
+  return error instanceof ControlError && error.problem?.['status'] === 503 && !('code' in error.problem);
+}
+
+/** Whether the cause may be a restart of the daemon or a reporting part, or a change of the membership. */
 function isTemporary(error: unknown): boolean {
   if (!(error instanceof ControlError)) return false;
   const code = error.problem?.['code'];
-  return ['no-daemon', 'gone', 'timeout'].includes(error.kind) || code === 'AGAIN' || code === 'QUORUM';
+  return (
+    ['no-daemon', 'gone', 'timeout'].includes(error.kind) ||
+    code === 'AGAIN' ||
+    code === 'QUORUM' ||
+    isUnavailable(error)
+  );
 }
 
 const RETRY_MS: Millis = 500;

@@ -103,3 +103,9 @@ test.each([
   await Promise.all([reporter.guest('web', async () => FROZEN), vi.advanceTimersByTimeAsync(10_000)]);
   expect([reports.map(({ state }) => state), warnings]).toEqual([['done'], []]);
 });
+
+test('a claim waits for the restart of the backup tracking', async () => {
+  const faults = [new ControlError('refused', 'backup tracking failed', { status: 503 })];
+  const { reporter } = bench('taken', () => faults.pop());
+  expect(await reporter.scheduled(CLAIM, vi.fn())).toMatchObject({ turn: 'taken' });
+});

@@ -7,6 +7,7 @@ import { findNode } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { VERSION } from '#src/wire/version.ts';
 import { getopt } from './rgmanager/getopt.ts';
+import { detailedStatus } from './shared/detailed-status.ts';
 import { nodeAsNamed } from './shared/given-node.ts';
 import { run } from './shared/run.ts';
 import { socketPath } from './shared/socket-path.ts';
@@ -76,7 +77,7 @@ function printAttempt(node: string, event: ClusterEvent): void {
  * succeeds. A node without `<unfence>` is `undefined` (exit code 2), which init scripts treat as success.
  */
 async function unfence(client: ControlClient, name: string | undefined): Promise<number> {
-  const { nodes } = await client.status();
+  const { nodes } = await detailedStatus(client);
   const node = name === undefined ? nodes.find(({ local }) => local) : findNode(nodes, name);
   const state = node?.health?.find((check) => check.name === 'unfence');
   const [word, exit] = state === undefined ? (['undefined', 2] as const) : given(state);

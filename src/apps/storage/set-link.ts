@@ -5,7 +5,9 @@
  * disconnects in an orderly way, which marks the Secondary as Outdated and does not call the fence-peer handler. The
  * kernel refuses such a disconnect between two Primaries.
  */
+
 import { listed } from '#src/conditions/format.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { canonicalIp } from '#src/config/addresses/address.ts';
 import { withReplicationLink } from '#src/config/edit/replication-role.ts';
 import { type DrbdResource, HostError } from '#src/host/ports.ts';
@@ -85,7 +87,12 @@ export async function planSetLink(cluster: Cluster, link: string): Promise<Plan>
 /** On a link that drops large packets, DRBD would connect and then lose its peer at the first write. */
 async function requireWorkingLink({ config, client, nodes, local }: Cluster, link: string): Promise<void> {
   const addresses = nodes.filter(({ id }) => id !== local.id).map((node) => addressOn(config, node, link));
-  for (const node of (await client.status()).nodes) {
+  const status = await client.status();
+  if (missingDetails(status))
+    fail(
+      `cannot verify that link ${link} is up, because the detailed status is unavailable. See picket status`,
+    );
+  for (const node of status.nodes) {
     const down = node.links.find(({ name, up }) => name === link && !up);
     if (down !== undefined) fail(`link ${link} is down on ${node.name}: ${down.reason}. See picket status`);
   }

@@ -4,7 +4,9 @@
 
 import { viewerCommand } from '#src/agents/vm/viewer-command.ts';
 import type { ControlClient } from '#src/api/client.ts';
+import { isUnavailable } from '#src/api/client-error.ts';
 import type { Explanation, NodeStatus, ServiceStatus, StatusDocument, Why } from '#src/api/types/status.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { clockTime, since } from '#src/conditions/times.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -27,7 +29,11 @@ export async function describeSubject(
   const node = status.nodes.find((one) => one.name === name);
   const configured = config?.services.find(({ id }) => id === name);
   const [answers, [places]] = await Promise.all([
-    client.why(name),
+    // The actions must remain available while a reporting part is down.
+    client.why(name).catch((error: unknown) => {
+      if ((service ?? node) && (isUnavailable(error) || missingDetails(status))) return [];
+      throw error;
+    }),
     service === undefined ? [] : client.explain(name).catch(() => []),
   ]);
   // A service may have the same name as a node.

@@ -3,7 +3,7 @@
  * Concurrent requests share one query and the queries are spaced, so browsers cannot overload picketd.
  */
 import { type ControlClient, TOO_OLD } from '#src/api/client.ts';
-import { ControlError } from '#src/api/client-error.ts';
+import { ControlError, isUnavailable } from '#src/api/client-error.ts';
 import { type Problem, problem } from '#src/api/problem.ts';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
@@ -26,6 +26,8 @@ export type Verdict =
 export const CLUSTER_COOKIE = 'picket-cluster-';
 
 const INVALID: Verdict = { kind: 'invalid' };
+const UNAVAILABLE =
+  'picketd cannot verify this link at the moment. For a link that works now, run picket web on this host';
 const MIN_INTERVAL: Millis = 100;
 
 export type VerifyTokens = (tokens: readonly string[]) => Promise<Verdict>;
@@ -52,7 +54,9 @@ export function createLinkVerifier(client: Pick<ControlClient, 'webLinks'>, cloc
     } catch (error) {
       if (!(error instanceof ControlError)) throw error;
       if (error.message === TOO_OLD) return INVALID;
-      return { kind: 'unverified', problem: { ...problem(503, error.message), steps: error.steps } };
+      // The cause of a fault is not revealed without a verified link.
+      const text = isUnavailable(error) ? UNAVAILABLE : error.message;
+      return { kind: 'unverified', problem: { ...problem(503, text), steps: error.steps } };
     }
   };
 }

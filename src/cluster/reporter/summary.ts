@@ -5,9 +5,11 @@
 
 import type { Readiness } from '#src/api/types/readiness.ts';
 import type { NodeStatus, ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import { isSpared, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { readClusterId } from '#src/cluster/ledger/reporting-keys.ts';
+import { whyOf } from '#src/cluster/services/clean-up.ts';
 import { condition, textFields } from '#src/conditions/catalog.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
@@ -18,10 +20,12 @@ import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { stateShown } from '#src/resources/rules/stored-entry.ts';
+import { yieldedTo } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { BUNDLED_COMMIT, UNANNOUNCED_VERSION } from '#src/wire/version.ts';
 import { directiveFields, directiveReason, standbyField } from './directive-fields.ts';
 import { withLastKnown } from './last-known.ts';
+import { outages } from './outages.ts';
 import type { CoreState } from './view.ts';
 
 export interface SummaryInput
@@ -35,22 +39,27 @@ export interface SummaryInput
 export function summary(state: CoreState, now: Millis): StatusDocument {
   const input = { ...state, self: state.self.id, now };
   const { config, ledger, faults, operations, eventsAfter } = input;
-  const services = config.services.map((service) =>
-    serviceFields(service, serviceEntry(ledger, service.id) ?? newEntry(service, now), input),
-  );
+  const services = config.services.map((service) => {
+    const entry = serviceEntry(ledger, service.id) ?? newEntry(service, now);
+    const { text: why, ...remedy } = whyOf(service.id, entry, config.nodes);
+    return { ...serviceFields(service, entry, input), why, ...remedy };
+  });
   const conditions = [
     condition('status.incomplete', { node: nameOfNode(config.nodes, input.self) }),
     ...faults,
   ];
-  return {
+  const fields = {
     ...clusterFields(input),
     nodes: config.nodes.map((node) => nodeFields(node, input)),
     services: withLastKnown(services, input),
+  };
+  return {
+    ...fields,
     fences: [],
     readiness: unknownReadiness(input),
     operations,
     eventsAfter,
-    conditions,
+    conditions: [...conditions, ...outages(fields)],
     ...textFields(conditions),
   };
 }
@@ -146,9 +155,12 @@ export function nodeFields(
 export function serviceFields(
   service: ServiceConfig,
   entry: ServiceEntry,
-  { config, ledger }: SummaryInput,
+  input: SummaryInput,
 ): ServiceStatus {
+  const { config, ledger } = input;
   const { id } = service;
+  const { migration } = entry;
+  const yielded = yieldedIn(service, input);
   return {
     id,
     state: ledger.has(id) ? stateShown(entry) : 'uninitialized',
@@ -164,8 +176,25 @@ export function serviceFields(
       hasGuest: true,
     }),
     ...(entry.partial && { partial: entry.partial }),
+    ...(yielded.length > 0 && { yieldedTo: yielded }),
+    ...(migration && {
+      migration: {
+        to: nameOfNode(config.nodes, migration.to),
+        by: migration.by,
+        since: migration.since,
+        percent: null,
+        words: '',
+      },
+    }),
     restarts: 0,
     since: entry.since,
     why: entry.why,
   };
+}
+
+/** See `yieldedTo`. */
+export function yieldedIn(service: ServiceConfig, { ledger, config, view }: SummaryInput): readonly string[] {
+  const nodes =
+    view?.members.flatMap(({ id }) => (standbyDirective(ledger, id) === undefined ? id : [])) ?? [];
+  return yieldedTo(config, service, (id) => serviceEntry(ledger, id), nodes);
 }

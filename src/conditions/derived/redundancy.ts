@@ -6,6 +6,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { type Advice, advise } from '../advise.ts';
 import { hasCode } from '../catalog.ts';
 import { by } from '../format.ts';
+import { missingDetails } from '../incomplete.ts';
 import { conditionsOf, legacy } from '../legacy.ts';
 import { picket } from '../picket.ts';
 import { rejoinAdvice } from '../remedies.ts';
@@ -31,7 +32,8 @@ export function redundancy(status: StatusDocument): State | undefined {
     return `${name} in standby${standby.who === '' ? '' : ` (requested${by(standby.who)})`} since ${since(standby.since, at)}`;
   });
   // A node that is alive but cannot join, or must stay off, is skipped, because a separate warning shows its remedy.
-  const remedies = missing
+  // The summary lacks those warnings.
+  const remedies = (missingDetails(status) ? missing.filter((node) => !offline.includes(node)) : missing)
     .filter(
       ({ name }) =>
         !conditionsOf(status).some(

@@ -2,8 +2,10 @@
  * Derives the states from the other fields of a status document. The daemon publishes them in `conditions`. The views
  * derive them again, because older daemons do not, and because some texts contain the local time.
  */
+
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '../catalog.ts';
+import { missingDetails } from '../incomplete.ts';
 import { legacy } from '../legacy.ts';
 import { picket, startDaemon } from '../picket.ts';
 import { STATES } from '../states.ts';
@@ -57,7 +59,8 @@ function quorumStates({ view, waits, node, nodes, state: phase }: StatusDocument
   return [state(code, `${summary}: ${cause}`, { summary, cause, since: offline?.since }, steps)];
 }
 
-function membershipStates(node: NodeStatus, { view, services }: StatusDocument): readonly State[] {
+function membershipStates(node: NodeStatus, status: StatusDocument): readonly State[] {
+  const { view, services } = status;
   const { name, local, standing, peer, since, reboot } = node;
   if (view === null || standing === 'held') return [];
   if (standing === 'lost') {
@@ -73,6 +76,8 @@ function membershipStates(node: NodeStatus, { view, services }: StatusDocument):
     ];
   const cause = offlineReason(node);
   const text = `${name} is offline${cause === '' ? '' : ` (${cause})`}, so services cannot fail over to it`;
+  // The summary does not show whether the node must stay off.
+  if (missingDetails(status)) return [state('node.offline', text, facts)];
   // The node may still be booting or powered off.
   const condition = { kind: 'repaired', what: `${name} has booted but does not join automatically` } as const;
   const isBooting = standing === 'fenced' || reboot?.failed === null;

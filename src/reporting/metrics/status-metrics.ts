@@ -12,6 +12,7 @@ import type {
   StatusDocument,
   TimingStatus,
 } from '#src/api/types/status.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 
 const FENCE_STATES = METRICS.last_fence_state.labels.state;
 
@@ -24,7 +25,7 @@ export function statusMetrics(status: StatusDocument): readonly Metric[] {
     ...nodeMetrics(status.nodes),
     ...readinessMetrics(status),
     ...fenceMetrics(status),
-    ...serviceMetrics(status.services),
+    ...serviceMetrics(status),
     ...degradedMetrics(status.degraded),
     ...backupMetrics(status),
     ...timingMetrics(status),
@@ -38,7 +39,7 @@ function daemonMetrics(status: StatusDocument): readonly Metric[] {
     metric('config_version', [{ value: status.configVersion }]),
     metric('status_timestamp_seconds', [{ value: seconds(status.at) }]),
     metric('warnings', [{ value: status.warnings.length }]),
-    metric('waits', [{ value: status.waits.length }]),
+    metric('waits', missingDetails(status) ? [] : [{ value: status.waits.length }]),
     metric(
       'conditions',
       [
@@ -231,7 +232,8 @@ function percentiles(
 
 // A service has about 17 series, regardless of its state.
 
-function serviceMetrics(services: readonly ServiceStatus[]): readonly Metric[] {
+function serviceMetrics(status: StatusDocument): readonly Metric[] {
+  const { services } = status;
   const each = (value: (service: ServiceStatus) => number | boolean): readonly Sample<'service'>[] =>
     services.map((service) => ({ labels: { service: service.id }, value: value(service) }));
   return [
@@ -249,13 +251,10 @@ function serviceMetrics(services: readonly ServiceStatus[]): readonly Metric[] {
       'service_frozen',
       each(({ frozen }) => frozen),
     ),
-    metric(
-      'service_restarts',
-      each(({ restarts }) => restarts),
-    ),
+    metric('service_restarts', missingDetails(status) ? [] : each(({ restarts }) => restarts)),
     metric(
       'service_failures_in_a_row',
-      each(({ unsteady }) => unsteady?.count ?? 0),
+      missingDetails(status) ? [] : each(({ unsteady }) => unsteady?.count ?? 0),
     ),
     metric(
       'service_parts_down',

@@ -24,6 +24,7 @@ import {
   nodeFields,
   type SummaryInput,
   serviceFields,
+  yieldedIn,
 } from '#src/cluster/reporter/summary.ts';
 import type { Left } from '#src/cluster/services/drain.ts';
 import { migrationWait } from '#src/cluster/services/running-migrations.ts';
@@ -53,7 +54,7 @@ import {
 } from './planned-reboots.ts';
 import { displacedField, returnWaits } from './returns.ts';
 import { type ServiceWaitsInput, serviceWaits } from './service-waits.ts';
-import { serviceWhy, yieldedIn } from './service-why.ts';
+import { serviceWhy } from './service-why.ts';
 import { type StartUpInput, startUpWaits } from './start-up.ts';
 import { trialsField } from './trials.ts';
 
@@ -299,15 +300,15 @@ function showService(service: ServiceConfig, input: StatusInput): ServiceStatus 
   const { config, ledger, now } = input;
   const { id } = service;
   const entry = serviceEntry(ledger, id) ?? newEntry(service, now);
-  const yieldedTo = yieldedIn(service, input);
+  const fields = serviceFields(service, entry, input);
+  const { yieldedTo = [], migration } = fields;
   const why: ReturnType<typeof serviceWhy> =
     yieldedTo.length > 0
       ? { text: `yields to ${yieldedTo.join(', ')}; starts when a node is free`, steps: [] }
       : serviceWhy(id, entry, service.depend, input);
   return {
-    ...serviceFields(service, entry, input),
-    ...(yieldedTo.length > 0 && { yieldedTo }),
-    ...migrationField(id, entry, input),
+    ...fields,
+    ...(migration && { migration: { ...migration, ...input.progress?.(id, migration.since) } }),
     ...displacedField(entry, config),
     ...failuresField(entry, config),
     ...restartsField(service, entry, now, (node) => nameOfNode(config.nodes, node)),
@@ -315,17 +316,6 @@ function showService(service: ServiceConfig, input: StatusInput): ServiceStatus 
     ...(why.summary !== undefined && { summary: why.summary }),
     ...(why.steps.length > 0 && { steps: why.steps }),
   };
-}
-
-function migrationField(
-  id: string,
-  { migration }: ServiceEntry,
-  { config, progress }: StatusInput,
-): Pick<ServiceStatus, 'migration'> {
-  if (migration === undefined) return {};
-  const { to, by, since } = migration;
-  const current = progress?.(id, since) ?? { percent: null, words: '' };
-  return { migration: { to: nameOfNode(config.nodes, to), by, since, ...current } };
 }
 
 function failuresField({ notTo = [] }: ServiceEntry, config: ClusterConfig): Pick<ServiceStatus, 'notTo'> {

@@ -3,15 +3,14 @@
  * operator and the command that starts it again.
  */
 
-import { byWhom, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { byWhom } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { whyOf } from '#src/cluster/services/clean-up.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Ledger, View } from '#src/membership/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import { isPoweredOff, needsEnable } from '#src/resources/rules/service-record.ts';
-import { yieldedTo } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 
 /**
@@ -46,18 +45,4 @@ export function turnedOff({ state, held, told }: ServiceEntry): string | undefin
   if (state === 'disabled' && told.verb === 'disable') return `disabled${byWhom(told)}`;
   if (state === 'disabled' && isPoweredOff({ told })) return 'shut down from inside';
   return held && state === 'stopped' ? `stopped${byWhom(told)} until the next cluster change` : undefined;
-}
-
-/** See `yieldedTo`. */
-export function yieldedIn(
-  service: ServiceConfig,
-  {
-    ledger,
-    config,
-    view,
-  }: { readonly ledger: Ledger; readonly config: ClusterConfig; readonly view: View | undefined },
-): readonly string[] {
-  const nodes =
-    view?.members.flatMap(({ id }) => (standbyDirective(ledger, id) === undefined ? id : [])) ?? [];
-  return yieldedTo(config, service, (id) => serviceEntry(ledger, id), nodes);
 }

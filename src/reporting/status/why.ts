@@ -5,6 +5,7 @@
 
 import type { ClusterControl } from '#src/api/operations.ts';
 import type { Explanation, Why } from '#src/api/types/status.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { serviceNear } from '#src/config/services/no-service.ts';
@@ -31,6 +32,8 @@ async function answerWhy(context: PartContext, name: string): ReturnType<Cluster
   const { self, agents, clock } = context;
   const { config, configFile, ledger, view, peers } = context.state;
   const status = context.status();
+  const missing = missingDetails(status);
+  if (missing) return { code: 'FAIL', message: missing.text, owner: null, answers: [] };
   const observations = { self, peers, view, ...context.observe().power };
   const live = (service: ServiceConfig): boolean => migratableAmong(config.services, service, agents).can;
   const input: WhyInput = { ...observations, config, configFile, ledger, status, live };

@@ -7,6 +7,7 @@ import { addsDetail } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { explains, fencingStates, statesOf } from '#src/conditions/derived/states.ts';
 import { by, listed } from '#src/conditions/format.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
 import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
@@ -181,7 +182,9 @@ function firstTry({ steps }: Condition, { view }: StatusDocument): string {
 
 function warningFindings(warning: Condition, status: StatusDocument): readonly Finding[] {
   const { area, node = status.node, text, summary = text, action, steps } = warning;
-  const severity = warning.severity === 'error' ? 'error' : 'warning';
+  // The summary may hide errors.
+  const severity =
+    warning.severity === 'error' || hasCode(warning, 'status.incomplete') ? 'error' : 'warning';
   return [
     {
       code: codeOf(warning),
@@ -255,7 +258,7 @@ export function healthyClusterAreas(
   findings: readonly Finding[] = [],
 ): readonly HealthyArea[] {
   const { nodes, view, at, configVersion } = status;
-  if (view === null) return [];
+  if (view === null || missingDetails(status)) return [];
   const armed = nodes.filter(({ fencing: state }) => state?.armed === 'yes');
   const tested = armed.flatMap(({ fencing: state }) => state?.proven?.at ?? []);
   const proof = tested.length === 0 ? '' : `, tested ${duration(at - Math.min(...tested))} ago`;

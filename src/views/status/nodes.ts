@@ -3,6 +3,7 @@
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { offlineReason, stateSince } from '#src/conditions/derived/redundancy.ts';
 import { by } from '#src/conditions/format.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf, legacy } from '#src/conditions/legacy.ts';
 import { duration } from '#src/config/elapsed-time.ts';
 import { since } from '../../conditions/times.ts';
@@ -11,9 +12,10 @@ import type { Cell, Paint, Palette } from '../columns.ts';
 const NEVER_SEEN = 'never seen';
 
 /** `node1 (this node), node2; all links up`; undefined if any node needs its own line. */
-export function healthyNodesLine({ nodes: all, view }: StatusDocument): string | undefined {
-  const nodes = withoutDeafLinks(all);
-  if (nodes.length === 0 || view === null || !nodes.every(isHealthy)) return undefined;
+export function healthyNodesLine(status: StatusDocument): string | undefined {
+  const nodes = withoutDeafLinks(status.nodes);
+  if (nodes.length === 0 || status.view === null || missingDetails(status) || !nodes.every(isHealthy))
+    return undefined;
   return `${nodes.map(nameText).join(', ')}; all links up`;
 }
 
@@ -34,7 +36,10 @@ export function nodeSentences(status: StatusDocument, palette: Palette): readonl
     ({ standing, links }) => standing === 'member' && links.some(({ up }) => !up),
   );
   // Without another member, the state of the links is unknown.
-  const healthy = isLinkDown || status.view?.members.length === 1 ? 'member' : 'member, all links up';
+  const healthy =
+    isLinkDown || status.view?.members.length === 1 || missingDetails(status)
+      ? 'member'
+      : 'member, all links up';
   return withoutDeafLinks(status.nodes).map((node): readonly Cell[] => {
     if (status.view === null) {
       const text = [stateWithoutView(node, status), ...unexpectedLinkFaults(node, status)].join('; ');

@@ -4,6 +4,7 @@ import type { FailureKind } from '#src/api/types/fencing-status.ts';
 import type { Percentiles, StatusDocument, TimingStatus } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { OutputStyle } from '#src/views/columns.ts';
 import { type Cell, columns } from '../columns.ts';
@@ -18,7 +19,8 @@ const FAILURES: Readonly<Record<FailureKind, string>> = {
 
 export function timingText(status: StatusDocument, style: OutputStyle): string {
   const { timing } = status;
-  if (timing === undefined) return 'this version of picketd does not measure heartbeat timing';
+  if (timing === undefined)
+    return missingDetails(status)?.text ?? 'this version of picketd does not measure heartbeat timing';
   return [heartbeatText(status, timing, style), ...failoverLines(status, timing, style)].join('\n');
 }
 

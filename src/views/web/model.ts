@@ -250,6 +250,8 @@ export interface PageView {
   readonly fences: Table;
   readonly fencing: Table;
   readonly lockspaces: Table;
+  /** picketd has sent only its summary, which has no links and no fences. */
+  readonly isIncomplete?: true;
   /** Without cluster.xml, the lists of fence methods, replicas and volumes are empty. */
   readonly hasConfig: boolean;
   readonly replicas: readonly ReplicaView[];

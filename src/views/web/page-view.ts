@@ -3,6 +3,7 @@
 import type { ReplicationResult } from '#src/api/types/doctor.ts';
 import type { ClusterEvent, StatusDocument, WitnessStatus } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { clockTime } from '#src/conditions/times.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { mapTexts, oneLine } from '#src/config/safe-text.ts';
@@ -53,6 +54,7 @@ export function pageView(
     fences: tableOf(fenceRows(status, standingFences(status), TONES)),
     fencing: tableOf(fencingRows(status, TONES)),
     lockspaces: tableOf(lockspaceRows(status, TONES)),
+    ...(missingDetails(status) && { isIncomplete: true }),
     hasConfig: config !== undefined,
     replicas,
     volumes: config === undefined ? [] : volumesOf(config),

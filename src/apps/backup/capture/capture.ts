@@ -151,7 +151,9 @@ async function locate({ client, readConfig }: CaptureDeps, name: string) {
   const { config } = await readConfig();
   const guest = guestIn(config, name);
   const status = await client.status();
-  const ranks = (await client.explain(guest.service))[0]?.nodes ?? [];
+  // A running guest is read on its owner, so its backup does not depend on a reporting part.
+  const isRunning = status.services.some(({ id, state }) => id === guest.service && state === 'started');
+  const ranks = isRunning ? [] : ((await client.explain(guest.service))[0]?.nodes ?? []);
   return { config, guest, status, ranks };
 }
 

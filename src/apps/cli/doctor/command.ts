@@ -138,7 +138,7 @@ async function checkGuests(
 ): Promise<GuestsResult | ControlError> {
   const isAny =
     collected instanceof ControlError
-      ? services.some(({ id }) => id.startsWith('vm:'))
+      ? services.some(({ id, hasGuest }) => hasGuest || id.startsWith('vm:'))
       : collected.guests > 0;
   if (collected instanceof ControlError && collected.kind === 'denied') return { nodes: [], guests: [] };
   if (!isAny) {

@@ -7,6 +7,7 @@ import { times } from '#src/conditions/format.ts';
 import { stamp } from '#src/conditions/times.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import { type Cell, columns } from '#src/views/columns.ts';
+import { detailedStatus } from '../shared/detailed-status.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { print } from '../shared/terminal.ts';
 
@@ -16,7 +17,7 @@ export async function fencesCommand(
   wanted: string | undefined,
   options: { readonly json?: boolean },
 ): Promise<number> {
-  const status = await client.status();
+  const status = await detailedStatus(client);
   const node = wanted === undefined ? undefined : requireNode(status, wanted);
   const fences = status.fences.filter((fence) => node === undefined || fence.node === node);
   if (options.json === true) print(JSON.stringify(fences));

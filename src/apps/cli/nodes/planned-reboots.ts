@@ -7,12 +7,14 @@ import type { PlanResult, RollingRebootCommand } from '#src/api/types/reboots.ts
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasCode } from '#src/conditions/catalog.ts';
 import { drillText } from '#src/conditions/drill.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { rebootPlanText } from '#src/views/plans.ts';
 import { type AskOptions, askForName, askToContinue } from '../fencing/commands.ts';
 import { report } from '../services/command.ts';
+import { detailedStatus } from '../shared/detailed-status.ts';
 import { nodeAsNamed, requireNode } from '../shared/given-node.ts';
 import { withProgress } from '../shared/progress.ts';
 import { CliError } from '../shared/run.ts';
@@ -94,7 +96,7 @@ export async function drillCommand(
   options: PlannedOptions,
 ): Promise<number> {
   const timeout = timeoutOf(options);
-  const before = await client.status();
+  const before = await detailedStatus(client);
   const node = requireNode(before, wanted);
   const find = ({ nodes }: StatusDocument): NodeStatus | undefined => nodes.find(({ name }) => name === node);
   const { watchdog = false } = options;
@@ -172,8 +174,11 @@ async function follow(
   const clock = createClock();
   let last: StatusDocument | undefined;
   let seenAt = clock.now();
-  while (clock.now() - seenAt < NO_CONTACT_MS) {
-    const status = await statusIfUp(client);
+  let status: StatusDocument | undefined;
+  for (; clock.now() - seenAt < NO_CONTACT_MS; await pause(clock, POLL_MS)) {
+    status = await statusIfUp(client);
+    // In the summary, the operation would appear to be canceled.
+    if (status && missingDetails(status)) continue;
     const outcome = status === undefined ? last && operation.interrupted?.(last) : operation.outcome(status);
     if (outcome !== undefined) return outcome;
     if (status?.view?.quorate === true) {
@@ -181,11 +186,12 @@ async function follow(
       for (const text of waitTexts(status)) if (!shown.includes(text)) progress(`  ${oneLine(text)}`);
       [last, seenAt] = [status, clock.now()];
     }
-    await pause(clock, POLL_MS);
   }
+  const cause =
+    status && missingDetails(status) ? 'The detailed status is unavailable' : 'Lost contact with the cluster';
   return {
     code: 'FAIL',
-    message: 'Lost contact with the cluster. The operation may continue; see picket status on another node',
+    message: `${cause}. The operation may continue; see picket status on another node`,
   };
 }
 

@@ -1,8 +1,10 @@
 /** Decides whether nodes get `<method name="self">`, and verifies the result. */
+
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
 import { hasSelfMethod } from '#src/apps/setup/edit-quorum.ts';
 import { checkSelfWatchdog } from '#src/apps/setup/self-watchdog.ts';
 import { REPAIR_WATCHDOG } from '#src/conditions/drill.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -87,9 +89,14 @@ export async function unarmedWatchdogs(
   const names = config.nodes.filter(hasSelfMethod).map(({ name }) => name);
   const clock = createClock();
   for (const until = clock.now() + ARMED_WITHIN; names.length > 0; await pause(clock, 300)) {
-    const { nodes } = await readStatus();
-    const unarmed = nodes.filter(({ name, watchdog }) => names.includes(name) && watchdog?.armed !== true);
-    if (unarmed.every(hasFailedDrill) || clock.now() > until) return unarmed.map(unarmedText);
+    const status = await readStatus();
+    const isLate = clock.now() > until;
+    if (isLate && missingDetails(status))
+      return ['cannot verify that the watchdogs are armed. For the cause, run: picket status'];
+    const unarmed = status.nodes.filter(
+      ({ name, watchdog }) => names.includes(name) && watchdog?.armed !== true,
+    );
+    if (unarmed.every(hasFailedDrill) || isLate) return unarmed.map(unarmedText);
   }
   return [];
 }

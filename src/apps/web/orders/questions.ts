@@ -13,6 +13,7 @@ import { atStake, confirmDownWarning, fenceWarning, useDataWarning } from '#src/
 import { stoppedWith } from '#src/apps/cli/selection/dependencies.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine, conditionText } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
@@ -93,7 +94,10 @@ export async function questionFor(
           : await aboutCluster(order, status, client);
       const first = proposedSteps(status).find((step) => commandLine(step) === line)?.condition;
       const condition = first === undefined ? '' : `Continue only ${conditionText(first)}.`;
-      const all = [text, condition].filter((part) => part !== '').join('\n');
+      const doubt = missingDetails(status)
+        ? 'The detailed status is unavailable, so a warning about this command may be missing.'
+        : '';
+      const all = [text, condition, doubt].filter((part) => part !== '').join('\n');
       return all === '' ? undefined : { text: all, name: '' };
     }
   }

@@ -54,7 +54,7 @@ export function Fencing(): VNode {
         ))}
       </Card>
       <Card title="Recent fences">
-        <TextGrid table={view.fences} empty="No node has been fenced." />
+        <TextGrid table={view.fences} empty={view.isIncomplete ? 'Unknown' : 'No node has been fenced.'} />
       </Card>
     </>
   );

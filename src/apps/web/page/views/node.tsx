@@ -51,7 +51,11 @@ export function Node({ name }: { readonly name: string }): VNode {
             </Explanation>
           </Card>
           <Card title="Links">
-            <Grid head={['Link', 'State', 'Details']} rows={links} empty="The node has left the cluster." />
+            <Grid
+              head={['Link', 'State', 'Details']}
+              rows={links}
+              empty={view.isIncomplete ? 'Unknown' : 'The node has left the cluster.'}
+            />
           </Card>
           <Card title="Fencing" aside={node.fencing.text !== '' && <State {...node.fencing} />}>
             <Methods methods={node.methods} />
