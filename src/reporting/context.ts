@@ -17,6 +17,7 @@ export function createContext(
 ): PartContext {
   const { clock } = host.ports;
   const pending = new Set<{ readonly epoch: Epoch; readonly records: readonly LedgerRecord[] }>();
+  const unsaved = new Set<string>();
   const rpc: ReturnType<PartContext['rpc']> = {
     async ask(...call) {
       const answer = await core.ask(...call);
@@ -42,8 +43,13 @@ export function createContext(
     memo: (key) => ({
       get: () => memos.get(key) as never,
       set(value) {
-        if (memos.get(key) !== value) void core.remember(key, JSON.stringify(value));
+        if (memos.get(key) === value) return;
         memos.set(key, value);
+        unsaved.add(key);
+        // A batch of notices causes one request, because the core limits their rate.
+        void Promise.resolve().then(() => {
+          if (unsaved.delete(key)) void core.remember(key, JSON.stringify(memos.get(key)));
+        });
       },
     }),
     emit: (event, scope) => void core.emit(event, scope),

@@ -30,9 +30,14 @@ export function createAnnouncementStore({
   ports: { files },
   log,
   config,
+  memo,
   path,
-}: Pick<PartContext, 'ports' | 'log' | 'config'> & { readonly path: string | undefined }): AnnouncementStore {
-  const known = new Map<string, Announced>();
+}: Pick<PartContext, 'ports' | 'log' | 'config' | 'memo'> & {
+  readonly path: string | undefined;
+}): AnnouncementStore {
+  /** The file may be unwritable. */
+  const remembered = memo<ByKey>('announced');
+  const known = new Map(Object.entries(remembered.get() ?? {}));
   const writes = createQueue();
 
   function adopt(entries: ByKey): boolean {
@@ -71,7 +76,9 @@ export function createAnnouncementStore({
     of: (target) => known.get(keyOf(target)),
     all,
     merge(entries) {
-      if (adopt(entries) && path !== undefined) void writes(() => save(path));
+      if (!adopt(entries)) return;
+      remembered.set(all());
+      if (path !== undefined) void writes(() => save(path));
     },
   };
 }

@@ -51,6 +51,11 @@ export function holdOf(setbacks: number): Millis {
   return HOLDS_MS[setbacks] ?? HOUR;
 }
 
+/** Whether a member has only the core's summary, so that a problem may be hidden instead of resolved. */
+export function mayHideProblems(problems: readonly Problem[]): boolean {
+  return problems.some(({ code }) => code === 'status.incomplete');
+}
+
 export function dueAlert(situation: Situation): Due | undefined {
   const { problems, missed, calmFor, announced, remind, now } = situation;
   const last = announced?.severity ?? 'ok';
@@ -97,7 +102,7 @@ export function dueAlert(situation: Situation): Due | undefined {
     return due('cleared', 'ok', last === 'ok' ? rise : {});
   }
   if (last === 'ok') return missed.length === 0 ? undefined : due('began', 'warning', rise);
-  if (last === 'critical' && worstOf(problems) !== 'critical')
+  if (last === 'critical' && worstOf(problems) !== 'critical' && !mayHideProblems(problems))
     return calmFor.critical < hold ? undefined : due('changed', 'warning');
   const added = worstOf([...missed, ...settled.filter(({ id }) => !known.includes(id))]);
   if (added !== 'ok' && age >= Math.min(GAPS_MS[added].first * 2 ** counts.additions, GAPS_MS[added].longest))

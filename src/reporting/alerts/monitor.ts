@@ -14,10 +14,13 @@ import { createAnnouncementStore } from './announcements.ts';
 import { deliver, ping } from './channels/deliver.ts';
 import type { ChannelFailure } from './channels/transport.ts';
 import { createMembers } from './members.ts';
-import { createObserver } from './observer.ts';
+import { createObserver, type Observation } from './observer.ts';
 import { createPinger, type Pinger } from './pinger.ts';
 import { createRecipient, type Recipient } from './recipient.ts';
 import { ROUND_MS } from './settling.ts';
+
+/** A restarted part only listens for this many rounds, because a peer may have sent alerts in its absence. */
+const QUIET_ROUNDS = 2;
 
 export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
   const { clock, config, ports } = deps;
@@ -31,6 +34,9 @@ export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
   let own: readonly Problem[] = [];
   let isStarted = false;
   let isLoaded = false;
+  const hasRun = deps.memo<true>('hasRun');
+  let quietRounds = hasRun.get() ? QUIET_ROUNDS : 0;
+  hasRun.set(true);
 
   /** A cluster without targets has no timer and reads no file. */
   function follow(): void {
@@ -55,7 +61,7 @@ export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
     if (!loop.stopped.aborted) members.share(report());
   }
 
-  function evaluate(): void {
+  function round(): Millis {
     const { alerts = [], pings = [] } = config();
     recipients = retained(recipients, alerts, () =>
       createRecipient({ ...deps, store, attempted: share, deliver: (...what) => deliver(ports, ...what) }),
@@ -63,9 +69,16 @@ export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
     pingers = retained(pingers, pings, () =>
       createPinger({ ...deps, ping: (target) => ping(ports, target) }),
     );
-    if (alerts.length + pings.length === 0) return;
+    if (alerts.length + pings.length === 0) return ROUND_MS;
     const observation = observer.observe();
     own = observation.problems;
+    if (quietRounds-- <= 0) send(observation);
+    share();
+    return ROUND_MS;
+  }
+
+  function send(observation: Observation): void {
+    const { alerts = [], pings = [] } = config();
     const peers = members.reports();
     const all = {
       ...observation,
@@ -78,18 +91,11 @@ export function createAlertMonitor(deps: PartContext): Part<'alerts'> {
     const isMute =
       stuck.length > 0 && alerts.every((one) => stuck.includes(one) || one.severity === 'critical');
     for (const target of pings) pingers.get(JSON.stringify(target))?.round(target, all, isMute);
-    share();
-  }
-
-  function round(): Millis {
-    evaluate();
-    return ROUND_MS;
   }
 
   return {
     start() {
       isStarted = true;
-      observer.start();
       follow();
     },
     reloaded: follow,

@@ -7,7 +7,6 @@
  */
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type Code, concerns, condition, isCode } from '#src/conditions/catalog.ts';
 import { EVENTS, type EventName } from '#src/conditions/events/catalog.ts';
 import { endingText } from '#src/conditions/remedies.ts';
@@ -15,10 +14,10 @@ import type { Condition } from '#src/conditions/types.ts';
 import type { NotifyConfig } from '#src/config/model.ts';
 import { shownUrl } from '#src/config/notify.ts';
 import { type Clock, type Millis, pause } from '#src/host/ports.ts';
-import type { Part } from '../part.ts';
+import type { Part, PartContext } from '../part.ts';
 import { type ChannelPorts, type Delivery, jsonLine, request, runProgram } from './channels/transport.ts';
 
-export interface NotifierDeps extends Pick<NodeContext, 'config' | 'emit'> {
+export interface NotifierDeps extends Pick<PartContext, 'config' | 'emit' | 'events' | 'memo'> {
   readonly nodeName: string;
   /** The conditions in this node's status. */
   readonly conditions: () => readonly Condition[];
@@ -101,7 +100,39 @@ const REPORTS: Readonly<Record<string, readonly Code[]>> = {
 
 export function createNotifier(deps: NotifierDeps): Notifier {
   const receivers = new Map<string, Receiver>();
+  /** The sequence number of the last event that arrived, and the number of undelivered events of each receiver. */
+  const progress = deps.memo<{
+    readonly last: number;
+    readonly undelivered: Readonly<Record<string, number>>;
+  }>('progress');
+  let last = progress.get()?.last;
   let stopped = false;
+  for (const config of deps.config().notify ?? [])
+    receiverOf(config).dropped = progress.get()?.undelivered[JSON.stringify(config)] ?? 0;
+
+  function saveProgress(): void {
+    if (last === undefined || receivers.size === 0) return;
+    const counts = [...receivers].map(([key, { dropped, queue, busy }]) => [
+      key,
+      dropped + queue.length + Number(busy),
+    ]);
+    progress.set({ last, undelivered: Object.fromEntries(counts) });
+  }
+
+  /** Counts the events that occurred while this part was down, assuming that the coordinator has not changed since. */
+  function countMissed(next: number, isCoordinator: boolean): void {
+    const from = last ?? next;
+    last = Math.max(from, next);
+    if (next <= from + 1) return;
+    const missed = deps
+      .events()
+      .filter(
+        ({ sequence, name }) =>
+          sequence > from && sequence < next && (isCoordinator || EVENTS.get(name)?.scope !== 'cluster'),
+      );
+    for (const receiver of receivers.values())
+      receiver.dropped += missed.filter(({ name }) => matches(receiver.config.events, name)).length;
+  }
 
   function receiverOf(config: NotifyConfig): Receiver {
     const key = JSON.stringify(config);
@@ -133,8 +164,8 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       // Even a timer without a delay updates the core's observations.
       if (isProblem) await pause(deps.ports.clock, Math.max(0, SETTLE_MS - age));
       if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
+      saveProgress();
       const { dropped } = receiver;
-      receiver.dropped = 0;
       const problem = await send(receiver.config, {
         cluster: deps.config().name,
         sender: deps.nodeName,
@@ -143,10 +174,11 @@ export function createNotifier(deps: NotifierDeps): Notifier {
         event,
         ...reportedBy(event, isProblem ? deps.conditions() : []),
       });
-      if (problem !== undefined) receiver.dropped += dropped + 1;
+      receiver.dropped += problem === undefined ? -dropped : 1;
       recordResult(receiver, problem);
     }
     receiver.busy = false;
+    saveProgress();
   }
 
   function recordResult(receiver: Receiver, problem: string | undefined): void {
@@ -172,7 +204,11 @@ export function createNotifier(deps: NotifierDeps): Notifier {
 
   return {
     methods: {},
-    event: enqueue,
+    event(notice) {
+      countMissed(notice.event.sequence, notice.isCoordinator);
+      enqueue(notice);
+      saveProgress();
+    },
     reloaded() {
       const wanted = new Set((deps.config().notify ?? []).map((config) => JSON.stringify(config)));
       for (const key of receivers.keys()) if (!wanted.has(key)) receivers.delete(key);

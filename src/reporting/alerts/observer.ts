@@ -2,15 +2,16 @@
 
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { missingDetails } from '#src/conditions/incomplete.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { Part, PartContext } from '../part.ts';
 import { blackout, daemonCrash, failover, OCCURRENCE_MS, recovery } from './occurrences.ts';
 import { TRANSITION_MS } from './planned-work.ts';
 import { type Observed, problemsOf } from './problems.ts';
-import { type Histories, settle } from './settling.ts';
+import { FORGET_MS, type Histories, type History, settle } from './settling.ts';
 import { followsBlackout, wasStoppedCleanly } from './start-up.ts';
 
 export interface Observation {
@@ -18,37 +19,58 @@ export interface Observation {
   readonly isQuorate: boolean;
   /** The first checks of a daemon or a configuration are pending, so a problem may not have been detected yet. */
   readonly isChecking: boolean;
+  /** This node has only the core's summary. */
+  readonly isIncomplete: boolean;
 }
 
-export interface Observer
-  extends Required<Pick<Part<'alerts'>, 'start' | 'follow' | 'peerCrashed' | 'event'>> {
+export interface Observer extends Required<Pick<Part<'alerts'>, 'follow' | 'peerCrashed' | 'event'>> {
   /** Must be called once in each round. */
   observe(): Observation;
+}
+
+/** The start of the cluster after a clean stop of all nodes. */
+interface PlannedStart {
+  readonly missing: readonly NodeId[];
+  /** When the last node joined, in wall-clock ms. */
+  readonly completedAt?: Millis;
 }
 
 /** This keeps a report small however many services fail. */
 const MAX_PROBLEMS = 200;
 
 export function createObserver(deps: PartContext): Observer {
-  const { clock, config, ledger, state, nodeName } = deps;
-  const recent = new Map<string, { readonly one: Observed; readonly until: Millis }>();
-  let histories: Histories = new Map();
-  /** The ledger with which the daemon started, until its first view. */
-  let stored: Ledger | undefined;
-  let start: { readonly until: Millis; readonly missing: readonly NodeId[] } | undefined;
-  /** When the last node joined after a planned start, in wall-clock ms. */
-  let completedAt = Infinity;
+  const { clock, config, ledger, state, nodeName, memo } = deps;
+  /** Unlike `clock.now()`, this continues in the next process. */
+  const uptime = (): Millis => clock.wall() - state.startedAt;
+  const occurrences = memo<readonly { readonly one: Observed; readonly until: Millis }[]>('occurrences');
+  const lastRound = memo<{ readonly at: Millis; readonly histories: readonly [string, History][] }>('round');
+  const hadView = memo<true>('hadView');
+  const planned = memo<PlannedStart | false>('planned');
+  const recent = () => (occurrences.get() ?? []).filter(({ until }) => until >= uptime());
+  const ids = (): readonly NodeId[] => config().nodes.map(({ id }) => id);
+
+  const last = lastRound.get();
+  let histories: Histories = new Map(last && uptime() - last.at < FORGET_MS ? last.histories : []);
+
+  function plannedStart(): PlannedStart | undefined {
+    if (uptime() >= TRANSITION_MS) return undefined;
+    const start =
+      planned.get() ?? (ids().every((id) => wasStoppedCleanly(state.initial, id)) && { missing: ids() });
+    return start || undefined;
+  }
 
   function record(one: Observed | undefined): void {
-    if (one !== undefined && config().alerts !== undefined)
-      recent.set(one.key, { one, until: clock.now() + OCCURRENCE_MS });
+    if (one === undefined || config().alerts === undefined) return;
+    const others = recent().filter((other) => other.one.key !== one.key);
+    occurrences.set([...others, { one, until: uptime() + OCCURRENCE_MS }].slice(0, MAX_PROBLEMS));
   }
 
   function observe(): Observation {
     const status = deps.status();
-    const now = clock.now();
-    for (const [key, { until }] of recent) if (until < now) recent.delete(key);
-    const starting = start !== undefined && now < start.until ? start.missing.map(nodeName) : undefined;
+    const isIncomplete = missingDetails(status) !== undefined;
+    // Without the waits, a failed start cannot be distinguished from a queued one.
+    const start = isIncomplete ? undefined : plannedStart();
+    const starting = start?.missing.map(nodeName);
     const isTurnedOff = (service: string): boolean => {
       const entry = serviceEntry(ledger(), service);
       return entry !== undefined && needsEnable(entry);
@@ -59,11 +81,13 @@ export function createObserver(deps: PartContext): Observer {
       );
     const observed = [
       // A cluster that starts as planned may fence a node that is late.
-      ...failover(status, starting === undefined ? -Infinity : completedAt),
-      ...[...recent.values()].map(({ one }) => one),
+      ...failover(status, start === undefined ? -Infinity : (start.completedAt ?? Infinity)),
+      ...recent().map(({ one }) => one),
       ...problemsOf(status, { starting, mayRunOnLateNode, isTurnedOff }),
     ];
     const result = settle(histories, observed, { hasView: status.view !== null, wall: status.at });
+    if (histories.size + result.histories.size > 0)
+      lastRound.set({ at: uptime(), histories: [...result.histories] });
     histories = result.histories;
     const weight = ({ isSettled, severity }: Problem): number =>
       2 * Number(isSettled) + Number(severity === 'critical');
@@ -71,28 +95,23 @@ export function createObserver(deps: PartContext): Observer {
       problems: result.problems.toSorted((a, b) => weight(b) - weight(a)).slice(0, MAX_PROBLEMS),
       isQuorate: status.view?.quorate === true,
       isChecking: status.readiness?.state === 'checking',
+      isIncomplete,
     };
   }
 
   return {
     observe,
-    start() {
-      const ids = config().nodes.map(({ id }) => id);
-      stored = state.initial;
-      if (ids.every((id) => wasStoppedCleanly(state.initial, id)))
-        start = { until: clock.now() + TRANSITION_MS, missing: ids };
-    },
     follow() {
       const { view } = state;
       if (view === undefined) return;
-      const missing = config().nodes.flatMap(({ id }) =>
-        view.members.some((one) => one.id === id) ? [] : id,
-      );
+      if (!hadView.get() && followsBlackout(state.initial, view)) record(blackout());
+      hadView.set(true);
+      const missing = ids().filter((id) => !view.members.some((one) => one.id === id));
+      const start = plannedStart();
       // The start does not explain the loss of a node that has already joined.
-      start = start && missing.every((id) => start?.missing.includes(id)) ? { ...start, missing } : undefined;
-      if (start?.missing.length === 0) completedAt = Math.min(completedAt, clock.wall());
-      if (stored !== undefined && followsBlackout(stored, view)) record(blackout());
-      stored = undefined;
+      if (start === undefined || missing.some((id) => !start.missing.includes(id))) planned.set(false);
+      else if (missing.length < start.missing.length)
+        planned.set({ missing, ...(missing.length === 0 && { completedAt: clock.wall() }) });
     },
     peerCrashed: (id) => record(daemonCrash(nodeName(id))),
     event: ({ event }) => record(recovery(event)),

@@ -3,6 +3,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { PingTarget } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { ChannelFailure } from './channels/transport.ts';
+import { mayHideProblems } from './incident.ts';
 import type { Round } from './recipient.ts';
 import { ROUND_MS } from './settling.ts';
 
@@ -35,15 +36,16 @@ export function createPinger({ clock, log, ping }: PingerDeps): Pinger {
 
   return {
     failure: () => failure,
-    round(target, { problems, peers, isQuorate }, isMute) {
+    round(target, { problems, peers, isQuorate, isIncomplete }, isMute) {
       // An outage stops the pings even if its alert was accepted, because the mail server may be one of the guests.
       const isDown =
         !isQuorate || problems.some(({ isSettled, severity }) => isSettled && severity === 'critical');
       const isSender = peers.every(
-        ({ isAhead, failures }) => !isAhead || Object.hasOwn(failures, target.name),
+        (peer) =>
+          !peer.isAhead || Object.hasOwn(peer.failures, target.name) || mayHideProblems(peer.problems),
       );
       if (!isSender) failure = undefined;
-      if (isDown || isMute || !isSender || isBusy) return;
+      if (isDown || isIncomplete || isMute || !isSender || isBusy) return;
       const interval = failure?.retry ? Math.min(target.interval, RETRY_MS) : target.interval;
       if (clock.now() - last > interval - ROUND_MS / 2) void send(target);
     },

@@ -6,7 +6,7 @@ import type { Millis } from '#src/host/ports.ts';
 import type { Alert } from './alert.ts';
 import { type AnnouncementStore, keyOf } from './announcements.ts';
 import type { ChannelFailure } from './channels/transport.ts';
-import { type Due, dueAlert, holdOf } from './incident.ts';
+import { type Due, dueAlert, holdOf, mayHideProblems } from './incident.ts';
 import type { PeerReport } from './members.ts';
 import { composeAlert } from './message.ts';
 import type { Observation } from './observer.ts';
@@ -54,7 +54,11 @@ export function createRecipient(deps: RecipientDeps): Recipient {
   let isBusy = false;
 
   /** Returns what the target has received, without the problems that are over. */
-  function follow(problems: readonly Problem[], announced: Announced | undefined): Announced | undefined {
+  function follow(
+    problems: readonly Problem[],
+    announced: Announced | undefined,
+    isUncertain: boolean,
+  ): Announced | undefined {
     const isNew = announced !== followed;
     followed = announced;
     // An alert of any member includes the problems that all members had at that time.
@@ -69,6 +73,7 @@ export function createRecipient(deps: RecipientDeps): Recipient {
     const update = (id: string): Millis | 'over' => {
       const last = seenAt.get(id) ?? now;
       if (present.has(id) && (isNew || last !== 'over')) return now;
+      if (isUncertain && last !== 'over') return now;
       return last === 'over' || now - last >= hold ? 'over' : last;
     };
     seenAt = new Map(announced.ids.map((id) => [id, update(id)]));
@@ -125,8 +130,11 @@ export function createRecipient(deps: RecipientDeps): Recipient {
       const { name, remind } = target;
       const now = clock.now();
       const problems = all.filter((one) => isFor(target, one));
-      const announced = follow(problems, store.of(target));
-      const missed = track(problems, announced);
+      const isUncertain = mayHideProblems(all);
+      const announced = follow(problems, store.of(target), isUncertain);
+      const ended = track(problems, announced);
+      const missed = isUncertain ? [] : ended;
+      if (isUncertain) lastSeen.critical = lastSeen.warning = now;
       const calmFor = { critical: now - lastSeen.critical, warning: isChecking ? 0 : now - lastSeen.warning };
       const due = dueAlert({ problems, missed, calmFor, announced, remind, now: Math.round(clock.wall()) });
       if (isBusy) return;

@@ -10,13 +10,13 @@ const JOIN_MS: Millis = 45_000;
 /** A warning can outlast the planned work that caused it, until the next monitor operation. */
 const AFTERMATH_MS: Millis = 90_000;
 /** Shorter gaps do not reset the duration, so an intermittent problem settles too. */
-const FORGET_MS: Millis = 60_000;
+export const FORGET_MS: Millis = 60_000;
 
-interface History {
+export interface History {
   readonly id: string;
   readonly since: Millis;
   /** How long the problem has been present, by the tolerance that applied at the time. */
-  readonly present: ReadonlyMap<Millis, Millis>;
+  readonly present: Readonly<Record<Millis, Millis>>;
   readonly absent: Millis;
 }
 
@@ -31,14 +31,15 @@ export function settle(
   for (const [key, history] of before)
     if (history.absent < FORGET_MS) histories.set(key, { ...history, absent: history.absent + ROUND_MS });
   const problems = observed.map(({ key, tolerance, ...problem }): Problem => {
-    const present = new Map(before.get(key)?.present);
-    const duration = (present.get(tolerance) ?? -ROUND_MS) + ROUND_MS;
+    const present = { ...before.get(key)?.present };
+    const duration = (present[tolerance] ?? -ROUND_MS) + ROUND_MS;
+    present[tolerance] = duration;
     // An ID that has only lost commands is no news.
     const earlier = before.get(key)?.id;
     const id = earlier?.startsWith(problem.id) ? earlier : problem.id;
     const since = before.get(key)?.since ?? Math.round(wall);
-    histories.set(key, { id, since, present: present.set(tolerance, duration), absent: 0 });
-    const isAftermath = problem.severity === 'warning' && present.size > 1;
+    histories.set(key, { id, since, present, absent: 0 });
+    const isAftermath = problem.severity === 'warning' && Object.keys(present).length > 1;
     const usual = Math.max(
       SETTLE_MS[problem.severity],
       hasView ? 0 : JOIN_MS,

@@ -91,6 +91,8 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
   async function submit(update: BackupUpdate): Promise<ReplyOf<'backup'>> {
     if (core.isCoordinator) return store(update);
     const reply = await deps.rpc().forward('backup', update);
+    // The coordinator's part may be restarting, and an update can be applied twice.
+    if (reply.code === 'FAIL') return { ...reply, code: 'AGAIN' };
     return reply.code === 'INVAL' ? result('FAIL', OLDER_COORDINATOR) : reply;
   }
 

@@ -36,7 +36,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
   let fewestUntried = Infinity;
   /** The problems as a string that is empty if there are none. A cluster that starts out ready causes no event. */
   let latest = { problems: '', since: 0 };
-  let announced = { problems: '', asCoordinator: false };
+  const lastEvent = deps.memo<{ readonly problems: string; readonly asCoordinator: boolean }>('announced');
 
   function follow(): void {
     const members = core.view?.members ?? seen.members;
@@ -108,6 +108,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
 
   function announce(readiness: Readiness): void {
     const problems = problemsOf(readiness);
+    const announced = lastEvent.get() ?? { problems: '', asCoordinator: false };
     if (problems !== latest.problems) latest = { problems, since: clock.now() };
     if (problems === announced.problems || clock.now() - latest.since < LASTING_MS) return;
     const { isCoordinator } = core;
@@ -118,7 +119,7 @@ export function createReadinessWatch(deps: PartContext): Part<'readiness'> {
       // A coordinator that has joined since the warning was sent does not know about it, so the sender follows it up.
       deps.emit({ name: 'readiness.restored', message }, announced.asCoordinator ? 'node' : 'cluster');
     }
-    announced = { problems, asCoordinator: isCoordinator };
+    lastEvent.set({ problems, asCoordinator: isCoordinator });
   }
 
   function isMoving(): boolean {

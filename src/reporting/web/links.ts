@@ -32,8 +32,8 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
   const { self, clock, config, nodeName, state, write, intendedLedger } = deps;
   const members = (): readonly NodeId[] => state.view?.members.map(({ id }) => id) ?? [];
   const missing = () => config().nodes.filter(({ id }) => !members().includes(id));
-  /** The ledger from before this daemon started, until it is known to contain every revocation. */
-  let unconfirmed: Ledger | undefined = state.initial;
+  /** Whether the ledger is known to contain every revocation from before this daemon started. */
+  const isConfirmed = deps.memo<true>('isConfirmed');
   const emitChanges = followRecords(deps, isWebKey, webRecordEvents);
   let hasQuorum = false;
   let quorateAt = -Infinity;
@@ -46,11 +46,13 @@ export function createWebLinks(deps: PartContext): Part<'web'> {
     hasQuorum = state.mayAct;
     if (!hasQuorum) return;
     quorateAt = clock.now();
-    if (members().length > missing().length) unconfirmed = undefined;
+    if (members().length > missing().length) isConfirmed.set(true);
   }
 
   function suspended(ledger: Ledger): readonly ClusterLink[] {
-    return validLinks(ledger, clock.wall()).filter(({ id }) => unconfirmed?.has(issuedKey(id)));
+    return validLinks(ledger, clock.wall()).filter(
+      ({ id }) => !isConfirmed.get() && state.initial.has(issuedKey(id)),
+    );
   }
 
   function quorum(): ClusterLinks['quorum'] {

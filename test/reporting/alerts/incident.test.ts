@@ -80,7 +80,13 @@ async function alertsOver(
       { hasView: true, wall: now },
     );
     histories = result.histories;
-    recipient.round(target, { problems: result.problems, peers: [], isQuorate: true, isChecking: false });
+    recipient.round(target, {
+      problems: result.problems,
+      peers: [],
+      isIncomplete: false,
+      isQuorate: true,
+      isChecking: false,
+    });
     await Promise.resolve();
   }
   return alerts;

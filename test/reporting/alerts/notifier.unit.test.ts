@@ -42,6 +42,8 @@ async function fixture(
     nodeName: 'node1',
     config: () => config,
     conditions: () => [],
+    events: () => events.after(0),
+    memo: () => ({ get: () => undefined, set() {} }),
     emit: (event) => events.emit(event),
     ports: { clock, commands, webhooks: createWebhooks() },
   });

@@ -186,3 +186,14 @@ test("the first backup gives all nodes the cluster's ID, which the next coordina
   await poll(world, 2);
   expect(statusOf(world, 2).clusterId).toBe(clusterId);
 });
+
+test("a claim outlasts a fault of the coordinator's part, during which another claim must be retried", async () => {
+  const world = await cluster();
+  expect(await command(world, 1).claim()).toMatchObject({ due: GUESTS });
+  const rival = command(world, 2);
+  world.host(1).daemon?.breakParts(['backups'])();
+  expect(await rival.claim()).toMatchObject({ code: 'AGAIN' });
+  await world.run(5_000);
+  const { code, due } = await rival.claim();
+  expect([code, due]).toEqual(['SUCCESS', undefined]);
+});

@@ -177,3 +177,25 @@ test.each([
   const records = ['web-link:a', 'web-revoked:b'].map((key) => ({ key, value: { expires: 10 } }));
   expect([...removals(toLedger(records as LedgerRecord[]), now, isComplete).keys()]).toEqual(keys);
 });
+
+test("a restart of the survivor's parts suspends no link, and repeats no event", async () => {
+  const world = await withLinks(2);
+  world.apply({ kind: 'restart-daemon', node: 1 });
+  await world.run(10_000);
+  await fail(world, 2);
+  await revoke(world, 1, 'alice');
+  world.host(1).daemon?.restartParts();
+  expect(await admitted(world, 1)).toEqual(['bob']);
+  expect(messages(world, 1).filter((text) => text.includes('revoked'))).toHaveLength(1);
+});
+
+test('a node admits nobody while its part is down, and then reports the revocation that it missed', async () => {
+  const world = await withLinks(2);
+  const repair = world.host(2).daemon?.breakParts(['web']);
+  await expect(linksOn(world, 2)?.list()).rejects.toMatchObject({ problem: { status: 503 } });
+  await revoke(world, 1, 'alice');
+  repair?.();
+  await world.run(10_000);
+  expect(await admitted(world, 2)).toEqual(['bob']);
+  expect(messages(world, 2)).toEqual(messages(world, 1));
+});
