@@ -11,6 +11,7 @@ import type { ReplicaState } from '#src/agents/agent.ts';
 import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
 import type { Epoch } from '#src/membership/types.ts';
+import { is } from '#src/wire/record-kind.ts';
 
 /** The record that this node was still running when its peer was gone. */
 export interface Survival {
@@ -19,6 +20,15 @@ export interface Survival {
   readonly boot: string;
   /** The DRBD resources whose local copy had every acknowledged write. */
   readonly current: readonly string[];
+}
+
+const hasSurvival = is.shape({
+  survival: is.shape({ vote: is.epoch, boot: is.text, current: is.list(is.text) }),
+});
+
+/** Reads the contents of the file. An invalid record proves nothing. */
+export function readSurvival(stored: unknown): Survival | undefined {
+  return hasSurvival(stored) ? (stored as { readonly survival: Survival }).survival : undefined;
 }
 
 export interface ObservedCopy {

@@ -18,6 +18,7 @@ import {
   hasOutlivedPeer,
   nextSurvival,
   provenCopies,
+  readSurvival,
   type Survival,
   type SurvivalFacts,
 } from './survival-rules.ts';
@@ -119,7 +120,7 @@ export function createSurvivalKeeper(deps: SurvivalDeps): SurvivalKeeper {
       // Without a readable record, an operator decides.
       const bytes = path === undefined ? undefined : await files.read(path).catch(() => undefined);
       const found = bytes && readStored(NAME, FORMAT, bytes);
-      if (found?.kind === 'whole') record = (found.value as { readonly survival?: Survival }).survival;
+      if (found?.kind === 'whole') record = readSurvival(found.value);
       stored = record;
       isLoaded = true;
     },

@@ -1,5 +1,6 @@
 /** The file in which the witness records the view that holds its vote. */
 import type { Files } from '#src/host/ports.ts';
+import { is } from '#src/wire/record-kind.ts';
 import { LaterFormatError, readStored, writeStored } from '#src/wire/stored.ts';
 import type { StoredVote } from './rule.ts';
 
@@ -7,18 +8,27 @@ const NAME = 'picket-witness';
 const FORMAT = 1;
 const REMEDY = 'remove the file while all nodes can reach each other, then restart the witness';
 
+/** A vote without its epoch or lease could pass to a second partition, so such a file is treated as corrupt. */
+const isVote = is.shape({
+  epoch: is.epoch,
+  members: is.list(is.number),
+  lease: is.number,
+  former: is.optional(is.list(is.shape({ node: is.number, epoch: is.epoch }))),
+  boots: is.optional(is.map(is.list(is.shape({ boot: is.text, view: is.number })))),
+});
+
 export type VoteFile =
   | { readonly ok: true; readonly vote: StoredVote | undefined }
   /** `problem` is a message for the administrator and includes the remedy. */
   | { readonly ok: false; readonly problem: string };
 
 /** Reads the stored vote. Rejects with HostError if the file exists but cannot be read. */
-export async function readVote(files: Files, path: string): Promise<VoteFile> {
+export async function readVote(files: Pick<Files, 'read'>, path: string): Promise<VoteFile> {
   const bytes = await files.read(path);
   if (bytes === undefined) return { ok: true, vote: undefined };
   const stored = readStored(NAME, FORMAT, bytes);
-  if (stored.kind === 'whole') return { ok: true, vote: stored.value as StoredVote };
-  if (stored.kind === 'damaged') return { ok: false, problem: `${path} is corrupt; ${REMEDY}` };
+  if (stored.kind === 'whole' && isVote(stored.value)) return { ok: true, vote: stored.value as StoredVote };
+  if (stored.kind !== 'later') return { ok: false, problem: `${path} is corrupt; ${REMEDY}` };
   const { lines } = new LaterFormatError(path, FORMAT, stored.later, `or ${REMEDY}`);
   return { ok: false, problem: lines.join('; ') };
 }

@@ -4,6 +4,7 @@ import {
   nextSurvival,
   type ObservedCopy,
   provenCopies,
+  readSurvival,
   type Survival,
 } from '#src/cluster/drbd/survival-rules.ts';
 import type { WitnessRole } from '#src/cluster/ledger/witness-role.ts';
@@ -70,4 +71,16 @@ test.each([
 ] as const)('the first record if the peer is %s in the %s boot', (peer, boot, expected) => {
   const copies = () => [COPY, { ...COPY, name: 'r1', isStale: true }];
   expect(nextSurvival(undefined, { role: ROLE, boot, peer, copies })).toEqual(expected);
+});
+
+test.each<[unknown, boolean]>([
+  [RECORD, true],
+  [{ ...RECORD, current: [], color: 'red' }, true],
+  [undefined, false],
+  [null, false],
+  [{ ...RECORD, current: 'r01' }, false],
+  [{ ...RECORD, vote: undefined }, false],
+  [{ ...RECORD, boot: 1 }, false],
+])('the stored record %j is used: %s', (survival, isUsed) => {
+  expect(readSurvival({ survival })).toBe(isUsed ? survival : undefined);
 });
