@@ -5,7 +5,7 @@
  */
 
 import type { ReplicaState } from '#src/agents/agent.ts';
-import type { CopyRecord, Divergence } from '#src/cluster/ledger/drbd-records.ts';
+import { type CopyRecord, type Divergence, isPresumed } from '#src/cluster/ledger/drbd-records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -105,7 +105,8 @@ function isDoubtful(copies: Copies, state: ReplicaState, previous: ReplicaState 
   const wasDoubtful = copies.own.record?.needsComparison === true;
   if (state.disklessPeer === undefined) return wasDoubtful;
   const stayedCurrent = previous?.upToDate === true && isVerified(copies) && !wasDoubtful;
-  const isRecordedAhead = divergenceOf(copies, copies.own) !== undefined && havePeersReported(copies, state);
+  const mark = divergenceOf(copies, copies.own);
+  const isRecordedAhead = mark !== undefined && !isPresumed(mark) && havePeersReported(copies, state);
   return rivalOf(copies) !== undefined || !(stayedCurrent || isRecordedAhead);
 }
 

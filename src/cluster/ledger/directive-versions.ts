@@ -28,11 +28,12 @@ export const FROM_CONFIG = 'nobody';
 
 export const NO_DIRECTIVES: DirectiveVersions = { said: {}, lifted: {} };
 
-/** A new view derives invalid counters from the restricted record again (merge-directives.ts). */
+/** The intact fields of invalid counters still apply. A new view derives the rest again (merge-directives.ts). */
 export const COUNTS_RECORD = kindOfFields<DirectiveVersions, keyof DirectiveVersions>({
   deciding: { said: is.map(is.number), lifted: is.map(is.number), by: is.optional(is.list(is.number)) },
   details: {},
   defaults: NO_DIRECTIVES,
+  substitute: ({ said = {}, lifted = {} }) => ({ said, lifted }),
 });
 
 export function countsOf(record: Pick<LedgerRecord, 'value'> | undefined): DirectiveVersions {

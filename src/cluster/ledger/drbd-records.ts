@@ -94,3 +94,8 @@ function unknownCopy({ stamp }: LedgerRecord): CopyRecord {
   const since = -(stamp.epoch.number * 1_000_000 + stamp.version);
   return { boot: '', verified: false, needsComparison: true, diverged: { since, historyLost: true } };
 }
+
+/** Whether the mark only replaces an invalid record, and is therefore no evidence that the copy is ahead. */
+export function isPresumed({ since }: Divergence): boolean {
+  return since < 0;
+}

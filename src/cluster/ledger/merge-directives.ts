@@ -41,7 +41,7 @@ export function mergeWithDirectives(
     const sides = acceptances.map((one) => ({ ...one, missed: missedBy(one, key, acceptances) }));
     const known = sides.map((side) =>
       COUNTS_RECORD.isInvalid(side.ledger.get(key)?.value)
-        ? recount(side.ledger, facets.get(key), epoch)
+        ? recount(side.ledger, facets.get(key), { ledgers, merged, epoch })
         : effectiveCounts(side, key),
     );
     // A restriction that comes only from cluster.xml is dropped if any member has the record without it.
@@ -66,10 +66,21 @@ export function mergeWithDirectives(
   return merged;
 }
 
-/** Replaces invalid counters. Empty counters would lift the restriction, so it is counted as a new directive. */
-function recount(ledger: Ledger, facet: Facet | undefined, { number, proposer }: Epoch): DirectiveVersions {
-  const isActive = facet?.restricts(ledger.get(facet.key)?.value) === true;
-  return isActive ? oneMore(NO_DIRECTIVES, `recounted-${number}-${proposer}`) : NO_DIRECTIVES;
+/**
+ * Replaces invalid counters. Empty counters would lift the restriction, so it is counted as a new directive, unless
+ * another side has recorded a lifting and the newest record is unrestricted.
+ */
+function recount(
+  ledger: Ledger,
+  facet: Facet | undefined,
+  { ledgers, merged, epoch }: { ledgers: readonly Ledger[]; merged: Ledger; epoch: Epoch },
+): DirectiveVersions {
+  if (facet === undefined) return NO_DIRECTIVES;
+  const intact = countsOf(ledger.get(facet.counts));
+  if (hasActiveDirective(intact) || !facet.restricts(ledger.get(facet.key)?.value)) return intact;
+  const { lifted } = united(ledgers.map((one) => countsOf(one.get(facet.counts))));
+  const isLifted = isFreeIn(merged, facet) && !knowsAllOf(intact, { said: {}, lifted });
+  return isLifted ? intact : oneMore(intact, `recounted-${epoch.number}-${epoch.proposer}`);
 }
 
 function isFreeIn(ledger: Ledger, facet: Facet | undefined): boolean {

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { globSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { type Copies, choose, whyOvertaken, whyStale } from '#src/cluster/drbd/copy-rules.ts';
+import { type Copies, choose, observe, whyOvertaken, whyStale } from '#src/cluster/drbd/copy-rules.ts';
 import { lastFenceInBoot, lastPossibleFence } from '#src/cluster/fencing/false-fence.ts';
 import { whyDisksOutdated } from '#src/cluster/guests/start-check.ts';
 import { configRecord, withHighestConfig } from '#src/cluster/ledger/config-record.ts';
@@ -249,6 +249,47 @@ test.each([
   expect(directive(mergeWithDirectives({ acceptances, epoch: EPOCH }, [1]), 'standby:1') !== undefined).toBe(
     isActive,
   );
+});
+
+test.each([
+  ['disabled', 'x', { lifted: { here: 1 } }, 'started'],
+  ['disabled', { said: { here: 1 }, by: 1 }, { lifted: { here: 1 } }, 'started'],
+  ['disabled', { said: { here: 1 } }, { said: null, lifted: { here: 1 } }, 'started'],
+  ['disabled', 'x', {}, 'stopping'],
+  ['disabled', { said: null, lifted: { here: 1 } }, { lifted: { here: 1 } }, 'stopping'],
+  ['disabled', { said: { here: 2 }, by: 1 }, { lifted: { here: 1 } }, 'stopping'],
+  ['disabled', { said: { here: 1 } }, 'x', 'stopping'],
+  ['stopped', 'x', {}, 'started'],
+])(
+  'a node returns with a %s guest and the counters %j, its peer has %j: %s',
+  (state, older, newer, result) => {
+    const side = (entry: object, counts: unknown, version: number) =>
+      accepting(
+        ledgerWith({ 'vm:web': { ...VALID['vm:web'], ...entry }, 'words:disabled:vm:web': counts }, version),
+      );
+    const acceptances = [side({ state }, older, 0), side({ state: 'started', owner: 1 }, newer, 1)];
+    expect(serviceEntry(mergeWithDirectives({ acceptances, epoch: EPOCH }, [1]), 'vm:web')?.state).toBe(
+      result,
+    );
+  },
+);
+
+test.each([
+  ['x', false],
+  [{ r0: { boot: 'a', verified: false, needsComparison: true, diverged: { since: 1 } } }, true],
+])('the record %j proves that a copy is ahead of a diskless peer: %s', (stored, isCurrent) => {
+  const found = copiesIn(ledgerWith({ 'drbd:1': stored }));
+  const copies = { ...found, peers: found.peers.map((peer) => ({ ...peer, memberBoot: 'b' })) };
+  const state = {
+    upToDate: true,
+    inconsistent: false,
+    writable: false,
+    connected: true,
+    synchronized: false,
+    peers: 1,
+  };
+  const record = observe(copies, { ...state, disklessPeer: 'Secondary' }, 5);
+  expect(whyStale({ ...copies, own: { ...copies.own, record } }) === undefined).toBe(isCurrent);
 });
 
 test('a directive from another partition does not turn an invalid service record into a valid one', () => {
