@@ -38,6 +38,7 @@ interface Case extends Partial<MergeContext> {
   readonly web?: ServiceEntry;
   /** The state of the service on node 1. */
   readonly report?: LocalState;
+  readonly otherReport?: LocalState;
   readonly records?: readonly LedgerRecord[];
 }
 
@@ -76,7 +77,7 @@ function merge(given: Case): Ledger {
       ? { view: undefined, ledger: ledgerOf() }
       : { view: epoch(8), ledger: given.withoutProof?.includes(one.id) ? ledgerOf() : ledger }),
     services: [
-      { service: 'service:idle', state: 'stopped', reason: '' },
+      { service: 'service:idle', state: given.otherReport ?? 'stopped', reason: '' },
       { service: WEB, state: one.id === 1 ? report : 'stopped', reason: '' },
     ] as const,
   }));
@@ -186,6 +187,7 @@ describe('a hold', () => {
     ['at startup covers a node that cannot write', FIRST, 'held'],
     ['at startup continues if all services run', { ...FIRST, was: 'held', web, report: 'running' }, 'held'],
     ['at startup ends if a service has stopped', { ...FIRST, web }, 'lost'],
+    ['at startup ends if only another service runs', { ...FIRST, web, otherReport: 'running' }, 'lost'],
     ['at startup ends if a service is waiting', { ...FIRST, web: entry('stopped') }, 'lost'],
     ['at startup ends with another loss', { ...FIRST, ...SECOND_LOSS }, 'lost'],
     ['at startup does not cover a fenced node', { ...FIRST, was: 'fenced' }, 'lost'],
@@ -393,8 +395,8 @@ test.each([
   ).toBe(node);
 });
 
-test('the old proof about a node that rejoins does not release its service', () => {
+test('the old proof about a node that rejoins does not release its failed service', () => {
   const records = [record('node:1', nodeEntry('left'))];
-  const merged = merge({ records, web: entry('started', { owner: 1 }), report: 'may-run' });
-  expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'checking', owner: 1 });
+  const merged = merge({ records, web: entry('failed', { owner: 1 }), report: 'may-run' });
+  expect(serviceEntry(merged, WEB)).toMatchObject({ state: 'failed', owner: 1 });
 });
