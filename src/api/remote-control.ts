@@ -5,7 +5,8 @@
  * number of clients.
  */
 import type { ClusterEvent } from '#src/api/types/status.ts';
-import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
+import { type Cancel, type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
 import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
 import { type Problem, ProblemError, problem } from './problem.ts';
@@ -26,6 +27,14 @@ const FOR_EVERYONE = OPERATIONS.filter(({ access }) => access === 'everyone');
 
 const MAX_PENDING = 1_000;
 
+/**
+ * The reporter answers these queries, and clients cannot share the responses if the arguments differ. They are passed on
+ * one at a time, because a reporter that receives a thousand of them is treated as hung.
+ */
+const SERIAL: ReadonlySet<string> = new Set(['why', 'explain']);
+/** A query that waits for another node delays the next one for at most this long. */
+const SERIAL_WAIT_MS: Millis = 1_000;
+
 /** Events are batched for this long, because waking the other thread for each one would delay a failover. */
 const GATHER_MS: Millis = 20;
 
@@ -38,6 +47,7 @@ interface Channel {
 /** Serves queries until the channel closes. The returned function flushes the pending events and unsubscribes. */
 export function answerRemote(control: ReadControl, channel: Channel, clock: Clock): () => void {
   const inTurn = createTurns(clock);
+  const serially = createQueue();
   const events: ClusterEvent[] = [];
   let cancel: Cancel = () => {};
 
@@ -52,19 +62,22 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
     channel.send(notification);
   }
 
-  channel.receive((message) =>
-    inTurn(() => {
-      const { id, question: query } = message as Asked;
-      // The synchronous part of the query runs here, so that the throttle measures its duration.
-      const answer = new Promise((resolve) => resolve(answerTo(control, query)));
-      // The catch also handles a response that cannot be sent to the other thread.
-      answer
-        .then((found) => notify({ id, answer: found }))
-        .catch((error: unknown) =>
-          notify({ id, failed: error instanceof ProblemError ? error.problem : String(error) }),
-        );
-    }),
-  );
+  function respond({ id, question: query }: Asked): Promise<void> {
+    // The synchronous part of the query runs in the turn, so that the throttle measures its duration.
+    const run = async (): Promise<unknown> => answerTo(control, query);
+    // The catch also handles a response that cannot be sent to the other thread.
+    return new Promise((resolve) => inTurn(() => resolve(run())))
+      .then((found) => notify({ id, answer: found }))
+      .catch((error: unknown) =>
+        notify({ id, failed: error instanceof ProblemError ? error.problem : String(error) }),
+      );
+  }
+
+  channel.receive((message) => {
+    const asked = message as Asked;
+    if (SERIAL.has(asked.question[0])) void serially(() => waitAtMost(clock, SERIAL_WAIT_MS, respond(asked)));
+    else void respond(asked);
+  });
   const unsubscribe = control.onEvent((event) => {
     if (events.push(event) === 1) cancel = clock.after(GATHER_MS, flushEvents);
   });

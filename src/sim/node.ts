@@ -6,7 +6,7 @@ import { type Core, PART_NAMES, type PartName } from '#src/cluster/reporter/cont
 import type { ReportingHost } from '#src/reporting/part.ts';
 import { createRunner, type Run, type Runner } from '#src/reporting/runner.ts';
 
-const INJECTED = 'injected fault';
+export const INJECTED = 'injected fault';
 
 export class SimulatedNode extends Node {
   reporter: Runner;
@@ -16,7 +16,7 @@ export class SimulatedNode extends Node {
   #isRestarting = false;
 
   constructor(deps: NodeDeps & Omit<ReportingHost, 'rereadKeys'>) {
-    super(deps);
+    super({ ...deps, mayContain: (error) => String(error).endsWith(INJECTED) });
     this.#host = deps;
     this.reporter = this.#createRunner();
     this.attach({

@@ -97,6 +97,26 @@ test('too many different concurrent requests are refused', async () => {
   });
 });
 
+test('explanations are requested one at a time, and do not delay the libvirt hook', async () => {
+  const clock = createClock();
+  const after: typeof clock.after = (delay, work) => (delay === 1_000 ? () => {} : clock.after(delay, work));
+  const { cluster, remote } = apart({ ...clock, after });
+  const { explain } = cluster;
+  const ready = Promise.withResolvers<void>();
+  const asked: string[] = [];
+  cluster.explain = async (service) => {
+    asked.push(service);
+    await ready.promise;
+    return explain(service);
+  };
+  const all = Promise.all(['a', 'b', 'c'].map(async (service) => remote.explain(service)));
+  expect(await remote.guests.mayStart('mine', false)).toMatchObject({ allowed: true });
+  await expect.poll(() => asked).toEqual(['a']);
+  ready.resolve();
+  await all;
+  expect(asked).toEqual(['a', 'b', 'c']);
+});
+
 test('a remote event stream starts with the stored events, each once', async () => {
   const { cluster, remote } = apart();
   const { client } = await serve({ access: 'read', reading: remote });

@@ -64,3 +64,16 @@ test('a query without an answer ends', async () => {
   vi.advanceTimersToNextTimer();
   expect(await answer).toBe('unknown');
 });
+
+test('a guard contains a rejection until the work succeeds again', async () => {
+  const { supervisor, emit } = supervised();
+  const work = vi.fn<() => Promise<string>>().mockRejectedValue(new Error('hunter2'));
+  const guarded = supervisor.guard('checks')(work, () => 'unknown');
+  expect([await guarded(), await guarded()]).toEqual(['unknown', 'unknown']);
+  expect(emit).toHaveBeenCalledOnce();
+  expect(supervisor.faults()).toMatchObject([{ resource: 'checks', cause: 'Error: ***' }]);
+  work.mockResolvedValue('answer');
+  expect(await guarded()).toBe('answer');
+  vi.runAllTimers();
+  expect(supervisor.faults()).toEqual([]);
+});

@@ -20,7 +20,7 @@ export function recordCrash(run: string): void {
 
 export async function hasCrashedRepeatedly({ files, clock }: Host, run: string): Promise<boolean> {
   const lines = new TextDecoder().decode(await files.read(fileOf(run)).catch(() => undefined)).split('\n');
-  return lines.filter((line) => clock.wall() - Number(line) * 1_000 < WITHIN_MS).length >= REPEATED;
+  return lines.filter((line) => Math.abs(clock.wall() - Number(line) * 1_000) < WITHIN_MS).length >= REPEATED;
 }
 
 export function forgetCrashes({ files }: Host, run: string): Promise<void> {

@@ -81,6 +81,8 @@ export interface NodeDeps
   readonly slowestWrite?: () => HostFacts['slowest'];
   /** After repeated crashes, the monitors that only give advice do not run. */
   readonly isCoreOnly?: boolean;
+  /** Selects the exceptions that a guard (guard.ts) contains. The default is all of them. */
+  readonly mayContain?: (error: unknown) => boolean;
   /** Describes the network to that host, unless it is private; absent if unsupported. Never rejects or hangs. */
   readonly sharedNetwork?: (host: string) => Promise<string | undefined>;
   /** Makes systemd refuse manual starts of these units; absent if the daemon is not the host's own picket.service. */

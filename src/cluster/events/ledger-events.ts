@@ -46,9 +46,10 @@ export function createEventDiff(nodeName: (id: NodeId) => string, events: EventL
     emitChanges(ledger, view) {
       if (ledger === reported) return;
       reported ??= new Map([...ledger].filter(([, record]) => isOlder(record, view, newest(ledger))));
-      const changes = ledgerEvents(reported, ledger, nodeName);
+      const before = reported;
+      // A change that causes an exception must not prevent the events of later changes.
       reported = ledger;
-      for (const event of changes) events.emit(event, 'cluster');
+      for (const event of ledgerEvents(before, ledger, nodeName)) events.emit(event, 'cluster');
     },
   };
 }

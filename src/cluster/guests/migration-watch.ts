@@ -2,9 +2,11 @@
  * Tests the connections through which this node would migrate guests. Each test may be an SSH login, so the guests share
  * it, and it is rare while it succeeds.
  */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
@@ -20,7 +22,8 @@ import { type ConnectionTest, connectionRemedy, createRouteTest } from '#src/pre
 import { migratable } from '#src/resources/migratable.ts';
 
 export interface MigrationWatchDeps
-  extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
+  extends GuardDeps,
+    Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName'> {
   readonly agents: AgentRegistry;
   /** The members of the active view. */
   readonly members: () => readonly NodeId[];
@@ -55,14 +58,17 @@ interface Peer {
 }
 
 export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
-  const { self, clock, config } = deps;
+  const { self, clock, config, guard = unguarded } = deps;
   const peers = new Map<NodeId, Peer>();
   /** The nodes that had a warning when they left. It must return before the alerts treat it as resolved. */
   const suspects = new Set<NodeId>();
   const failedUris = new Set<string>();
   let migrating: readonly string[] = [];
   let reloads = 0;
-  const loop = createLoop(clock, round);
+  const loop = createLoop(
+    clock,
+    guard(round, () => TICK_MS),
+  );
 
   function migrants(active: ClusterConfig, to: NodeId) {
     const services = active.services.filter(
@@ -102,13 +108,20 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   function test(node: NodeConfig, peer: Peer): Promise<void> {
-    peer.testing ??= findCurrentFaults(node.id).then((faults) => {
-      peer.testing = undefined;
-      peer.faults = faults;
-      peer.failures = faults.length === 0 ? 0 : peer.failures + 1;
-      const retry = Math.min(RETRY_MS * 2 ** (peer.failures - 1), LONGEST_RETRY_MS);
-      peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
-    });
+    peer.testing ??= findCurrentFaults(node.id).then(
+      (faults) => {
+        peer.testing = undefined;
+        peer.faults = faults;
+        peer.failures = faults.length === 0 ? 0 : peer.failures + 1;
+        const retry = Math.min(RETRY_MS * 2 ** (peer.failures - 1), LONGEST_RETRY_MS);
+        peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
+      },
+      (error: unknown) => {
+        peer.testing = undefined;
+        peer.dueAt = clock.now() + LONGEST_RETRY_MS;
+        throw error;
+      },
+    );
     return peer.testing;
   }
 
@@ -130,7 +143,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   function round(): Millis {
-    for (const [node, peer] of current()) if (clock.now() >= peer.dueAt) void test(node, peer);
+    for (const [node, peer] of current()) if (clock.now() >= peer.dueAt) void guard(test, skip)(node, peer);
     return TICK_MS;
   }
 

@@ -5,6 +5,7 @@
 
 import { bridgePorts, filtersVlans, interfaceExists, isDetached } from '#src/agents/carrier.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
@@ -26,10 +27,14 @@ interface Detached {
 const INTERVAL_MS: Millis = 3_000;
 const TIMEOUT_MS: Millis = 5_000;
 
-export function createBridgePorts(deps: NodeContext, networks: GuestNetworks): Monitor {
+export function createBridgePorts(deps: NodeContext & GuardDeps, networks: GuestNetworks): Monitor {
   const { clock, files, commands } = deps.ports;
+  const { guard = unguarded } = deps;
   let warnings: readonly Condition[] = [];
-  const loop = createLoop(clock, round);
+  const loop = createLoop(
+    clock,
+    guard(round, () => INTERVAL_MS),
+  );
 
   async function obstacle(service: string, { bridge, port }: Detached): Promise<string | undefined> {
     if (inMaintenance(deps.ledger())) return 'the cluster is in maintenance';

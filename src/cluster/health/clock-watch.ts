@@ -1,6 +1,7 @@
 /** Compares the other nodes' clocks with the local one, and records when they started to differ. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Guard } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -9,7 +10,7 @@ import { type ClockDifference, findClockSkew } from './peer-warnings.ts';
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
 
-export function createClockWatch({ self, clock, membership, nodeName }: NodeContext): Monitor {
+export function createClockWatch({ self, clock, membership, nodeName }: NodeContext, guard: Guard): Monitor {
   /** When each difference was detected, in monotonic ms because the local wall clock may be the wrong one. */
   const since = new Map<NodeId, Millis>();
 
@@ -22,7 +23,7 @@ export function createClockWatch({ self, clock, membership, nodeName }: NodeCont
 
   return {
     ...createLoop(clock, () => {
-      check();
+      guard(check, () => [])();
       return CHECK_INTERVAL_MS;
     }),
     warnings: () =>

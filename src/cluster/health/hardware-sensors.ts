@@ -4,6 +4,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { fenceDevices } from '#src/fencing/agents/device-list.ts';
@@ -12,7 +13,7 @@ import { driverOf } from '#src/fencing/drivers/select.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
-export interface SensorWatchDeps extends Pick<NodeContext, 'config'> {
+export interface SensorWatchDeps extends GuardDeps, Pick<NodeContext, 'config'> {
   readonly self: NodeId;
   readonly ports: AgentPorts;
   /** Whether this node would fence that member. Undefined while there is no view. */
@@ -51,6 +52,7 @@ export function createSensorWatch(
   found: (node: NodeId, faults: readonly SensorFault[] | undefined) => void,
 ): SensorWatch {
   const { clock } = deps.ports;
+  const { guard = unguarded } = deps;
   /** By node and fence configuration, so that an unrelated reload interrupts nothing. */
   const pollers = new Map<string, Poller>();
 
@@ -59,7 +61,11 @@ export function createSensorWatch(
     let previous: readonly SensorFault[] = [];
     let readAt = clock.now();
     let wasReadable = false;
-    const loop = createLoop(clock, round, INTERVAL_MS);
+    const loop = createLoop(
+      clock,
+      guard(round, () => INTERVAL_MS),
+      INTERVAL_MS,
+    );
     loop.start();
     const isAllowed = (): boolean => deps.wouldFence(node.id) === true && deps.mayRead(node, label);
 

@@ -1,6 +1,7 @@
 /** Publishes this node's warnings about itself to the other members, once they have persisted for two checks. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
@@ -35,15 +36,18 @@ export function isSharedResourceWarning(warning: Condition): boolean {
 
 /** The other nodes detect the warnings of `findMore` on their own, so only their start time is tracked. */
 export function createOwnWarnings(
-  deps: NodeContext,
+  deps: NodeContext & GuardDeps,
   find: () => readonly Condition[],
   findMore: () => readonly Condition[],
 ): OwnWarnings {
-  const { self, ledger } = deps;
+  const { self, ledger, guard = unguarded } = deps;
   const since = new Map<string, Millis>();
   let seen: WarningsRecord | undefined;
   let lasting: WarningsRecord | undefined;
-  const loop = createLoop(deps.clock, check);
+  const loop = createLoop(
+    deps.clock,
+    guard(check, () => CHECK_INTERVAL_MS),
+  );
   const publisher = createPublisher({
     ...deps,
     key: warningsKey(self),

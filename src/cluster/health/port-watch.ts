@@ -8,6 +8,7 @@
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -18,7 +19,7 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { BlockedLink, Heartbeat } from '#src/wire/types.ts';
 
-export interface PortWatchDeps extends Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
+export interface PortWatchDeps extends GuardDeps, Pick<NodeContext, 'clock' | 'nodeName' | 'emit'> {
   readonly self: NodeId;
   readonly peers: () => readonly PeerView[];
   readonly address: (node: NodeId, link: number) => NodeAddress | undefined;
@@ -58,7 +59,7 @@ const REJECTION_MS: Millis = 10_000;
 const MAX_ANNOUNCED = 8;
 
 export function createPortWatch(deps: PortWatchDeps): PortWatch {
-  const { self, clock, nodeName } = deps;
+  const { self, clock, nodeName, guard = unguarded } = deps;
   /** The working links, by peer incarnation. */
   let paths = new Map<string, Path>();
   let warnings = new Map<string, { readonly warning: Condition; readonly link: string }>();
@@ -104,7 +105,8 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         countRejections(path, silentFor);
         const age = clock.now() - path.probedAt;
         // Each probe requires a newer heartbeat, so that a dead daemon or a cut cable is not reported as a firewall.
-        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS)) void probe(path);
+        if (silentFor < age && (path.failures > 0 || age >= HEALTHY_INTERVAL_MS))
+          void guard(probe, skip)(path);
       }
     }
   }
@@ -143,9 +145,9 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     }
     if (trouble.checks < 2 || key === trouble.key) return;
     trouble.key = key;
-    void deps.detectFirewall().then((found) => {
-      firewall = found;
-    });
+    void guard(async () => {
+      firewall = await deps.detectFirewall();
+    }, skip)();
   }
 
   function check(): Millis {
@@ -180,7 +182,10 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   }
 
   return {
-    ...createLoop(clock, check),
+    ...createLoop(
+      clock,
+      guard(check, () => CHECK_INTERVAL_MS),
+    ),
     warnings: () => [...warnings.values()].map(({ warning }) => warning),
     firewall: () => firewall,
   };

@@ -1,6 +1,8 @@
 /** Restarts failed reporting parts with a backoff, raises their conditions, and gives the core access to the others. */
+
 import { UnavailableError } from '#src/cluster/base/call-error.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Guard } from '#src/cluster/base/guard.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Cancel, type Millis, waitAtMost } from '#src/host/ports.ts';
@@ -17,7 +19,23 @@ import {
   remote,
 } from './contract.ts';
 
+/** The features that only report, but need the core's own state or sessions. Each one is retried at its next call. */
+const IN_CORE = {
+  events: 'event logging',
+  summary: 'the status summary',
+  checks: 'a host or network check',
+} as const;
+type InCore = keyof typeof IN_CORE;
+
+const isInCore = (name: string): name is InCore => name in IN_CORE;
+
+function featureOf(culprit: Culprit | InCore): string {
+  if (isInCore(culprit)) return IN_CORE[culprit];
+  return culprit === 'reporter' ? 'the reporting process' : PARTS[culprit].feature;
+}
+
 export interface SupervisorDeps extends Pick<NodeContext, 'clock' | 'log' | 'emit'> {
+  readonly mayContain?: ((error: unknown) => boolean) | undefined;
   readonly nodeName: string;
   readonly redact: (text: string) => string;
 }
@@ -34,6 +52,7 @@ export interface Supervisor extends Pick<Reporter, 'notify' | 'warnings' | 'stop
     unknown: () => T,
     limit?: Millis,
   ): Promise<T>;
+  guard(name: InCore): Guard;
   faults(): readonly Condition[];
   readonly memos: Map<PartName, ReadonlyMap<string, string>>;
 }
@@ -54,17 +73,18 @@ const STABLE_MS: Millis = 300_000;
 const QUERY_MS: Millis = 15_000;
 const LONGEST_CAUSE = 200;
 
-export function createSupervisor({ clock, log, emit, nodeName: node, redact }: SupervisorDeps): Supervisor {
-  const failures = new Map<Culprit, Failure>();
+export function createSupervisor(deps: SupervisorDeps): Supervisor {
+  const { clock, log, emit, nodeName: node, redact } = deps;
+  const failures = new Map<Culprit | InCore, Failure>();
   const coreOnly = condition('daemon.core-only', { node, since: clock.wall() });
   let reporter: Reporter | undefined;
   let isStopped = false;
 
-  function failed(culprit: Culprit, { cause: text, stack, isFatal }: Fault): void {
+  function failed(culprit: Culprit | InCore, { cause: text, stack, isFatal }: Fault): void {
     const last = failures.get(culprit);
     if (isStopped || last?.isStopped) return;
     last?.cancel();
-    const feature = culprit === 'reporter' ? 'the reporting process' : PARTS[culprit].feature;
+    const feature = featureOf(culprit);
     const cause = redact(text).replaceAll(/\s+/g, ' ').slice(0, LONGEST_CAUSE);
     const since = last?.warning.since ?? clock.wall();
     const warning = condition('reporting.failed', { node, resource: culprit, feature, cause, since });
@@ -73,15 +93,33 @@ export function createSupervisor({ clock, log, emit, nodeName: node, redact }: S
     const restart = (): void => {
       const cancel = clock.after(STABLE_MS, () => failures.delete(culprit));
       failures.set(culprit, { warning, count, isStopped: false, cancel });
-      reporter?.enable(culprit);
+      if (!isInCore(culprit)) reporter?.enable(culprit);
     };
     failures.set(culprit, { warning, count, isStopped: true, cancel: clock.after(delay, restart) });
     const message = `${feature} failed on ${node}: ${cause}`;
     log.error(
       { part: culprit, stack: stack && redact(stack) },
-      `${message}; restarting it in ${delay / 1_000} s`,
+      isInCore(culprit) ? message : `${message}; restarting it in ${delay / 1_000} s`,
     );
     if (count === 1) emit({ name: 'reporting.failed', node, message, data: { resource: culprit } });
+  }
+
+  function guard(name: InCore): Guard {
+    return (work, fallback) => {
+      function contain(error: unknown): ReturnType<typeof fallback> {
+        if (deps.mayContain?.(error) === false) throw error;
+        failed(name, { cause: String(error), stack: error instanceof Error ? error.stack : undefined });
+        return fallback();
+      }
+      return (...args) => {
+        try {
+          const result = work(...args);
+          return result instanceof Promise ? (result.catch(contain) as typeof result) : result;
+        } catch (error) {
+          return contain(error);
+        }
+      };
+    };
   }
 
   function obstacle(name: PartName): Condition | undefined {
@@ -105,6 +143,7 @@ export function createSupervisor({ clock, log, emit, nodeName: node, redact }: S
       for (const culprit of ['reporter', ...PART_NAMES] as const) given.enable(culprit);
     },
     failed,
+    guard,
     memos: new Map(),
     part,
     async query(name, ask, unknown, limit = QUERY_MS) {
@@ -113,8 +152,10 @@ export function createSupervisor({ clock, log, emit, nodeName: node, redact }: S
     },
     notify: (notice) => reporter?.notify(notice),
     warnings: () => reporter?.warnings() ?? [],
-    faults: () =>
-      reporter === undefined ? [coreOnly] : [...failures.values()].map(({ warning }) => warning),
+    faults: () => [
+      ...(reporter === undefined ? [coreOnly] : []),
+      ...[...failures.values()].map(({ warning }) => warning),
+    ],
     stop() {
       isStopped = true;
       for (const { cancel } of failures.values()) cancel();

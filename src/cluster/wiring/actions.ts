@@ -10,6 +10,15 @@ import type { NodeParts } from './parts.ts';
 /** The limits on a part's memos keep a leak out of the core. A memo that exceeds them is discarded. */
 const MAX_MEMOS = 100;
 const MAX_MEMO_CHARACTERS = 4_000_000;
+/** No view can form once the ledger exceeds FRAME_LIMIT, and a restart would not shrink the ledger. */
+const MAX_RECORD_CHARACTERS = 2_000_000;
+/** The core keeps thousands of events in memory. */
+const MAX_EVENT_CHARACTERS = 50_000;
+
+/** Throws for a value that JSON cannot represent, which would otherwise happen in the core's own code. */
+function sizeOf(values: Iterable<readonly [string, unknown]>): number {
+  return [...values].reduce((sum, [key, value]) => sum + key.length + JSON.stringify(value).length, 0);
+}
 
 export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordinator | undefined): Actions {
   const { node, membership, configManager, rpc } = parts;
@@ -22,7 +31,11 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
   }
 
   return {
-    emit: (event, scope) => node.events.emit(event, scope),
+    emit(event, scope) {
+      if (JSON.stringify(event).length > MAX_EVENT_CHARACTERS)
+        throw new Error(`the event ${event.name} is too large`);
+      node.events.emit(event, scope);
+    },
     remember(key, json) {
       const memos = new Map(parts.reports.memos.get(part)).set(key, json);
       const size = [...memos].flat().reduce((sum, text) => sum + text.length, 0);
@@ -32,6 +45,12 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     async write(epoch, values) {
       const foreign = [...values.keys()].find((key) => owns?.(key) !== true);
       if (foreign !== undefined) throw new Error(`${part} must not write the record ${foreign}`);
+      const stored = [...membership.agreement.intendedLedger.values()].flatMap(({ key, value }) =>
+        owns?.(key) ? [[key, value] as const] : [],
+      );
+      const size = sizeOf(new Map([...stored, ...values]));
+      if (size > MAX_RECORD_CHARACTERS && size > sizeOf(stored))
+        throw new Error(`the records of ${part} are too large`);
       return sameEpoch(parts.epoch(), epoch) && membership.agreement.replicate(values);
     },
     async ask(to, name, argument, timeout) {

@@ -1,12 +1,19 @@
 /** Assigns a handler to each call in base/calls.ts. */
+
 import { invoke } from '#src/api/operation.ts';
 import type { ClusterControl } from '#src/api/operations.ts';
+import { UnavailableError } from '#src/cluster/base/call-error.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { type CallsOf, PART_NAMES, PARTS, type PartName } from '#src/cluster/reporter/contract.ts';
 import type { NodeParts } from './parts.ts';
 
 export function callHandlers(control: ClusterControl, parts: NodeParts): CallHandlers {
   const { directives, drbd, reboots, shutdownCommands } = parts;
+  // An exception would close the session, which also carries the ledger and the commands.
+  const guard = parts.reports.guard('checks');
+  const refuse = (): never => {
+    throw new UnavailableError('internal error; see the log of picketd for details');
+  };
   return {
     ...reportingHandlers(parts),
     ...parts.configManager.handlers,
@@ -35,11 +42,14 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'config-push': async (command) => ({ ...(await control.config.push(command)), owner: null }),
     reboot: directives.reboots.handleAsCoordinator,
     reset: directives.reboots.handleAsCoordinator,
-    'check-migration': async () => ({
-      faults: (await parts.connections?.refresh()) ?? [],
-      oneWay: parts.connections?.oneWay() ?? [],
-      unencrypted: await parts.unencrypted.predict(),
-    }),
+    'check-migration': guard(
+      async () => ({
+        faults: (await parts.connections?.refresh()) ?? [],
+        oneWay: parts.connections?.oneWay() ?? [],
+        unencrypted: await parts.unencrypted.predict(),
+      }),
+      refuse,
+    ),
     async 'check-cancel'({ service }) {
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };
@@ -51,7 +61,7 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
     'drbd-outdate': drbd.outdate,
     'cut-off': async () => ({ sign: await drbd.cutOff() }),
     'drbd-yield': drbd.yielded,
-    'drbd-state': parts.replication.answer,
+    'drbd-state': guard(parts.replication.answer, refuse),
     lockspaces: parts.lockspaces.answer,
   };
 }

@@ -2,6 +2,7 @@
 
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import type { Guard } from '#src/cluster/base/guard.ts';
 import { combined } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CpuWatch, createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
@@ -31,12 +32,14 @@ export function wireMigrationWatch(
   context: NodeContext,
   { agents, ports, guestsDirectory, runDirectory }: NodeDeps,
   redact: (text: string) => string,
+  guard: Guard,
 ): (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined {
   if (guestsDirectory === undefined) return undefined;
   const deps: MigrationWatchDeps = {
     ...context,
     agents,
     redact,
+    guard,
     members: () => context.membership().agreement.activeView?.members.map(({ id }) => id) ?? [],
     routes: async ({ attributes }, to) =>
       migrationUris(context.config(), await hostUri(ports.files), attributes, to),

@@ -1,6 +1,7 @@
 /** Constructs the parts of a node and connects them. A callback may refer to a part that is constructed later. */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { skip } from '#src/cluster/base/guard.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { createDirectiveCommands } from '#src/cluster/commands/directive-commands.ts';
 import { createNodeCommands } from '#src/cluster/commands/node-commands.ts';
@@ -98,6 +99,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
   const reports = createSupervisor({
     ...context,
     nodeName: node.self.name,
+    mayContain: node.mayContain,
     redact: (text): string => configManager.redact(text),
   });
   const shared = {
@@ -290,7 +292,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     warn: hooks.warn,
     checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
-  const connections = wireMigrationWatch(context, node, configManager.redact);
+  const connections = wireMigrationWatch(context, node, configManager.redact, reports.guard('checks'));
   const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const replication = createReplication(shared, node.drbd);
@@ -345,7 +347,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
 
   function reported(event: LocalEvent): void {
     if (event.type === 'migrating') migrations.progress(event.service, event);
-    else if (!('poweredOff' in event)) context.emit(localEvent(event, node.self.name));
+    else if (!('poweredOff' in event))
+      reports.guard('events')(() => context.emit(localEvent(event, node.self.name)), skip)();
     if (event.type === 'failed')
       orderExecutor.failed(event.service, event.resource, event.reason, event.poweredOff);
     if (event.type === 'part') orderExecutor.partsChanged();

@@ -162,8 +162,9 @@ export function createNotifier(deps: NotifierDeps): Notifier {
       const isProblem = codesOf(event).length > 0;
       const age = Math.max(0, deps.ports.clock.wall() - event.at);
       // Even a timer without a delay updates the core's observations.
-      if (isProblem) await pause(deps.ports.clock, Math.max(0, SETTLE_MS - age));
-      if (stopped || !receivers.has(JSON.stringify(receiver.config))) break;
+      if (isProblem && !stopped) await pause(deps.ports.clock, Math.max(0, SETTLE_MS - age));
+      // The queue is still sent after `stop`, because the daemon's last events arrive together with that call.
+      if (!receivers.has(JSON.stringify(receiver.config))) break;
       saveProgress();
       const { dropped } = receiver;
       const problem = await send(receiver.config, {

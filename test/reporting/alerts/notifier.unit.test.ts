@@ -253,3 +253,33 @@ test('only one of three nodes sends the notification for a loss', async () => {
   const tellers = [1, 2].filter((at) => eventsOf(world, at).some(({ name }) => name === 'notify.failed'));
   expect(tellers).toHaveLength(1);
 });
+
+test('the last events before a stop are still sent', async () => {
+  const sent: string[] = [];
+  const notifier = createNotifier({
+    nodeName: 'node1',
+    config: () => ({
+      ...clusterConfig({ nodes: 2, services: [] }),
+      notify: [{ kind: 'program', target: '/bin/true', events: ['*'], timeout: 1_000 }],
+    }),
+    conditions: () => [],
+    emit() {},
+    events: () => [],
+    memo: () => ({ get: () => undefined, set() {} }),
+    ports: {
+      clock: createClock(),
+      commands: {
+        ...createCommands(),
+        async run({ env }) {
+          sent.push(env['PICKET_EVENT'] ?? '');
+          return { kind: 'exited', code: 0, stdout: '', stderr: '' };
+        },
+      },
+    },
+  });
+  const names = ['peer.up', 'node.left'];
+  for (const name of names)
+    notifier.event({ event: { sequence: 1, at: 1, name, message: '' }, scope: 'node', isCoordinator: true });
+  notifier.stop();
+  await expect.poll(() => sent).toEqual(names);
+});

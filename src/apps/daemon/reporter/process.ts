@@ -71,18 +71,18 @@ export function startProcess(
   }
 
   /** No message may crash the core. */
-  function guarded(work: () => void): void {
+  function guarded(work: () => void, culprit?: Culprit): void {
     try {
       if (!isEnded) work();
     } catch (error) {
-      kill(String(error));
+      kill(String(error), culprit);
     }
   }
 
   function send(batch: () => Batch): void {
     if (isBusy) return;
     isBusy = true;
-    guarded(() => connection?.stream.send(frame(batch())));
+    guarded(() => connection?.stream.send(frame(batch())), 'reporter');
   }
 
   function ready(): void {
@@ -113,16 +113,19 @@ export function startProcess(
     ready();
   }
 
-  async function tick(): Promise<Millis> {
+  /** The reporter cannot check its own memory during an endless loop. */
+  async function checkMemory(pid: string): Promise<void> {
+    const kib = /^VmRSS:\s*(\d+)/m.exec(await read(`/proc/${pid}/status`))?.[1];
+    if (Number(kib) * 1024 > MEMORY_LIMIT_BYTES) kill(OUT_OF_MEMORY);
+  }
+
+  function tick(): Millis {
     allowance = MESSAGES_PER_TICK;
     if (!isBusy) send(() => ({ messages: [] }));
     else if (++silentTicks >= (connection ? HANG_TICKS : START_TICKS))
       kill(`no response for ${(silentTicks * TICK_MS) / 1_000} s`);
-    else if (connection !== undefined) {
-      // The reporter cannot check its own memory during an endless loop.
-      const kib = /^VmRSS:\s*(\d+)/m.exec(await read(`/proc/${connection.pid}/status`))?.[1];
-      if (Number(kib) * 1024 > MEMORY_LIMIT_BYTES) kill(OUT_OF_MEMORY);
-    }
+    // A hung disk can block the thread pool, so the ticks do not wait for the result.
+    else if (connection !== undefined) void checkMemory(connection.pid);
     return TICK_MS;
   }
 
@@ -140,7 +143,7 @@ export function startProcess(
   ];
   // V8 aborts at the heap limit, and the shell around the process reports that signal as 134.
   const stop = commands.follow({ file: process.execPath, args, env }, connect, (how) =>
-    kill(/\b134\b/.test(how) ? OUT_OF_MEMORY : how),
+    kill(how.startsWith('exit code 134') ? OUT_OF_MEMORY : how),
   );
   const loop = createLoop(clock, tick, TICK_MS);
   loop.start();
