@@ -3,6 +3,7 @@ import { expect, test } from 'vitest';
 import {
   dependsOnWitness,
   hasHandedOver,
+  isWaivable,
   isWitnessedPair,
   mayBeIndependent,
   mayBeWaived,
@@ -10,6 +11,7 @@ import {
   unopposedBoots,
   votesWithout,
   type WitnessRole,
+  witnessRole,
 } from '#src/cluster/ledger/witness-role.ts';
 import type { Ledger, NodeStanding } from '#src/membership/types.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
@@ -71,4 +73,21 @@ test.each<[WitnessRole, mayBeWaived: boolean, unopposed: readonly string[]]>([
 
 test('an empty ledger has no independent node', () => {
   expect([mayBeIndependent(ledgerOf()), mayRunIndependently(ledgerOf(), 2)]).toEqual([false, false]);
+});
+
+const UNKNOWN: WitnessRole = { optional: true, waivable: true };
+
+test.each<[string, object, WitnessRole, boolean]>([
+  ['does not allow for a waiver', VOTED, VOTED, false],
+  ['has an invalid detail', { waivable: true, unplugged: 'n2' }, { waivable: true }, true],
+  ['has an invalid list of boots', { ...VOTED, independent: 'a' }, UNKNOWN, false],
+  [
+    'has an invalid vote',
+    { lastVote: 5, independent: ['a'], unplugged: 2 },
+    { ...UNKNOWN, independent: ['a'], unplugged: 2 },
+    false,
+  ],
+])('how a record that %s is read, and whether it permits a waiver', (_, value, ...expected) => {
+  const stored = ledger({ ...value });
+  expect([witnessRole(stored), isWaivable(stored)]).toEqual(expected);
 });
