@@ -65,8 +65,7 @@ test('no response overtakes an event, and the last events are delivered on shutd
 test('identical requests share a response, and no response is older than its request', async () => {
   const { cluster, remote } = apart();
   let built = 0;
-  const status = cluster.status;
-  cluster.status = () => ({ ...status(), version: String(++built) });
+  cluster.status = () => ({ ...cluster.document, version: String(++built) });
   const first = Promise.all(Array.from({ length: 50 }, async () => remote.status()));
   await expect.poll(() => built).toBe(1);
   // This request arrives after the first response was built, so it needs a new one.

@@ -32,7 +32,7 @@ const cause = shape({ command: optional(text), summary: optional(text) });
 /** A service with an invalid record may be running anywhere. It is neither started nor stopped until an operator disables it. */
 export const SERVICE_RECORD = kindOfFields<
   ServiceEntry,
-  'state' | 'owner' | 'migration' | 'after' | 'held' | 'frozen'
+  'state' | 'owner' | 'migration' | 'after' | 'held' | 'frozen' | 'failedOn'
 >({
   deciding: {
     state: is.oneOf(...Object.keys(STATES)),
@@ -41,6 +41,8 @@ export const SERVICE_RECORD = kindOfFields<
     after: optional(text),
     held: is.flag,
     frozen: is.flag,
+    // A failure may record that another process uses the disk.
+    failedOn: failures,
   },
   details: {
     foreignState: optional(text),
@@ -49,7 +51,6 @@ export const SERVICE_RECORD = kindOfFields<
     targetBy: optional(text),
     resumes: is.optionalFlag,
     restarts: list(number),
-    failedOn: failures,
     clearedFailures: optional(failures),
     notTo: optional(failures),
     canceled: optional(shape({ ...attribution, node: number })),

@@ -119,8 +119,16 @@ describe.each<Row>([
     key: 'vm:web',
     permits: (ledger) =>
       [serviceEntry(ledger, 'vm:web')].some((entry) => entry === undefined || wantsStart(entry)),
-    invalid: { state: 'asleep', owner: undefined, migration: null, frozen: 'yes', held: 1, after: 1 },
-    harmless: { why: 1, failedOn: [null], choice: {}, told: null },
+    invalid: {
+      state: 'asleep',
+      owner: undefined,
+      migration: null,
+      frozen: 'yes',
+      held: 1,
+      after: 1,
+      failedOn: [null],
+    },
+    harmless: { why: 1, notTo: [null], choice: {}, told: null },
   },
   {
     key: 'witness-role',

@@ -375,6 +375,12 @@ describe('the previous fence', () => {
 
 test.each<[string, Case, frozen: boolean, staysFailed: boolean]>([
   ['its owner has not rebooted', { rebooted: [3] }, false, true],
+  [
+    'the record of its owner is invalid',
+    { records: [record('node:1', { ...nodeEntry('member'), incarnation: 1 })] },
+    false,
+    true,
+  ],
   ['its owner has rebooted', { rebooted: [1], report: 'may-run' }, false, false],
   ['it is frozen and may run after the reboot', { rebooted: [1], report: 'may-run' }, true, true],
   ['it is frozen and stopped after the reboot', { rebooted: [1] }, true, false],
