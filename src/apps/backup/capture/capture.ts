@@ -1,6 +1,6 @@
 /** Backs up one guest: finds its node, has the helper there export it, and copies the export to a store. */
 import type { ControlClient } from '#src/api/client.ts';
-import { retryTemporary } from '#src/api/client-error.ts';
+import { ControlError, retryTemporary } from '#src/api/client-error.ts';
 import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
@@ -151,9 +151,14 @@ async function locate({ client, readConfig }: CaptureDeps, name: string) {
   const { config } = await readConfig();
   const guest = guestIn(config, name);
   const status = await client.status();
-  // A running guest is read on its owner, so its backup does not depend on a reporting part.
   const isRunning = status.services.some(({ id, state }) => id === guest.service && state === 'started');
-  const ranks = isRunning ? [] : ((await client.explain(guest.service))[0]?.nodes ?? []);
+  const explanations = await client.explain(guest.service).catch((error: unknown) => {
+    // A running guest is read on its owner, so its backup does not depend on a reporting part.
+    const isChanging = error instanceof ControlError && error.problem?.['code'] === 'QUORUM';
+    if (isRunning && !isChanging) return [];
+    throw error;
+  });
+  const ranks = explanations[0]?.nodes ?? [];
   return { config, guest, status, ranks };
 }
 
