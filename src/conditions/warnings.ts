@@ -64,7 +64,7 @@ export const WARNINGS = {
     render: ({ node }: Named<'node'>) => ({
       cause: 'it has crashed repeatedly',
       remedies: [
-        advise`find the cause with ${run(node, 'journalctl', '-u', 'picket', '-p', 'err')}, and then run: ${run(node, 'picket', 'restart-daemon')}`,
+        advise`find the cause with ${run(node, 'journalctl', '-u', 'picket', '-p', 'warning')}, and then run: ${run(node, 'picket', 'restart-daemon')}`,
       ],
     }),
   },

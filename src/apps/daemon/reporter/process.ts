@@ -37,6 +37,11 @@ export interface ReporterProcess {
   kill(cause: string): void;
 }
 
+/** The last line of standard error is reported as the cause, and Node.js would end it with its own version. */
+const LOADER = `import(require('node:url').pathToFileURL(process.argv[1])).catch((error) => {
+  console.error('cannot start', process.argv[1] + ':', String(error));
+  process.exit(1);
+})`;
 const TICK_MS: Millis = 2_000;
 /** The limits count ticks instead of time, so that a stall of the whole host is no fault of the reporter. */
 const HANG_TICKS = 5;
@@ -135,6 +140,7 @@ export function startProcess(
   const args = [
     ...options,
     `--max-old-space-size=${HEAP_LIMIT_MIB}`,
+    `--eval=${LOADER}`,
     programFile('daemon/picket-reporter'),
     BUILD,
     config,
