@@ -77,7 +77,7 @@ export const MIGRATIONS: readonly Sabotage[] = [
       NO_GUEST_SEARCH,
       {
         file: 'cluster/services/migration-verdict.ts',
-        find: "if (String(target) === 'running') return over('moved');",
+        find: "if (target === 'running') return over('moved');",
         replace: "if (target === 'running') return over('gone');",
       },
     ],

@@ -12,7 +12,7 @@ import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Acceptance, MergeInput } from '#src/membership/agreement.ts';
 import { sameEpoch, sameIncarnation, uniteMembers } from '#src/membership/epoch.ts';
-import { changedKeys, NODE_RECORD, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
+import { changedKeys, nodeKey, nodeRecord, predecessorsOf } from '#src/membership/ledger.ts';
 import { findLost } from '#src/membership/lost.ts';
 import { judgeQuorum } from '#src/membership/quorum.ts';
 import type { Incarnation, Ledger, Member, NodeId, NodeRecord } from '#src/membership/types.ts';
@@ -623,8 +623,8 @@ function afterFailedStop(
   base: Ledger,
 ): readonly ServiceEvent[] {
   if (state !== 'failed' || !members.some((one) => one.id === owner && hasBooted(one, base))) return [];
-  // An invalid record may lack the earlier boot ID, so it proves no reboot.
-  if (NODE_RECORD.isInvalid(base.get(nodeKey(owner))?.value)) return [];
+  // A repaired record may lack the earlier boot ID, and then proves no reboot.
+  if (nodeRecord(base, owner).incarnation === undefined) return [];
   const isReported = reports.some((report) => report.node === owner && report.state === 'stopped');
   return isReported || !(frozen || inMaintenance(base)) ? [{ type: 'owner-booted', node: owner }] : [];
 }

@@ -466,10 +466,14 @@ test('the paths are inspected again as soon as the storage is reported to work',
   const { host, put, after } = standby();
   await after();
   host.hangs = ['sh'];
-  put('health:2', { storage: [{ name: '/iso' }] });
+  put('health:2', {
+    boot: 'b',
+    checks: {},
+    storage: [{ name: '/iso', why: 'it hangs', since: 0, services: [], writers: [], hangs: true }],
+  });
   expect(await after(MINUTE)).toMatch(/^unknown/);
   host.hangs = [];
-  put('health:2', {});
+  put('health:2', { boot: 'b', checks: {} });
   expect(await after()).toBe('proven');
 });
 
