@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
+import { judge } from '#src/preflight/guests/judge.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -151,4 +152,25 @@ db0    vm:db0   -           -           node1
     { kind: 'guests', names: [] },
     { kind: 'guests', names: ['db0'] },
   ]);
+});
+
+test('a node that cannot check its guests is shown as unknown, and doctor reports it once', async () => {
+  const { socketPath: socket, cluster } = await serve();
+  const host = { node: 'node1', problem: '', guests: [] };
+  const fit = { node: 'node1', problem: 'it did not respond: no reporter', absence: 'no-response' };
+  const guests = ['web0', 'db0'].map((name) => ({
+    ...judge(name, `vm:${name}`, [host], [fit]),
+    findings: [],
+  }));
+  expect(guests[0]?.nodes).toMatchObject([
+    { starts: false, migrates: false, findings: [{ severity: 'error' }] },
+  ]);
+  cluster.guestsResult = { nodes: [{ node: 'node1', problem: '', findings: [] }], guests };
+  expect((await runCli('picket', ['guest', 'list'], { socket })).stdout).toMatch(/- +unknown\n/);
+  const named = await runCli('picket', ['doctor', 'web0'], { socket });
+  expect(named.stdout).toContain('node1: unknown');
+  const all = await runCli('picket', ['doctor'], { socket });
+  expect(all.stdout.match(/no reporter/g)).toHaveLength(1);
+  expect(all.stdout).not.toContain('can start on every node');
+  expect([named.code, all.code]).toEqual([1, 1]);
 });

@@ -24,14 +24,14 @@ test('services, nodes and cluster.xml can be managed with the core alone', async
   const text = await readFile(cluster.config, 'utf8');
   await writeFile(`${directory}/next.xml`, text.replace('config_version="1"', 'config_version="2"'));
   await picket(`config push ${directory}/next.xml`);
-  expect(await picket('doctor', 1)).toContain('only its core');
+  expect((await picket('doctor', 1)).match(/only its core on n1/g)).toHaveLength(1);
 
   await picket('restart-daemon', 0, 'n2');
   await bothAreMembers(n1, n2);
   await n2.statusWhere("the peer's warning", ({ conditions = [] }) =>
     conditions.some(({ code, node }) => code === 'daemon.core-only' && node === 'n1'),
   );
-  expect(await picket('doctor', 1, 'n2')).toContain('only its core on n1');
+  expect((await picket('doctor', 1, 'n2')).match(/only its core on n1/g)).toHaveLength(1);
 
   await picket('fence n2 --off --yes');
   await picket('shutdown --yes');

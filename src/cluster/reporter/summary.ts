@@ -24,9 +24,10 @@ import { yieldedTo } from '#src/resources/rules/yielding.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import { BUNDLED_COMMIT, UNANNOUNCED_VERSION } from '#src/wire/version.ts';
 import { directiveFields, directiveReason, standbyField } from './directive-fields.ts';
+import { failedFences } from './failed-fences.ts';
 import { withLastKnown } from './last-known.ts';
 import { outages } from './outages.ts';
-import type { CoreState } from './view.ts';
+import type { CoreState, Observations } from './view.ts';
 
 export interface SummaryInput
   extends Pick<CoreState, 'version' | 'config' | 'view' | 'ledger' | 'peers' | 'quorum' | 'leaving'>,
@@ -36,7 +37,8 @@ export interface SummaryInput
   readonly now: Millis;
 }
 
-export function summary(state: CoreState, now: Millis): StatusDocument {
+/** The reporter omits `power`, because a fault in the observations may be the reason for the summary. */
+export function summary(state: CoreState, now: Millis, power?: () => Observations['power']): StatusDocument {
   const input = { ...state, self: state.self.id, now };
   const { config, ledger, faults, operations, eventsAfter } = input;
   const services = config.services.map((service) => {
@@ -47,6 +49,7 @@ export function summary(state: CoreState, now: Millis): StatusDocument {
   const conditions = [
     condition('status.incomplete', { node: nameOfNode(config.nodes, input.self) }),
     ...faults,
+    ...failedFences(input, power),
   ];
   const fields = {
     ...clusterFields(input),

@@ -121,6 +121,11 @@ export function unverified(what: string, why: string): GuestFinding {
   return { ...warning('start', `cannot check ${what}: ${why}`, fix), unknown: true };
 }
 
+/** Returns the reason if the node could not check the guest at all. `starts` is then false, but proves nothing. */
+export function whyUnchecked({ findings }: GuestNode): string | undefined {
+  return findings.find(({ severity, unknown }) => unknown && severity === 'error')?.text;
+}
+
 /** A guest of the cluster. */
 export interface GuestReport {
   readonly name: string;

@@ -159,6 +159,9 @@ function nodeFindings(
   const host = hosts.find((one) => one.node === node);
   const silent = problemOf(fit, hosts);
   const isAbsent = (host?.absence ?? fit.absence) !== undefined;
+  // Only the check is unavailable. This remains an error, so that `picket guest add` refuses an unchecked guest.
+  if (host?.problem === '' && fit.absence === 'no-response')
+    return [{ ...error(silent, 'see picket status'), unknown: true }];
   if (silent !== '') return [error(silent, isAbsent ? `see picket why ${node}` : START_LIBVIRT)];
   const own = fit.guests?.find((one) => one.name === name);
   const other = host?.guests.find((one) => one.name === name);

@@ -99,7 +99,9 @@ function hasOwnFinding(
 function shownStates(status: StatusDocument): readonly State[] {
   const waits = waitsOf(status);
   return statesOf(status).filter((one) => {
-    if (hasCode(one, 'node.lost', 'redundancy.lost', 'redundancy.reduced', 'service.unknown')) return false;
+    // The summary has a wait for a lost node only after its fence has failed.
+    if (hasCode(one, 'node.lost') && !missingDetails(status)) return false;
+    if (hasCode(one, 'redundancy.lost', 'redundancy.reduced', 'service.unknown')) return false;
     const isRecent = hasCode(one, 'service.down') && status.at - (one.since ?? 0) < TRANSIENT_MS;
     if (isRecent || hasCode(one, 'service.in-transition') || !addsDetail(one)) return false;
     return hasCode(one, 'quorum.missing') || !waits.some((wait) => explains(wait, one));

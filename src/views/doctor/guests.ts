@@ -6,7 +6,12 @@ import { firstOf } from '#src/conditions/format.ts';
 import { legacy, legacyFixSteps } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
-import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import {
+  type GuestFinding,
+  type GuestNode,
+  type GuestReport,
+  whyUnchecked,
+} from '#src/preflight/guests/guest-types.ts';
 import { asStep, type Finding, type HealthyArea, type Note, withRemedy } from './finding.ts';
 
 /** `responsive` lists the nodes that have responded to the host checks. */
@@ -30,8 +35,17 @@ export function guestFindings(
         : []),
       ...findings.map((one) => ofHost(node, one, guests[0]?.name ?? '')),
     ]),
+    // A node checks all guests in one request, so the first guest represents the others.
+    ...(guests[0]?.nodes.flatMap(unchecked) ?? []),
     ...guests.flatMap(ofGuest),
   ];
+}
+
+function unchecked(host: GuestNode): readonly Finding[] {
+  const why = whyUnchecked(host);
+  if (why === undefined) return [];
+  const text = `cannot check the guests on ${host.node}: ${why}`;
+  return [{ ...unavailable(host.node, text), steps: [picket('status')] }];
 }
 
 function unavailable(node: string, problem: string): Finding {
@@ -70,7 +84,8 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
       { code: 'guest.check-failed', area: 'guests', severity: worst.severity, nodes: about, text, steps },
     ];
   };
-  return [...summarize(findings, []), ...nodes.flatMap((one) => summarize(one.findings, [one.node]))];
+  const checked = nodes.filter((one) => whyUnchecked(one) === undefined);
+  return [...summarize(findings, []), ...checked.flatMap((one) => summarize(one.findings, [one.node]))];
 }
 
 export function unencryptedFindings({ unencrypted = [] }: MemberLook): readonly Finding[] {

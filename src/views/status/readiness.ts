@@ -56,8 +56,10 @@ export function readinessProblems(status: StatusDocument): readonly State[] {
 
 /** The labeled lines below a problem: the fix for each cause, and the causes after the first. */
 export function readinessDetails(
-  causes: readonly ReadinessCause[],
+  all: readonly ReadinessCause[],
 ): readonly (Advice & { readonly title: string })[] {
+  // The outcomes of several nodes can have the same cause.
+  const causes = [...new Map(all.map((one) => [`${one.text}\n${one.fix}`, one])).values()];
   return causes.flatMap(({ text, fix, steps = [] }, index) => [
     ...(index === 0 ? [] : [{ title: 'Also:', text, steps: [] }]),
     ...(fix === undefined || fix === causes[index - 1]?.fix ? [] : [{ title: 'Fix:', text: fix, steps }]),

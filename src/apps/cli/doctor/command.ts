@@ -24,6 +24,7 @@ import {
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
 import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
+import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { versionNotes } from '#src/views/doctor/versions.ts';
@@ -104,7 +105,7 @@ export async function examine(
   ];
   // An area is not healthy if its errors are reported as the effects of a cable.
   const report = {
-    findings: withCablesFirst(findings, status, all, ports),
+    findings: withCablesFirst(withoutRepeatedFaults(findings), status, all, ports),
     notes,
     well: areasWithoutErrors({ findings, well }),
   };

@@ -9,7 +9,7 @@ import { CliError } from '../shared/run.ts';
 import { type End, subcommand } from '../shared/subcommand.ts';
 import { palette, print, printError, width } from '../shared/terminal.ts';
 import { type GuestAddOptions, guestAddCommand } from './add.ts';
-import { findingLines, linesOf } from './findings.ts';
+import { findingLines, linesOf, usableNodes } from './findings.ts';
 
 export function declareGuest(program: Command, end: End): void {
   const guest = program
@@ -182,13 +182,7 @@ function guestRows(guests: readonly GuestReport[], colors: Palette): readonly (r
       { text: guest.service ?? '-' },
       { text: runs.join(', ') || '-', ...(up.length > 1 && { paint: colors.bad }) },
       { text: guest.on.map(({ node }) => node).join(', ') || '-' },
-      {
-        text:
-          guest.nodes
-            .filter(({ starts }) => starts)
-            .map(({ node }) => node)
-            .join(', ') || 'none',
-      },
+      { text: usableNodes(guest) },
     ];
   });
   return [head, ...rows];

@@ -1,22 +1,36 @@
 /** Formats the results of the checks for a guest. */
 import { oneLine } from '#src/config/safe-text.ts';
-import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
+import {
+  type GuestFinding,
+  type GuestNode,
+  type GuestReport,
+  whyUnchecked,
+} from '#src/preflight/guests/guest-types.ts';
 import type { Palette } from '#src/views/columns.ts';
 
 export function findingLines(guest: GuestReport, colors: Palette): readonly string[] {
   return [
     ...guest.findings.flatMap((one) => linesOf(one, colors)),
-    ...guest.nodes.flatMap(({ node, starts, migrates, findings, trial }) => [
-      `  ${node}: ${verdict(starts, migrates, colors)}`,
-      ...(trial === undefined || !starts ? [] : [`    trial start: ${oneLine(trial)}`]),
-      ...findings.flatMap((one) => linesOf(one, colors).map((line) => `  ${line}`)),
+    ...guest.nodes.flatMap((host) => [
+      `  ${host.node}: ${verdict(host, colors)}`,
+      ...(host.trial === undefined || !host.starts ? [] : [`    trial start: ${oneLine(host.trial)}`]),
+      ...host.findings.flatMap((one) => linesOf(one, colors).map((line) => `  ${line}`)),
     ]),
   ];
 }
 
-function verdict(starts: boolean, migrates: boolean, colors: Palette): string {
-  if (!starts) return colors.bad('cannot run on this node');
-  return migrates
+/** The nodes on which the guest can run, for `picket guest list`. */
+export function usableNodes({ nodes }: GuestReport): string {
+  const usable = nodes.flatMap(({ node, starts }) => (starts ? node : [])).join(', ');
+  const unknown = nodes.flatMap((one) => (whyUnchecked(one) === undefined ? [] : one.node)).join(', ');
+  if (unknown === '') return usable || 'none';
+  return usable === '' ? 'unknown' : `${usable} (unknown: ${unknown})`;
+}
+
+function verdict(host: GuestNode, colors: Palette): string {
+  if (whyUnchecked(host) !== undefined) return colors.careful('unknown, because the check is unavailable');
+  if (!host.starts) return colors.bad('cannot run on this node');
+  return host.migrates
     ? colors.good('can run on and migrate to this node')
     : colors.careful('can run on this node, but cannot migrate to it');
 }

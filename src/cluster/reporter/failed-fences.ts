@@ -1,0 +1,43 @@
+/** The only waits in the summary, because a failed fence blocks every failover and may require an operator. */
+import { manualConfirmation, type Observation, signOfPower } from '#src/cluster/fencing/signs-of-life.ts';
+import { isMute, lastFenceOf } from '#src/cluster/ledger/records.ts';
+import { servicesOn } from '#src/cluster/ledger/services-on.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { picket } from '#src/conditions/picket.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { lostAmong, nodeRecord } from '#src/membership/ledger.ts';
+import type { CoreState, Observations } from './view.ts';
+
+export function failedFences(
+  input: Pick<CoreState, 'config' | 'ledger'> & Omit<Observation, 'config'> & { readonly now: Millis },
+  power?: () => Observations['power'],
+): readonly Condition[] {
+  const { config, ledger, view, now } = input;
+  if (view === undefined) return [];
+  return lostAmong(config.nodes, ledger).flatMap(({ id, name }) => {
+    const run = lastFenceOf(ledger, id)?.record;
+    if (run === undefined || run.attempts === 0 || run.spared) return [];
+    const observed = { ...input, ...power?.() };
+    const sign = signOfPower(id, observed);
+    // Without the observations, the host may have power, so confirm-down is not offered.
+    const remedy = power
+      ? manualConfirmation(id, observed)
+      : advise`for other remedies, run: ${picket('status')}`;
+    return condition('fence.failed', {
+      node: name,
+      since: nodeRecord(ledger, id).since,
+      device: run.device,
+      cause: run.lastError,
+      attempts: run.attempts,
+      seconds: run.state === 'running' ? undefined : Math.ceil(((run.retryAt ?? now) - now) / 1_000),
+      isUnreachable: isMute(run),
+      fencer: undefined,
+      hasServices: servicesOn(id, config, ledger).length > 0,
+      ownLinks: advise``,
+      signs: sign === undefined ? [] : [sign.what],
+      remedies: [sign?.wayOut ?? remedy],
+    });
+  });
+}
