@@ -64,7 +64,7 @@ export const WARNINGS = {
     render: ({ node }: Named<'node'>) => ({
       cause: 'it has crashed repeatedly',
       remedies: [
-        advise`find the cause with ${run(node, 'journalctl', '-u', 'picket', '-p', 'warning')}, and then run: ${run(node, 'picket', 'restart-daemon')}`,
+        advise`on ${node}, find the cause with ${run(node, 'journalctl', '-u', 'picket', '-p', 'warning')}, and then run: ${run(node, 'picket', 'restart-daemon')}`,
       ],
     }),
   },
@@ -75,7 +75,7 @@ export const WARNINGS = {
     render: ({ node, feature, cause }: Named<'node' | 'resource' | 'feature' | 'cause'>) => ({
       summary: `${feature} failed on ${node} (${cause}), and is restarted automatically; failover is not affected`,
       remedies: [
-        advise`if this recurs, report it with the output of: ${run(node, 'journalctl', '-u', 'picket', '-p', 'err')}`,
+        advise`if this recurs, report it with the log of ${node}: ${run(node, 'journalctl', '-u', 'picket', '-p', 'err')}`,
       ],
     }),
   },
