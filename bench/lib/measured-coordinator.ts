@@ -1,4 +1,5 @@
 /** The coordinator of bench:reporting, which measures the stalls of its own thread. Argument: DIRECTORY. */
+
 import { serveControl } from '#src/api/server.ts';
 import type { DaemonOptions } from '#src/apps/daemon/options.ts';
 import { linkReporter } from '#src/apps/daemon/reporter/link.ts';
@@ -9,6 +10,7 @@ import { createCommands } from '#src/host/commands.ts';
 import * as sockets from '#src/host/control-socket.ts';
 import { createFiles } from '#src/host/files.ts';
 import { createLog } from '#src/host/log.ts';
+import { requestRealTime } from '#src/host/real-time.ts';
 import { config, startNode } from './large-cluster.ts';
 import { attributed, takeStalls } from './stall-meter.ts';
 
@@ -20,6 +22,10 @@ const [self] = config.nodes;
 if (self === undefined) throw new Error('the cluster has no nodes');
 const [clock, log] = [createClock(), createLog({ level: 'warn', journal: false })];
 const real = createCommands(createSpawner());
+// As in picket.service. Otherwise the stalls would include the CPU time of the peers and the clients.
+process.env['PICKET_REALTIME_PRIORITY'] = '10';
+const refusal = await requestRealTime(real);
+if (refusal !== undefined) log.warn({}, `no real-time scheduling: ${refusal}`);
 let reporterPid: number | undefined;
 const follow: typeof real.follow = (program, line, ended) =>
   real.follow(
