@@ -6,7 +6,7 @@
 import { type Infer, number, object, optional, text } from '#src/api/types/schema.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
-import { fenceFacts } from '#src/cluster/ledger/records.ts';
+import { fenceFacts, isInvalidFence } from '#src/cluster/ledger/records.ts';
 import { latestReset, WatchdogTestResult } from '#src/cluster/ledger/watchdog-terms.ts';
 import { errorMessage, type Files, type Millis, pause, type Watchdog, waitAtMost } from '#src/host/ports.ts';
 import type { Incarnation } from '#src/membership/types.ts';
@@ -89,8 +89,11 @@ export function createWatchdogTest(deps: WatchdogTestDeps): WatchdogTest {
       const { progress } = state;
       // Only the ledger of a new view shows whether a peer powered this host off during the test.
       if (progress !== undefined && deps.epoch() !== undefined) {
-        const wasFenced = fenceFacts(deps.ledger()).some(
-          ({ record }) => record.boot === progress.target.boot && record.state === 'fenced',
+        const { boot } = progress.target;
+        const wasFenced = fenceFacts(deps.ledger()).some(({ id, record }) =>
+          isInvalidFence(deps.ledger(), id)
+            ? (record.boot ?? boot) === boot
+            : record.boot === boot && record.state === 'fenced',
         );
         conclude(progress, !wasFenced);
       }

@@ -5,7 +5,14 @@ import { writeStored } from '#src/wire/stored.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { SILENT } from '#test/host/silent-log.ts';
 
-test.each<{ survived: number; passed?: boolean; identity?: string; boot?: string; fenced?: string }>([
+test.each<{
+  survived: number;
+  passed?: boolean;
+  identity?: string;
+  boot?: string;
+  fenced?: string;
+  state?: string;
+}>([
   { survived: 4_800, passed: true },
   { survived: 1_000 },
   { survived: 6_400, passed: false },
@@ -13,12 +20,13 @@ test.each<{ survived: number; passed?: boolean; identity?: string; boot?: string
   { survived: 11_400, identity: 'iTCO_wdt', passed: false },
   { survived: 4_800, boot: 'tested' },
   { survived: 4_800, fenced: 'tested' },
+  { survived: 4_800, fenced: 'tested', state: 'invalid' },
 ])(
   'with a timeout of 5 s: %j',
-  async ({ survived, passed, identity = 'chip', boot = 'next', fenced = 'older' }) => {
+  async ({ survived, passed, identity = 'chip', boot = 'next', fenced = 'older', state = 'fenced' }) => {
     const progress = { target: { boot: 'tested', count: 1 }, identity, timeout: 5_000, survived };
     const bytes = writeStored('picket-watchdog-test', 1, JSON.stringify({ progress }));
-    const fence = { key: 'fence:7-1', value: { node: 1, boot: fenced, state: 'fenced' } };
+    const fence = { key: 'fence:7-1', value: { node: 1, boot: fenced, state, method: 'power' } };
     const drill = createWatchdogTest({
       clock: manualClock(),
       log: SILENT,
