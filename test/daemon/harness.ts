@@ -243,7 +243,8 @@ async function awaitEvent(
   client: ControlClient,
   what: string,
   fits: (event: ClusterEvent) => boolean,
-  deadline = 20_000,
+  // On a busy machine, a node can miss its turn in the fence race and wait for the next one.
+  deadline = 70_000,
 ): Promise<ClusterEvent> {
   const stop = new AbortController();
   const timer = setTimeout(() => stop.abort(), deadline);

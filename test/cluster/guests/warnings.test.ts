@@ -28,7 +28,7 @@ async function warningsOn(nodeName: string, definition: string, live?: string): 
     nodeName,
     ledger: () =>
       new Map<string, unknown>([
-        [guestKey('g'), { value: { by: 'n1' } }],
+        [guestKey('g'), { value: { digest: 'd', by: 'n1' } }],
         [guestKey('g', 'usage'), { value: { by: 'n1', since: 0, disks: USED, consoles: [] } }],
       ]),
     virsh: async () => ({ kind: 'done', stdout: '' }),
