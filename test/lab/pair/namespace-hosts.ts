@@ -1,7 +1,7 @@
 /** Sets up two namespace hosts with systemd like the reference pair, except for its storage and guests. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { BMC_USER } from '../bmc.ts';
-import type { Lab } from '../lab.ts';
+import { type Lab, WITNESS } from '../lab.ts';
 import { installLibvirt } from '../libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '../libvirt-units.ts';
 import { PASSWORD } from '../picket.ts';
@@ -45,10 +45,11 @@ export async function installLibvirtAndSsh(hosts: SystemdHosts): Promise<void> {
 
 export async function initCluster({ lab, shell, write }: SystemdHosts): Promise<void> {
   const bmcs = HOSTS.map((host) => `${host}=${lab.bmcAddress(host)}`).join(' ');
+  const witness = lab.nodes.includes(WITNESS) ? `--witness ${lab.address(WITNESS, 'lan0')}` : '';
   await write('n1', '/root/bmc', PASSWORD, 0o600);
   await shell(
     'n1',
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --start --yes`,
+    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc ${witness} --start --yes`,
     { timeout: 150_000 },
   );
 }

@@ -5,13 +5,17 @@
 import { writeFile } from 'node:fs/promises';
 import { installDrbd, type LabDrbd, picketHandlers } from '../drbd.ts';
 import { guestUuid } from '../guest/guest.ts';
-import type { Lab } from '../lab.ts';
+import { type Lab, WITNESS } from '../lab.ts';
 import { addDisk } from '../libvirt.ts';
 import { createSystemdHosts, type SystemdHosts } from '../systemd-hosts.ts';
 import { GUEST_DISK_MIB, GUEST_MEMORY_MIB, GUESTS, installGuest, kernelCommandLine } from './guest.ts';
 import { initCluster, installLibvirtAndSsh, prefixOf, wireHosts } from './namespace-hosts.ts';
 import { HOSTS, type Pair } from './pair.ts';
 import { ipBatch } from './wiring.ts';
+
+export interface NamespacePair extends Pair {
+  readonly hosts: SystemdHosts;
+}
 
 const DEADLINE_MS = 150_000;
 
@@ -74,12 +78,13 @@ async function createCluster(hosts: SystemdHosts, pair: Pair): Promise<void> {
   }
 }
 
-export async function createNamespacePair(): Promise<Pair> {
-  const hosts = await createSystemdHosts(prepareHardware);
+export async function createNamespacePair({ witness = false } = {}): Promise<NamespacePair> {
+  const hosts = await createSystemdHosts(prepareHardware, witness ? [...HOSTS, WITNESS] : HOSTS);
   const { lab } = hosts;
   const prefix = await prefixOf(lab);
   let drbd: LabDrbd | undefined;
-  const pair: Pair = {
+  const pair: NamespacePair = {
+    hosts,
     prefix,
     deadline: DEADLINE_MS,
     shell: (host, script) => hosts.shell(host, script, { timeout: DEADLINE_MS }),
@@ -98,7 +103,7 @@ export async function createNamespacePair(): Promise<Pair> {
     },
   };
   try {
-    drbd = await installDrbd(lab, picketHandlers('/usr'));
+    drbd = await installDrbd({ ...lab, nodes: HOSTS }, picketHandlers('/usr'));
     for (const name of Object.keys(GUESTS)) await drbd.addResource(name);
     await installSoftware(hosts);
     await createCluster(hosts, pair);
