@@ -1,5 +1,6 @@
 /** The wording of the results of trial starts, which status, why and the web page share. */
 import { duration } from '#src/config/elapsed-time.ts';
+import { firstOf } from './format.ts';
 
 interface Trial {
   readonly guest: string;
@@ -12,12 +13,20 @@ interface Trial {
 
 export function trialText({ guest, node, state, why, omitted }: Trial): string {
   const cause = why === undefined ? '' : `: ${why}`;
-  const without = omitted === undefined ? '' : ` without ${omitted.join(', ')}`;
+  const without = omitted === undefined ? '' : ` (not tested: ${omitted.join(', ')})`;
   if (state === 'proven') return `${guest} passed a trial start on ${node}${without}`;
   if (state === 'pending') return `${guest} is waiting for a trial start on ${node}`;
   return state === 'failed'
     ? `${guest} cannot start on ${node}${cause}`
     : `${guest} cannot be tested on ${node}${cause}`;
+}
+
+/** Each part that no check covers, with the guests that have it: `<shmem> (web0, db)`. */
+export function untestedParts(trials: readonly Trial[]): readonly string[] {
+  const all = trials.flatMap(({ guest, omitted = [] }) => omitted.map((part) => ({ guest, part })));
+  return [...Map.groupBy(all, ({ part }) => part)].map(
+    ([part, found]) => `${part} (${firstOf([...new Set(found.map(({ guest }) => guest))], 3)})`,
+  );
 }
 
 /** One line for any number of guests. Undefined if there are no results. */

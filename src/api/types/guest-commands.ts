@@ -50,6 +50,7 @@ export const GuestReport = schemaOf<Report>()(
         starts: flag('Nothing prevents a start on this node'),
         migrates: flag('No known problem prevents a live migration to this node'),
         trial: optional(text('The result of the trial start on this node, unless it is among the findings')),
+        omitted: optional(list(text(), 'The parts of the guest that no check on this node covers')),
         findings: list(finding),
       }),
     ),

@@ -73,5 +73,7 @@ export const trialFields = {
   ),
   at: optional(time('With `proven`: a successful trial, at most 30 minutes older than the last one')),
   why: optional(text('Why the guest is not proven')),
-  omitted: optional(list(text(), 'With `proven`: the parts of the definition that no check covers')),
+  omitted: optional(
+    list(text(), 'With `proven` or `unsupported`: the parts of the guest that no check covers'),
+  ),
 };

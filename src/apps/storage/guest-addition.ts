@@ -67,7 +67,11 @@ export function planAddition(
       if (!ok) fail(remedy === undefined ? causes : `${causes}\n${remedy}`);
       const present = report?.nodes.filter(({ node }) => addition.without?.includes(node) !== true) ?? [];
       const findings = [...(report?.findings ?? []), ...present.flatMap((node) => node.findings)];
-      return [...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`)))];
+      const untested = [...new Set(present.flatMap(({ omitted = [] }) => omitted))];
+      return [
+        ...new Set(findings.map(({ text, fix }) => (fix === '' ? text : `${text} (${fix})`))),
+        ...(untested.length === 0 ? [] : [`Not tested: ${untested.join(', ')}.`]),
+      ];
     },
     add: async () => requireOk(await client.guests.add({ ...addition, dryRun: false })),
     start: {

@@ -175,6 +175,7 @@ export const guestFit = object({
   cpu: text(),
   features: optional(object({ host: text(), guest: text() })),
   trial: optional(text()),
+  omitted: optional(list(text())),
   peers: list(
     object({
       node: text(),

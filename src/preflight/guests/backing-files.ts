@@ -10,7 +10,7 @@ import type { Inspected } from './host-resources.ts';
 /**
  * Prints each file of the chain, and whether it exists. The arguments are the image and its declared backing files, and
  * with `follow` the header of the last one continues the chain, as in libvirt. A block device is never opened, because
- * that could prevent DRBD's promotion on the peer.
+ * that could prevent DRBD's promotion on the peer. `unread` marks a chain that may continue there or on a server.
  */
 const CHAIN = `follow=$1 file=$2
 shift 2
@@ -21,9 +21,10 @@ while [ "$follow" ] && [ $((depth += 1)) -le 200 ] && [ -f "$file" ] && [ "$(hea
   offset=$(od -An --endian=big -tu8 -j8 -N8 -- "$file") && length=$(od -An --endian=big -tu4 -j16 -N4 -- "$file") || exit 1
   [ $offset -gt 0 ] && [ $length -lt 1024 ] || break
   name=$(tail -c +$(($offset + 1)) -- "$file" | head -c $length)
-  case $name in /*) file=$name ;; *:*) break ;; *) file=$(dirname -- "$file")/$name ;; esac
+  case $name in /*) file=$name ;; *:*) echo unread; break ;; *) file=$(dirname -- "$file")/$name ;; esac
   show "$file"
-done`;
+done
+[ -z "$follow" ] || [ ! -b "$file" ] || echo unread`;
 
 /** `disks` has the resolved path of each disk to check. `isOwn` excludes what the guest's service provides. Never rejects. */
 export async function inspectBackingFiles(
@@ -31,9 +32,10 @@ export async function inspectBackingFiles(
   domain: XmlNode | undefined,
   disks: readonly HostDisk[],
   isOwn: (path: string) => boolean,
-): Promise<Inspected> {
+): Promise<Inspected & { readonly omitted: readonly string[] }> {
   const findings: GuestFinding[] = [];
   const paths: string[] = [];
+  const omitted: string[] = [];
   for (const node of find(domain, 'devices', 'disk')) {
     const disk = disks.find(({ target }) => target === diskOf(node).target);
     const stores = descendants(node, 'backingStore');
@@ -49,6 +51,7 @@ export async function inspectBackingFiles(
       // The other disks are probably on the same storage, and each would cost another timeout.
       break;
     }
+    if (/^unread$/m.test(chain)) omitted.push(`any backing files of disk ${disk.target}`);
     for (const [, state, path = ''] of chain.matchAll(/^(found|missing) (.+)$/gm)) {
       if (!isOwn(path)) continue;
       paths.push(path);
@@ -57,5 +60,5 @@ export async function inspectBackingFiles(
         findings.push(error(`disk ${disk.target}: its backing file ${path} does not exist`, fix));
     }
   }
-  return { findings, paths };
+  return { findings, paths, omitted };
 }

@@ -27,6 +27,8 @@ export interface StandbyFit extends Pick<DisksHere, 'writable'> {
   readonly written: readonly string[];
   /** Further paths that indicate a change of the host when they appear or disappear. */
   readonly indicators: readonly string[];
+  /** What the checks had to skip, as noun phrases. Status shows them as not tested, without a warning. */
+  readonly omitted: readonly string[];
 }
 
 /**
@@ -43,7 +45,7 @@ export async function standbyFit(
   const whole = parseDomain(definition);
   if (whole === undefined) return undefined;
   const domain = withoutProvided(whole, provided);
-  const { findings, disks, writable, written, paths } = await fitOf(
+  const { findings, disks, writable, written, paths, omitted } = await fitOf(
     ports,
     virsh,
     domain,
@@ -68,7 +70,7 @@ export async function standbyFit(
     ),
     ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
   ];
-  return { findings, required: required.filter(isPath), written, indicators, writable };
+  return { findings, required: required.filter(isPath), written, indicators, writable, omitted };
 }
 
 /** Whether the path is valid on this host while the guest's service runs elsewhere. */
@@ -94,6 +96,15 @@ function withoutProvided(domain: DomainDefinition, provided: Provided): DomainDe
     files: domain.files.filter(({ path }) => isOwn(path)),
     hostPaths: domain.hostPaths.filter(({ path }) => isOwn(path)),
   };
+}
+
+/** What `withoutProvided` removes, except for volumes and file systems, whose own resources have host checks. */
+function skippedParts(domain: DomainDefinition, provided: Provided): readonly string[] {
+  if (provided === 'anything') return ['the disks, files and networks that a preceding resource may provide'];
+  const { disks } = withoutProvided(domain, provided);
+  return domain.disks
+    .filter((disk) => disk.kind === 'volume' && !disk.optional && !disks.includes(disk))
+    .map(({ source }) => `storage pool ${source.split('/')[0]}`);
 }
 
 type Peers = FitQuestion['guests'][number]['peers'];
@@ -122,7 +133,7 @@ export async function fitOf(
   { definition, drbd, volumes = [] }: Pick<FitQuestion['guests'][number], 'definition' | 'drbd' | 'volumes'>,
   provided: Provided,
   node: string | undefined,
-): Promise<DisksHere & Inspected & Pick<StandbyFit, 'written'>> {
+): Promise<DisksHere & Inspected & Pick<StandbyFit, 'written' | 'omitted'>> {
   const { disks, findings, writable } = await disksHere(ports, virsh, domain, drbd, volumes, node);
   const tree = readTree(definition);
   const backing = await inspectBackingFiles(ports, tree, disks, (path) => belongsToHost(path, provided));
@@ -147,7 +158,8 @@ export async function fitOf(
     ),
   ];
   const paths = [...backing.paths, ...resources.paths];
-  return { findings: all, disks, writable, written: use.written, paths };
+  const omitted = [...skippedParts(parseDomain(definition) ?? domain, provided), ...backing.omitted];
+  return { findings: all, disks, writable, written: use.written, paths, omitted };
 }
 
 /** Checks that the guest could read and write its files. */

@@ -66,6 +66,8 @@ export interface GuestFit {
   readonly peers: readonly PeerReach[];
   /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
   readonly trial?: string;
+  /** The parts of the guest that neither the trial nor a direct check covers. They are not findings. */
+  readonly omitted?: readonly string[];
 }
 
 /** The result of connecting to libvirt on another node. */
@@ -159,5 +161,6 @@ export interface GuestNode {
   readonly migrates: boolean;
   /** See GuestFit. */
   readonly trial?: string;
+  readonly omitted?: readonly string[];
   readonly findings: readonly GuestFinding[];
 }

@@ -56,13 +56,14 @@ export function judge(
     const findings = [...nodeFindings(name, reference?.node, definition, fit, hosts, fits), ...ofCpu];
     const errors = findings.filter(({ severity }) => severity === 'error');
     const starts = errors.every(({ stops }) => stops !== 'start');
-    const trial = fit.guests?.find((one) => one.name === name)?.trial;
+    const { trial, omitted } = fit.guests?.find((one) => one.name === name) ?? {};
     return {
       node: fit.node,
       starts,
       migrates: errors.length + ofCpu.length === 0,
       findings,
       ...(trial && { trial }),
+      ...(omitted && { omitted }),
     };
   });
   return {

@@ -27,7 +27,13 @@ import {
 } from '#src/preflight/guests/guest-types.ts';
 import { remedyFor } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';
-import { mergeFindings, type TrialCache, type TrialVerdict, trialStart } from './trial-start.ts';
+import {
+  mergeFindings,
+  omittedField,
+  type TrialCache,
+  type TrialVerdict,
+  trialStart,
+} from './trial-start.ts';
 
 /** Without arguments, `picket doctor` waits 60 s for all guests. It waits longer for a single guest. */
 const TRIALS_OF_ALL: Millis = 35_000;
@@ -67,7 +73,7 @@ export async function fitsHere(
     );
     const { name } = domain;
     const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
-    const { findings, disks } = await fitOf(ports, virsh, domain, guest, provided, node);
+    const { findings, disks, omitted } = await fitOf(ports, virsh, domain, guest, provided, node);
     const capable = await virsh(capabilitiesQuery(domain));
     const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
     const verdict = isOff
@@ -82,6 +88,7 @@ export async function fitsHere(
         (await cpuFeatures(cached, domain, guest.ignoredFeatures, isOff ? undefined : notes))),
       peers,
       ...trialNote(verdict),
+      ...omittedField(omitted, verdict),
     });
   }
   stopTimer();
@@ -106,8 +113,7 @@ function withVerdict(
 
 function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {
   if (verdict?.kind === 'unproven') return { trial: `not possible: ${verdict.why}` };
-  if (verdict?.kind !== 'proven') return {};
-  return { trial: verdict.omitted.length === 0 ? 'passed' : `passed without ${verdict.omitted.join(', ')}` };
+  return verdict?.kind === 'proven' ? { trial: 'passed' } : {};
 }
 
 const LATE =

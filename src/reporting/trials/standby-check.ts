@@ -25,7 +25,7 @@ import type { GuestFinding, GuestFit } from '#src/preflight/guests/guest-types.t
 import { occupiedPorts, readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';
-import type { TrialVerdict, trialStart } from '#src/reporting/trials/trial-start.ts';
+import { omittedField, type TrialVerdict, type trialStart } from '#src/reporting/trials/trial-start.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { PartContext } from '../part.ts';
 import { createHostObserver } from './host-observer.ts';
@@ -300,10 +300,10 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     const isCurrent =
       !isOutdated && direct?.digest === digestOf(guest) && direct.failure === failureOf(guest);
     if (!isCurrent) return { findings, trial: { guest, state: 'pending' } };
+    const omitted = omittedField(direct.omitted, verdict);
     if (verdict?.kind === 'unproven')
-      return { findings, trial: { guest, state: 'unsupported', why: verdict.why } };
-    const omitted = verdict?.kind === 'proven' ? verdict.omitted : [];
-    return { findings, trial: { guest, state: 'proven', at, ...(omitted.length > 0 && { omitted }) } };
+      return { findings, trial: { guest, state: 'unsupported', why: verdict.why, ...omitted } };
+    return { findings, trial: { guest, state: 'proven', at, ...omitted } };
   }
 
   /**

@@ -98,6 +98,17 @@ export function mergeFindings(
   return [...direct, ...verdict.findings.filter((finding) => !isKnown(finding))];
 }
 
+/** What neither the trial nor the direct checks have covered. Empty unless the guest is treated as able to start. */
+export function omittedField(
+  direct: readonly string[],
+  verdict: TrialVerdict | undefined,
+): { readonly omitted?: readonly string[] } {
+  if (verdict?.kind !== 'proven' && verdict?.kind !== 'unproven') return {};
+  const ofTrial = verdict.kind === 'proven' ? verdict.omitted : ['the virtual hardware and its backends'];
+  const omitted = [...new Set([...ofTrial, ...direct])];
+  return omitted.length === 0 ? {} : { omitted };
+}
+
 /** The guest's libvirt networks, except those that hand out macvtap devices or virtual functions. */
 async function attachableNetworks(
   ports: TrialPorts,

@@ -8,22 +8,18 @@ import type { State } from '#src/conditions/derived/state.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { outcomeText, readinessSummary } from '#src/conditions/readiness.ts';
 import { since } from '#src/conditions/times.ts';
-import { trialsSummary, trialText } from '#src/conditions/trials.ts';
+import { trialsSummary, trialText, untestedParts } from '#src/conditions/trials.ts';
 import type { PowerLoss } from '#src/config/fencing/power-loss.ts';
 
 /** The readiness as one line, if it is not a problem. */
 export function readinessNote(status: StatusDocument): string | undefined {
-  const { readiness, services } = status;
+  const { readiness } = status;
   const isFine = readiness?.state === 'ready' || readiness?.state === 'checking';
   if (!isFine) return undefined;
-  const untested = services
-    .flatMap(({ trials = [] }) => trials)
-    .flatMap(({ guest, omitted = [] }) => omitted.map((part) => `${part} of ${guest}`));
-  const reservation = untested.length === 0 ? '' : `. Not tested: ${firstOf([...new Set(untested)], 3)}`;
   const exposed = readiness.state === 'ready' ? exposedNodes(status) : [];
   const limit =
     exposed.length === 0 ? '' : `. A total power loss of ${exposed.join(' or ')} requires an operator`;
-  return `${readinessSummary(readiness)}${reservation}${limit}`;
+  return `${readinessSummary(readiness)}${limit}`;
 }
 
 /** The members that cannot be fenced without power. The readiness assumes that a BMC responds after its host has failed. */
@@ -40,14 +36,16 @@ export function powerLosses({ nodes, view }: StatusDocument): readonly PowerLoss
   );
 }
 
-/** The results of the trial starts as one line, followed by one line for each guest and standby if `all` is set. */
+/** The results of the trial starts and what they omit, followed by one line for each guest and standby if `all` is set. */
 export function trialLines({ services, at: now }: StatusDocument, all = false): readonly string[] {
   const trials = services.flatMap((service) => service.trials ?? []);
   const summary = trialsSummary(trials, now);
   const details = trials.map(
     (one) => `${trialText(one)}${one.at === undefined ? '' : ` at ${since(one.at, now)}`}`,
   );
-  return summary === undefined ? [] : [summary, ...(all ? details : [])];
+  const parts = untestedParts(trials);
+  const untested = parts.length === 0 ? [] : [`Not tested: ${firstOf(parts, all ? Infinity : 5)}`];
+  return summary === undefined ? [] : [summary, ...untested, ...(all ? details : [])];
 }
 
 export function readinessProblems(status: StatusDocument): readonly State[] {

@@ -43,7 +43,11 @@ async function check(definition: string) {
     'n2',
   );
   const errors = guests[0]?.findings.filter(({ severity }) => severity === 'error') ?? [];
-  return { errors: errors.map(({ text, fix }) => `${text} (${fix})`), trial: guests[0]?.trial };
+  return {
+    errors: errors.map(({ text, fix }) => `${text} (${fix})`),
+    trial: guests[0]?.trial,
+    omitted: guests[0]?.omitted,
+  };
 }
 
 function leftovers(): Promise<string> {
@@ -188,7 +192,8 @@ END
     ]);
     expect(await check(plainGuest("<shmem name='x'/>"))).toEqual({
       errors: [],
-      trial: 'passed without <shmem>',
+      trial: 'passed',
+      omitted: ['<shmem>'],
     });
   });
 

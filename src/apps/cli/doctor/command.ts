@@ -27,6 +27,7 @@ import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
+import { untestedNotes } from '#src/views/doctor/untested.ts';
 import { versionNotes } from '#src/views/doctor/versions.ts';
 import { palette, print, width } from '../shared/terminal.ts';
 import { hostHere } from './host.ts';
@@ -98,6 +99,7 @@ export async function examine(
     ...powerLossNotes(status),
     ...failoverTimeNotes(status),
     ...drillNotes(status),
+    ...untestedNotes(status),
     ...(collected instanceof ControlError ? [] : [...alertNotes(collected), ...resyncNotes(collected)]),
     ...(guests instanceof ControlError
       ? []

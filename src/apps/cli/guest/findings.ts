@@ -14,6 +14,7 @@ export function findingLines(guest: GuestReport, colors: Palette): readonly stri
     ...guest.nodes.flatMap((host) => [
       `  ${host.node}: ${verdict(host, colors)}`,
       ...(host.trial === undefined || !host.starts ? [] : [`    trial start: ${oneLine(host.trial)}`]),
+      ...(host.omitted === undefined ? [] : [`    not tested: ${oneLine(host.omitted.join(', '))}`]),
       ...host.findings.flatMap((one) => linesOf(one, colors).map((line) => `  ${line}`)),
     ]),
   ];
