@@ -83,7 +83,7 @@ export async function askDaemon(
       if (inactiveOnly && createXdrReader(domain.subarray(-4)).word() !== -1)
         return refused(ACTIVE, REFUSAL.invalid);
       sent = true;
-      const reply = answer(await libvirt.call(procedure, content(domain)));
+      const reply = answer(await libvirt.call(procedure, content(domain), it.program));
       succeeded = true;
       const done = { kind: 'exited', code: 0, stderr: '' } as const;
       return typeof reply === 'string' ? { ...done, stdout: reply } : { ...done, stdout: '', reading: reply };

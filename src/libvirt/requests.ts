@@ -9,6 +9,8 @@ export interface Request {
   /** Name of the guest; undefined when the request is not about one. */
   readonly guest: string | undefined;
   readonly procedure: number;
+  /** Absent for libvirt's main protocol. */
+  readonly program?: number;
   /** `domain` is libvirt's encoded reference to the guest, or empty if there is no guest. */
   readonly content: (domain: Uint8Array) => Uint8Array;
   readonly answer: (reply: Uint8Array) => string | Reading;
@@ -146,6 +148,7 @@ export function requestFor([name = '', ...rest]: readonly string[], input?: stri
   if (input !== undefined)
     return name === 'define' && !rest.includes('--validate') ? definition(input) : undefined;
   if (name === 'list') return list(rest);
+  if (name === 'qemu-monitor-command') return monitorCommand(rest);
   const verb = Object.hasOwn(VERBS, name) ? VERBS[name] : undefined;
   if (verb === undefined) return undefined;
   const given = new Map<string, string>();
@@ -165,6 +168,19 @@ export function requestFor([name = '', ...rest]: readonly string[], input?: stri
     content: (domain) => verb.content(domain, given),
     answer: (reply) => verb.answer?.(createXdrReader(reply), given) ?? '',
     inactiveOnly: verb.inactiveOnly === true,
+  };
+}
+
+/** See src/remote/qemu_protocol.x. */
+function monitorCommand([guest, command, ...more]: readonly string[]): Request | undefined {
+  if (command?.startsWith('{') !== true || more.length > 0) return undefined;
+  return {
+    guest,
+    program: 0x2000_8087,
+    procedure: 1,
+    content: (domain) => joined(domain, text(command), word(0)),
+    answer: (reply) => createXdrReader(reply).text(),
+    inactiveOnly: false,
   };
 }
 

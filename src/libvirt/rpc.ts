@@ -15,7 +15,7 @@ export interface Rpc {
    * Resolves with the reply's payload, without a timeout. Rejects with RpcRefused if libvirt returns an error, and with
    * another Error if the connection closes or libvirt ignores keepalives for 30 s.
    */
-  call(procedure: number, content?: Uint8Array): Promise<Uint8Array>;
+  call(procedure: number, content?: Uint8Array, program?: number): Promise<Uint8Array>;
   /** Closes the connection within a second. An idle connection is closed cleanly, or libvirt would log an error. */
   close(): void;
 }
@@ -132,11 +132,11 @@ export function openRpc(
         return false;
       }
     },
-    call(procedure, content = new Uint8Array()) {
+    call(procedure, content = new Uint8Array(), program = PROGRAM) {
       if (lost !== undefined) return Promise.reject(lost);
       serial += 1;
       awaited = Promise.withResolvers();
-      const header = [HEADER + content.length, PROGRAM, VERSION, procedure, CALL, serial, 0];
+      const header = [HEADER + content.length, program, VERSION, procedure, CALL, serial, 0];
       stream.send(joined(...header.map(word), content));
       watch();
       return awaited.promise;

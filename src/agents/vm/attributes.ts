@@ -136,6 +136,11 @@ export const VM_ATTRIBUTES: readonly AttributeSpec[] = [
     ...LIVE,
   }),
   attribute(
+    'announce',
+    "Announce the guest's MAC addresses to the switches after a start or a migration. This requires QEMU, and libvirt then lists the guest as tainted.",
+    { type: 'boolean', default: 'yes', ...LIVE },
+  ),
+  attribute(
     'on_shutdown',
     'What happens when the guest is shut down from inside. `restart` recovers it as after a failure. `stay` disables its service until `picket enable`.',
     { default: 'restart', choices: ['restart', 'stay'], ...LIVE },

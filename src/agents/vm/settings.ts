@@ -16,6 +16,7 @@ export interface GuestSettings {
   readonly snapshot: string | undefined;
   readonly statusProgram: string | undefined;
   readonly noKill: boolean;
+  readonly announces: boolean;
   readonly staysOff: boolean;
   readonly shutdownTimeout: Millis;
   readonly memoryMiB: number | undefined;
@@ -28,6 +29,7 @@ export function guestSettings(attributes: Attributes): GuestSettings {
     snapshot: text(attributes, 'snapshot')?.replace(/\/+$/, ''),
     statusProgram: programOf(attributes),
     noKill: isOn(attributes['no_kill'], false),
+    announces: isOn(attributes['announce'], true),
     staysOff: text(attributes, 'on_shutdown') === 'stay',
     shutdownTimeout: durationOf(attributes, 'shutdown_timeout', SHUTDOWN_TIMEOUT_MS),
     memoryMiB: positive(attributes, 'memory'),

@@ -8,6 +8,7 @@ import { lockKindOf } from '#src/libvirt/image-locks.ts';
 import { isActive, isOtherCpu } from '#src/libvirt/refusal.ts';
 import { type LockConflict, lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
+import { announceGuest } from './announce.ts';
 import { defineGuest, relaxCpu } from './definition.ts';
 import { judgeState, kindOf, stateText } from './domain-state.ts';
 import { endMigration } from './end-migration.ts';
@@ -40,6 +41,7 @@ export async function startGuest(operation: Operation): Promise<OperationResult>
     const running = await untilRunning(guest);
     if (!running.ok) return running;
   }
+  announceGuest(operation);
   return untilHealthy(guest);
 }
 

@@ -5,6 +5,7 @@ import { catchHostError, failed } from '#src/agents/outcome-messages.ts';
 import type { Cancel } from '#src/host/ports.ts';
 import { createEventListener, type EventListener, type Listener } from '#src/libvirt/event-listener.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
+import { announceGuest } from './announce.ts';
 import { reviewGuest, VM_ATTRIBUTES } from './attributes.ts';
 import { createBandwidthShares } from './bandwidth.ts';
 import { checkCancel, checkDiscard } from './check-cancel.ts';
@@ -109,6 +110,7 @@ async function controlGuest(operation: Operation, action: GuestAction): Promise<
       return isIdle || isPaused(await guest.observe()) ? { ok: true } : failed(answer.message);
     }
     if (answer.kind !== 'done') return failed(answer.message);
+    announceGuest(operation);
   }
   await removeHandoverNote(operation);
   return { ok: true };
