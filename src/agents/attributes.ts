@@ -1,6 +1,7 @@
 /** Attribute helpers for agents. Parsing is lenient because the configuration has already been validated. */
+
 import { parseDuration } from '#src/config/duration.ts';
-import { shortened } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export type Attributes = Readonly<Record<string, string>>;
@@ -22,8 +23,8 @@ export function variablesOf(text: string | undefined): Attributes {
   );
 }
 
-/** Returns the last nonblank line, truncated to 300 characters, or an empty string. */
+/** Returns the last nonblank line, abridged to 300 characters, or an empty string. */
 export function lastLine(text: string): string {
   const lines = text.split('\n').map((line) => line.trim());
-  return shortened(lines.findLast((line) => line !== '') ?? '', 300);
+  return abridgedOutput(lines.findLast((line) => line !== '') ?? '', 300);
 }

@@ -1,5 +1,5 @@
 /** Runs systemctl and describes its failures. */
-import { shortened } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
@@ -15,6 +15,6 @@ export function systemctlReason(outcome: CommandOutcome, timeout: Millis): strin
   return explainOutcome('systemctl', outcome, timeout, ({ code, stdout, stderr }) => {
     const lines = `${stderr}\n${stdout}`.split('\n').map((line) => line.trim());
     const message = lines.find((line) => line !== '' && !/^(?:See |Warning: )/.test(line));
-    return `systemctl: ${shortened(message ?? 'no reason given', 300)} (exit code ${code})`;
+    return `systemctl: ${abridgedOutput(message ?? 'no reason given', 300)} (exit code ${code})`;
   });
 }

@@ -1,5 +1,5 @@
 /** Quotes the journal of a failed unit, because systemd's own messages rarely name the cause. */
-import { shortened } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';
@@ -54,7 +54,7 @@ async function lastLines(
     if (outcome.kind !== 'exited' || outcome.code !== 0) return [];
     const lines = outcome.stdout
       .split('\n')
-      .map((line) => shortened(line.replace(COLOR, '').trim(), MAX_LINE_LENGTH))
+      .map((line) => abridgedOutput(line.replace(COLOR, '').trim(), MAX_LINE_LENGTH))
       .filter((line) => line !== '');
     if (lines.length > 0) return lines.slice(-MAX_LINES);
   }

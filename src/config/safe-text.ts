@@ -25,12 +25,19 @@ export function mapTexts<T>(document: T, change: (text: string) => string): T {
   return map(document) as T;
 }
 
-/** Marks the end of truncated text. */
+/** Marks the place where text was removed. */
 export const CUT = '…';
 
 /** Truncates the text to `longest` characters. */
 export function shortened(text: string, longest: number): string {
   return text.length <= longest ? text : `${text.slice(0, longest - CUT.length)}${CUT}`;
+}
+
+/** Limits an error message by removing its middle, because most programs print the cause last. */
+export function abridged(text: string, longest: number): string {
+  if (text.length <= longest) return text;
+  const end = /\s.*/s.exec(text.slice(-Math.floor(longest * 0.6)))?.[0] ?? '';
+  return shortened(text, longest - end.length) + end;
 }
 
 /**

@@ -1,18 +1,39 @@
 /** Translates virsh errors into readable messages, and detects conditions that only its text reveals (LC_ALL=C). */
 
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { changedKeyText, hostWithChangedKey } from '#src/host/changed-host-key.ts';
 import { REFUSAL, type Refusal } from './refusal.ts';
 
-const LONGEST = 300;
+const LONGEST = 400;
 
-/** Returns the last error line, because virsh prints the cause after the context. */
+/**
+ * Returns the last error on one line, because virsh prints the cause after the context. QEMU's arguments, timestamps and
+ * IDs are removed, so that the same fault always has the same text.
+ */
 export function lastError(stderr: string): string {
-  const lines = stderr
-    .split('\n')
-    .map((line) => line.replace(/^error:\s*/, '').trim())
-    .filter((line) => line !== '');
-  const last = lines.at(-1) ?? '';
-  return last.length <= LONGEST ? last : `${last.slice(0, LONGEST - 1)}…`;
+  const error =
+    stderr
+      .split(/^error:/m)
+      .findLast((one) => one.trim() !== '')
+      ?.trim() ?? '';
+  // The cause from QEMU or a hook may span several lines, whereas ssh prints its banners before the cause.
+  const isWhole = /^error:/m.test(stderr) && !/Cannot recv data|End of file while reading/.test(error);
+  const text = (isWhole ? error : error.slice(error.lastIndexOf('\n') + 1))
+    .replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|\+\d{4}:) /g, '')
+    .replaceAll(/\S*qemu[\w-]*: warning: .*/g, '')
+    .replaceAll(/-(?:device|object|netdev|blockdev) \{.*\}: /g, '')
+    .replace(/^\s*(?:internal error|invalid argument|operation failed): /, '')
+    .replace(
+      /^(?:process exited while connecting to|qemu unexpectedly closed the) monitor[^:]*:\s*(?=\S)/i,
+      '',
+    )
+    .replaceAll(/ on process \d+/g, '')
+    // The environment of a hook can be longer than the limit, and precedes its path.
+    .replace(/(?<=Child process \()(?:[A-Z_]+=(?:'[^']*'|\S*) )+/, '')
+    .replaceAll(/domain-\d+-/g, 'domain-N-')
+    .replaceAll(/\s+/g, ' ')
+    .trim();
+  return abridgedOutput(text, LONGEST);
 }
 
 /**

@@ -10,7 +10,7 @@ import { isSilence, lastError } from './virsh-errors.ts';
 
 export type Answer =
   | ({ readonly kind: 'done'; readonly stdout: string } & Reading)
-  /** libvirt returned an error. `message` is its last line. */
+  /** libvirt returned an error. `message` is its cause, on one line. */
   | ({ readonly kind: 'refused'; readonly message: string } & Refusal)
   /** libvirt did not respond. `missing` means virsh is not installed. With `late`, the call may still take effect. */
   | {

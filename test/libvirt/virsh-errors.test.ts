@@ -18,6 +18,18 @@ describe('an error message', () => {
     expect(lastError('')).toBe('');
   });
 
+  it.each([1, 100])("keeps QEMU's reason and hint after a path with %i directories", (depth) => {
+    const path = `${'/guests'.repeat(depth)}/web0.raw`;
+    const stderr = `error: Failed to start domain 'web0'
+error: internal error: process exited while connecting to monitor: 2026-01-02T08:00:00.1Z qemu-system-x86_64: -blockdev {"driver":"file","filename":"${path}","cache":{"direct":true}}: Could not reopen '${path}': Permission denied
+A hint follows.
+`;
+    for (const text of [lastError(stderr), migrationText({ stderr })]) {
+      expect(text).toMatch(/^qemu-system-x86_64: Could not reopen '.* Permission denied A hint follows\.$/);
+      expect(text.length).toBeLessThanOrEqual(400);
+    }
+  });
+
   it.each([
     { text: DOWN, silence: true, absent: false, active: false },
     {
@@ -111,7 +123,7 @@ describe('a migration that failed', () => {
       "error: Network not found: no network with matching name 'front'",
       'network front does not exist on the target',
     ],
-    ['error: internal error: something new\n', 'internal error: something new'],
+    ['error: internal error: something new\n', 'something new'],
     ['', 'virsh gave no reason'],
   ])('%s', (text, args) => {
     expect(migrationText({ stderr: text })).toBe(args);

@@ -1,8 +1,10 @@
 /** Runs programs on the local node. The kernel kills them when this process exits, so they cannot outlive its locks. */
+
 import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process';
 import { addAbortListener } from 'node:events';
 import { createInterface } from 'node:readline';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';
@@ -91,5 +93,7 @@ export async function runProgram(
 /** Returns the last lines of a program's error output as one line, or else its exit status. */
 export function failureText(name: string, code: number | null, stderr: string): string {
   const output = oneLine(stderr.trim().split('\n').slice(-5).join(' ')).replace(/\.$/, '');
-  return shortened(output, 600) || `${name} ${code === null ? 'was killed' : `exited with code ${code}`}`;
+  return (
+    abridgedOutput(output, 600) || `${name} ${code === null ? 'was killed' : `exited with code ${code}`}`
+  );
 }

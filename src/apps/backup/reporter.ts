@@ -1,7 +1,9 @@
 /** Reports backups to the local daemon, for the status. A failure to report never fails a backup. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import type { BackupClaim, BackupReport } from '#src/api/types/backups.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';
@@ -125,6 +127,5 @@ export async function reportMisconfigured(client: Client, error: unknown): Promi
 
 /** Only whole words are sent, because the daemon could not recognize the password in a truncated URL. */
 function causeOf(error: unknown): string {
-  const message = errorMessage(error);
-  return message.length > LONGEST_ERROR ? message.slice(0, LONGEST_ERROR).replace(/\S*$/, '') : message;
+  return abridgedOutput(errorMessage(error), LONGEST_ERROR).replace(/\S*…/g, '…');
 }

@@ -1,10 +1,11 @@
 /** A node as the storage commands use it. Failures are thrown as HostError, with the node's name. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { listed } from '#src/conditions/format.ts';
 import { installCommand, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
-import { createRedactor } from '#src/config/secrets/redactor.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { abridgedOutput, createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Clock, errorMessage, HostError, type Millis, type Random } from '#src/host/ports.ts';
 import {
   CHUNK_BYTES,
@@ -78,7 +79,7 @@ export function createNode(config: NodeConfig, host: RemoteHost): Node {
       .trim()
       .replace(/\.$/, '');
     const command = /^[a-z][a-z-]*$/.test(verb) ? `${file} ${verb}` : file;
-    return fail(`${command} failed on ${name}: ${shortened(reason, 600) || `exit code ${code}`}`);
+    return fail(`${command} failed on ${name}: ${abridgedOutput(reason, 600) || `exit code ${code}`}`);
   }
 
   const node: Node = {

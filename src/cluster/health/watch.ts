@@ -19,7 +19,8 @@ import {
 } from '#src/cluster/ledger/health-records.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import type { HealthCheck } from '#src/config/model.ts';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Commands, type Millis, pause } from '#src/host/ports.ts';
@@ -197,5 +198,5 @@ async function runCheck(
 }
 
 function lastLine(text: string): string {
-  return shortened((text.trimEnd().split('\n').at(-1) ?? '').trim(), LONGEST_REASON);
+  return abridgedOutput((text.trimEnd().split('\n').at(-1) ?? '').trim(), LONGEST_REASON);
 }

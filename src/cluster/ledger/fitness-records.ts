@@ -7,6 +7,7 @@
 import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
+import { abridged } from '#src/config/safe-text.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 export type FitnessFinding = Infer<typeof FitnessFinding>;
@@ -77,8 +78,8 @@ function limited(findings: readonly FitnessFinding[]): readonly FitnessFinding[]
     .slice(0, MAX_FINDINGS)
     .map(({ prevents, cause, fix, steps, unknown }) => ({
       prevents,
-      cause: cause.slice(0, MAX_LENGTH),
-      fix: fix.slice(0, MAX_LENGTH),
+      cause: abridged(cause, MAX_LENGTH),
+      fix: abridged(fix, MAX_LENGTH),
       steps,
       ...(unknown && { unknown }),
     }));

@@ -8,6 +8,7 @@ import { type Infer, list, number, object, onlyTrue, optional, text } from '#src
 import { Step, steps as stepList } from '#src/api/types/step.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { legacySubject } from '#src/conditions/legacy.ts';
+import { abridged } from '#src/config/safe-text.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 
 const label = v.optional(text());
@@ -44,7 +45,7 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
   const stored = warnings
     .slice(0, MAX_WARNINGS)
     .map(({ text, steps, since, subject, code, node, summary, action, service, resource, cause, ends }) => ({
-      text: text.slice(0, MAX_LENGTH),
+      text: abridged(text, MAX_LENGTH),
       steps,
       ...(since !== undefined && { since }),
       ...Object.fromEntries(
@@ -57,13 +58,13 @@ export function warningsRecord(warnings: readonly StoredWarning[]): WarningsReco
           resource,
           cause,
         }).flatMap(([name, value]) =>
-          typeof value === 'string' ? [[name, value.slice(0, MAX_LENGTH)] as const] : [],
+          typeof value === 'string' ? [[name, abridged(value, MAX_LENGTH)] as const] : [],
         ),
       ),
       ...(action && { action }),
       ...(ends && {
         ends: ends.map((end) => ({
-          text: end.text.slice(0, MAX_LENGTH),
+          text: abridged(end.text, MAX_LENGTH),
           steps: end.steps,
           manual: true as const,
         })),

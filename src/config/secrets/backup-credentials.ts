@@ -1,5 +1,5 @@
 /** Removes credentials from the target and the error of a backup, because all users can read the status. */
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { abridged, oneLine, shortened } from '#src/config/safe-text.ts';
 
 const LONGEST_TARGET = 200;
 const LONGEST_ERROR = 300;
@@ -15,7 +15,7 @@ export function publicTarget(target: string): string {
 export function publicError(error: string, target: string): string {
   const password = /:\/\/[^:]*:(.*)@/s.exec(target)?.[1] ?? '';
   const text = password.length < SHORTEST_SECRET ? error : error.replaceAll(password, '***');
-  return shortened(oneLine(withoutCredentials(text)).trim(), LONGEST_ERROR);
+  return abridged(oneLine(withoutCredentials(text)).trim(), LONGEST_ERROR);
 }
 
 /** Removes the user information and the query of URLs, and the parameters of rclone's connection strings. */

@@ -8,7 +8,7 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigProblem } from '../model.ts';
-import { CUT } from '../safe-text.ts';
+import { abridged, CUT } from '../safe-text.ts';
 import { type Part, partsText, replaceParts } from './secret-parts.ts';
 import { MASK, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
@@ -64,7 +64,8 @@ export function createRedactor(secrets: readonly string[] = []): Redactor {
     const parts: Part[] = [];
     for (let index = 0; known.size > 0 && index + SHORTEST <= text.length; index += 1) {
       const alike = known.get(text.slice(index, index + SHORTEST));
-      const length = alike === undefined ? 0 : longestAt(text, index, alike);
+      const rest = text[index - 1] === CUT ? longestEndAt(text, index, redactor.secrets()) : 0;
+      const length = Math.max(rest, alike === undefined ? 0 : longestAt(text, index, alike));
       if (length === 0) continue;
       parts.push({ index, length });
       index += length - 1;
@@ -98,6 +99,19 @@ function longestAt(text: string, index: number, { lengths, secrets }: Alike): nu
   if (cut < SHORTEST) return 0;
   const beginning = text.slice(index, index + cut);
   return [...secrets].some((secret) => secret.startsWith(beginning)) ? cut : 0;
+}
+
+/** Returns the length of the end of a secret at `index`, or 0. An abridged text resumes at a space, which a secret may contain. */
+function longestEndAt(text: string, index: number, secrets: readonly string[]): number {
+  const ends = secrets.flatMap((secret) =>
+    [...secret.matchAll(/\s/g)].map((space) => secret.slice(space.index)),
+  );
+  return Math.max(0, ...ends.filter((end) => text.startsWith(end, index)).map((end) => end.length));
+}
+
+/** Abridges output that is redacted only later, when a secret may have lost the name that identifies it. */
+export function abridgedOutput(text: string, longest: number): string {
+  return text.length <= longest ? text : abridged(replaceParts(text, partsText(text), MASK), longest);
 }
 
 function isWord(text: string, index: number, length: number): boolean {

@@ -1,6 +1,6 @@
 /** Extracts the cause of a failure from the output of a program, as one line without secrets. */
 
-import { oneLine } from '#src/config/safe-text.ts';
+import { abridged, oneLine } from '#src/config/safe-text.ts';
 import { createRedactor, secretsAmong } from '#src/config/secrets/redactor.ts';
 import { isSecretName } from '#src/config/secrets/secret-parts.ts';
 
@@ -88,7 +88,7 @@ export function lastOutput(
     '';
   const meaning = MEANINGS.find(([pattern]) => pattern.test(line))?.[1];
   // The line is redacted before it is truncated, because part of a password is still a secret.
-  const clean = oneLine(redact(meaning ?? simplifyHttpError(line), attributes)).slice(0, LONGEST_LINE);
+  const clean = abridged(oneLine(redact(meaning ?? simplifyHttpError(line), attributes)), LONGEST_LINE);
   const hint = meaning === undefined ? HINTS.find(([pattern]) => pattern.test(line))?.[1] : undefined;
   return hint === undefined ? clean : `${clean} (${hint})`;
 }

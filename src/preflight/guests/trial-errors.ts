@@ -1,6 +1,9 @@
 /** Explains why libvirt refused a stand-in, and whether the guest itself would fail too. */
+
+import { loadModule } from '#src/conditions/kernel-modules.ts';
 import { REFUSAL, type Refusal } from '#src/libvirt/refusal.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
+import { lastError } from '#src/libvirt/virsh-errors.ts';
 import { error, type GuestFinding } from './guest-types.ts';
 
 export type TrialFailure =
@@ -15,19 +18,20 @@ const CPU_FIX =
 
 export const HOW_TO_EDIT = 'with picket guest edit, or with virsh edit before the guest is added';
 
-const LONGEST = 400;
-
 /** The first match wins. A localized message may match none. */
 const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
   [/[Mm]aximum CPUs|SMP CPUs/, "reduce the guest's CPU count"],
-  [/vhost-vsock/, 'load the kernel module vhost_vsock on this host'],
+  [/vhost-vsock/, loadModule('vhost_vsock').text],
+  [/vhost-net/, loadModule('vhost_net').text],
+  [/\/dev\/net\/tun/, loadModule('tun').text],
+  [/creating macvtap.*not supported/, loadModule('macvtap').text],
   [
     /machine type|[Mm]achine '/,
     `install the same version of QEMU on all nodes, or change the guest's machine type ${HOW_TO_EDIT}`,
   ],
   [
     /virt type 'kvm'|\/dev\/kvm|KVM kernel module|domaintype=kvm|[Aa]ccel 'kvm'/,
-    'enable virtualization in the firmware of this host, and load the kvm_intel or kvm_amd module',
+    'enable virtualization in the firmware of this host, and load the kvm_intel or kvm_amd module with modprobe',
   ],
   [/cpuset|CPU affinity|NUMA node/, 'pin the guest only to CPUs and NUMA nodes that all hosts have'],
   [/\bCPU\b/, CPU_FIX],
@@ -46,7 +50,7 @@ const GENERAL_FIX = "compare this host's libvirt and QEMU setup with that of the
 
 /** `template` is the file from which libvirt creates the stand-in's NVRAM, if the definition names one. */
 export function explainRefusal({ code, stderr }: Refusal, template: string | undefined): TrialFailure {
-  const cause = causeIn(stderr);
+  const cause = lastError(stderr) || 'libvirt gave no reason';
   if (/already (?:exists with|active|being|running)|cannot acquire state change lock/.test(cause))
     return { kind: 'inconclusive', why: `an earlier stand-in is still being removed: ${cause}` };
   // The hook may be broken for every domain, or may only be unprepared for the stand-in.
@@ -64,25 +68,4 @@ export function explainRefusal({ code, stderr }: Refusal, template: string | und
 
 export function remedyFor(cause: string): string {
   return REMEDIES.find(([pattern]) => pattern.test(cause))?.[1] ?? GENERAL_FIX;
-}
-
-/** QEMU's cause may span several lines. Timestamps and IDs are removed, so that the same fault always has the same text. */
-function causeIn(stderr: string): string {
-  const text = stderr
-    .replaceAll(/^error: (?:Failed to create domain from .*)?/gm, '')
-    .replaceAll(/\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|\+\d{4}:) /g, '')
-    .replaceAll(/\S*qemu[\w-]*: warning: .*/g, '')
-    .replaceAll(/-(?:device|object|netdev|blockdev) \{.*\}: /g, '')
-    .replace(/^\s*(?:internal error|invalid argument|operation failed): /, '')
-    .replace(
-      /^(?:process exited while connecting to|qemu unexpectedly closed the) monitor[^:]*:\s*(?=\S)/i,
-      '',
-    )
-    .replaceAll(/ on process \d+/g, '')
-    // The environment of a hook can be longer than the limit, and precedes its path.
-    .replace(/(?<=Child process \()(?:[A-Z_]+=(?:'[^']*'|\S*) )+/, '')
-    .replaceAll(/domain-\d+-/g, 'domain-N-')
-    .replaceAll(/\s+/g, ' ')
-    .trim();
-  return text.length <= LONGEST ? text || 'libvirt gave no reason' : `${text.slice(0, LONGEST - 1)}…`;
 }

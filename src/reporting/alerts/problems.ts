@@ -1,4 +1,5 @@
 /** Converts a status document to the problems that alerts report. They include everything that `status --check` reports. */
+
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Problem } from '#src/cluster/base/alert-report.ts';
 import { hasCode, isClusterWide, isCritical } from '#src/conditions/catalog.ts';
@@ -9,6 +10,7 @@ import { mentions } from '#src/conditions/format.ts';
 import { waitsOf } from '#src/conditions/legacy.ts';
 import { commandLine, conditionText, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition, Ending } from '#src/conditions/types.ts';
+import { abridged } from '#src/config/safe-text.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { type Intentions, toleranceOf } from './planned-work.ts';
 
@@ -61,8 +63,8 @@ export function problemsOf(status: StatusDocument, intentions: Intentions): read
       id: isOutage ? [key, 'critical', ...shown.steps.map(commandLine)].join(' ') : `${key} warning`,
       code: shown.code,
       severity: isOutage ? 'critical' : 'warning',
-      text: textOf(shown, status.node).slice(0, LONGEST_TEXT),
-      remedies: remediesOf(shown).map((remedy) => remedy.slice(0, LONGEST_TEXT)),
+      text: abridged(textOf(shown, status.node), LONGEST_TEXT),
+      remedies: remediesOf(shown).map((remedy) => abridged(remedy, LONGEST_TEXT)),
       subject: one.service ?? one.resource ?? one.link ?? one.node ?? '',
       rank: rankOf(shown),
       tolerance: tolerance(one),

@@ -1,4 +1,5 @@
 /** Summarizes why a node was chosen for a service. The ledger keeps the summary for later diagnosis. */
+import { abridged } from '#src/config/safe-text.ts';
 import type { Choice } from '#src/resources/service-entry.ts';
 import { CRITERIA, type NodeRank, summaries } from './placement.ts';
 
@@ -13,12 +14,12 @@ export function choiceOf(ranks: readonly NodeRank[], node: number): Pick<Choice,
     rule: ruleOf(ranks, node),
     others: others
       .slice(0, MAX_OTHERS)
-      .map((rank) => ({ node: rank.node, able: rank.eligible, why: shortened(summaries(rank).join('; ')) })),
+      .map((rank) => ({
+        node: rank.node,
+        able: rank.eligible,
+        why: abridged(summaries(rank).join('; '), LONGEST_REASON),
+      })),
   };
-}
-
-function shortened(text: string): string {
-  return text.length <= LONGEST_REASON ? text : `${text.slice(0, LONGEST_REASON).replace(/\s+\S*$/, '')} ...`;
 }
 
 function ruleOf([first, second]: readonly NodeRank[], node: number): string {

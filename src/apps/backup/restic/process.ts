@@ -1,7 +1,9 @@
 /** Runs restic, and explains its failures. The exit codes of version 0.14 do not distinguish between causes. */
+
 import type { StdioOptions } from 'node:child_process';
 import { fail } from '#src/apps/storage/node.ts';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';
@@ -69,7 +71,7 @@ export function failRestic(repository: Repository, action: string, output: strin
     .replace(/ Is there a repository at.*/, '');
   const remedy = REMEDIES.find(([pattern]) => pattern.test(output))?.[1];
   fail(
-    `cannot ${action} ${repository.location}: ${shortened(oneLine(reason), 600)}${remedy ? `. ${remedy}` : ''}`,
+    `cannot ${action} ${repository.location}: ${abridgedOutput(oneLine(reason), 600)}${remedy ? `. ${remedy}` : ''}`,
   );
 }
 

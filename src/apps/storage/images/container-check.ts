@@ -2,7 +2,7 @@
  * Verifies that an image in a format such as qcow2 or VMDK is complete. QEMU reads zeros beyond the end of a file, so
  * it converts many truncated images without an error. `qemu-img check` misses a partial cluster, and any truncation of VDI.
  */
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { abridged, oneLine } from '#src/config/safe-text.ts';
 import { parseJson } from '#src/host/json.ts';
 import { fail, UNLIMITED } from '../node.ts';
 import { COPY_AGAIN, type ImageFile, requireSize } from './image-file.ts';
@@ -28,7 +28,7 @@ export async function requireComplete(file: ImageFile, format: string, virtualSi
     if (accepted.includes(code)) return stdout;
     const [reason = ''] = (stderr.trim() || stdout.trim()).split('\n', 1);
     return fail(
-      `${path} is truncated or damaged (${shortened(oneLine(reason), 200)}). ${COPY_AGAIN}. If the original is damaged too, see qemu-img check`,
+      `${path} is truncated or damaged (${abridged(oneLine(reason), 200)}). ${COPY_AGAIN}. If the original is damaged too, see qemu-img check`,
     );
   }
 

@@ -1,5 +1,7 @@
 /** The error messages of fence_ipmi, with the most likely causes. */
+
 import { durationText } from '#src/config/elapsed-time.ts';
+import { abridged } from '#src/config/safe-text.ts';
 import { meaningfulLines, redact } from '#src/fencing/drivers/output.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hex } from './lan/message.ts';
@@ -88,7 +90,7 @@ export function refusal(
   const known = refusalIn(stderr);
   if (known !== undefined) return explain(known, settings);
   const last = meaningfulLines(stderr).findLast((line) => !NOISE.test(line));
-  return `ipmitool could not use ${bmc}: ${redact(last ?? 'no error message', secrets).slice(0, LONGEST_LINE)}`;
+  return `ipmitool could not use ${bmc}: ${abridged(redact(last ?? 'no error message', secrets), LONGEST_LINE)}`;
 }
 
 export function silence({ host, port }: IpmiSettings, elapsed: Millis): string {

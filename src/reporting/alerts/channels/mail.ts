@@ -2,7 +2,8 @@
 
 import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
 import type { AlertTarget } from '#src/config/model.ts';
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { abridgedOutput } from '#src/config/secrets/redactor.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { bodyOf, encodedWords, isPlainHeader, subjectOf } from './text.ts';
@@ -26,7 +27,7 @@ export async function sendMail({ commands }: ChannelPorts, target: AlertTarget, 
     const message = outcome.missing ? `${SENDMAIL} does not exist` : problem;
     return { message, retry: !outcome.missing, remedy: INSTALL_SENDMAIL };
   }
-  const error = shortened(oneLine(outcome.stderr).trim(), LONGEST_ERROR);
+  const error = abridgedOutput(oneLine(outcome.stderr).trim(), LONGEST_ERROR);
   return {
     message: error === '' ? problem : `${problem}: ${error}`,
     retry: outcome.kind !== 'exited' || !PERMANENT.has(outcome.code),
