@@ -25,6 +25,8 @@ export interface DrbdFailure {
   readonly refusal?: number;
   /** DRBD's configuration does not define the resource for this host. */
   readonly notDefined?: true;
+  /** The kernel module could not be loaded. */
+  readonly noModule?: true;
   /** A backing disk cannot be opened. With `held`, `reason` names its holders and the remedy. */
   readonly disk?: 'busy' | 'held';
   /** The command was interrupted, so the kernel may still execute it. */

@@ -1,9 +1,11 @@
 /** The list of host checks, and the evaluator that runs it for `picket check`, doctor, plans and the readiness. */
+
 import type { CommandOutcome, Commands } from '#src/host/ports.ts';
 import { accountFindings } from './accounts.ts';
 import { ANSWER_WITHIN, type AskPorts } from './ask-host.ts';
 import { drbdFindings } from './drbd/resource-check.ts';
 import { lockspaceFindings } from './lockspaces/lockspace-check.ts';
+import { moduleFindings } from './lockspaces/module-check.ts';
 import { addressFindings, networkFindings } from './networks.ts';
 import { pathFindings } from './path-check.ts';
 import type { HostItem, Requirement, RequirementOf, UnmetRequirement } from './requirements.ts';
@@ -50,6 +52,7 @@ export const HOST_CHECKS: readonly Check[] = [
   check('account', 'cheap', 'blocks', ['user', 'user-group'], accountFindings),
   check('network', 'cheap', 'blocks', ['network'], networkFindings),
   check('volume-group', 'cheap', 'blocks', ['group'], groupFindings),
+  check('kernel-module', 'cheap', 'blocks', ['lockspace'], moduleFindings),
   check('volume-group-locks', 'expensive', 'blocks', ['lockspace'], groupLockFindings),
   check('mount-point', 'expensive', 'advises', ['mountpoint'], pathFindings),
   check('guest-name', 'expensive', 'advises', ['guest'], pathFindings),

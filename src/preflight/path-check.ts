@@ -1,9 +1,11 @@
 /** Checks the requirements that a path proves, such as programs, devices and network interfaces. */
+
 import { originOf } from '#src/agents/ocf.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type Distribution, parseDistribution } from '#src/conditions/packages.ts';
 import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
 import { type AskPorts, askDistribution } from './ask-host.ts';
+import { missingMounts } from './mounts.ts';
 import { createGuess, inspectPaths, listDirectories, type Observation } from './paths.ts';
 import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';
 
@@ -36,13 +38,17 @@ export async function pathFindings(
   const directories = await listDirectories(ports, suggests ? [...lacking].map(pathOf).map(directoryOf) : []);
   const lacksAgent = [...lacking].some(({ kind }) => kind === 'agent');
   const distribution = lacksAgent ? await askDistribution(ports) : parseDistribution();
+  const required = [...lacking].filter(({ kind }) => kind !== 'mountpoint' && kind !== 'guest');
+  const mounts = await missingMounts(ports, required.map(pathOf));
   const guess = createGuess();
   // Another managed guest is not a likely correction of a guest's name.
   const managed = new Set(all.flatMap((one) => (one.kind === 'guest' ? [`${one.name}.xml`] : [])));
-  return all.flatMap((wanted) => {
+  return all.flatMap((wanted): readonly UnmetRequirement[] => {
     const path = pathOf(wanted);
     const { is = 'unclear', elsewhere } = seen.get(path) ?? {};
     if (!lacking.has(wanted)) return unusable(wanted, path, is).map((one) => ({ wanted, ...one }));
+    const mount = mounts.get(path);
+    if (mount !== undefined) return [{ wanted, message: mount.message, fix: mount.fix }];
     const names = (directories.get(directoryOf(path)) ?? []).filter((name) => !managed.has(name));
     const near = guess(path.slice(path.lastIndexOf('/') + 1), names);
     return missing(wanted, path, { names, near, elsewhere, distribution }).map((one) => ({ wanted, ...one }));

@@ -17,6 +17,7 @@ const HOST: PretendedHost = {
   units: { 'app.service': 'loaded disabled inactive User=app', 'db.service': 'loaded enabled' },
   groups: ['shared sanlock'],
   replicas: ['r0'],
+  missingModules: ['dlm'],
   fails: { 'getent passwd app': [2, ''] },
   prints: { 'cat /proc/xen/capabilities': 'control_d\n' },
 };
@@ -29,6 +30,7 @@ const FAULTS: Readonly<Record<string, string>> = {
   account: '<systemd name="app"/>',
   network: '<ip address="10.78.0.80/24"/>',
   'volume-group': '<lvm name="v" vg_name="gone"/>',
+  'kernel-module': SHARED,
   'volume-group-locks': SHARED,
   'mount-point': '<netfs name="n" host="nas" export="/e" mountpoint="/etc/hosts"/>',
   'guest-name': '<vm name="mial0"/>',

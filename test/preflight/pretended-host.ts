@@ -12,6 +12,7 @@ export interface PretendedHost {
   readonly units?: Readonly<Record<string, string>>;
   readonly groups?: readonly string[];
   readonly replicas?: readonly string[];
+  readonly missingModules?: readonly string[];
   /** What other programs print. */
   readonly prints?: Readonly<Record<string, string>>;
   /** Programs that fail, with their exit code and message. */
@@ -54,6 +55,7 @@ export async function checkHostRequirements(
 function answer(host: PretendedHost, { file, args }: Command): string | undefined {
   switch (file) {
     case 'sh':
+      if (args[1]?.includes('modprobe')) return host.missingModules?.join('\n') ?? '';
       return args
         .slice(3)
         .map((path, index) => (path === '' ? '' : `${index} ${observation(host, path)}\n`))

@@ -1,5 +1,5 @@
 /** Wraps the DRBD tools: `drbdsetup` for queries and `drbdadm` for changes. */
-import { oneLine, shortened } from '#src/config/safe-text.ts';
+import { abridged, oneLine } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import type {
   Command,
@@ -26,8 +26,8 @@ const ADJUST_LIMIT: Millis = 60_000;
 const MAX_MESSAGE_LENGTH = 300;
 /** This is less than half of OUTPUT_LIMIT, because longer output loses its middle. */
 const LOG_TAIL_LENGTH = 120_000;
-/** The tools print this if the kernel module is not loaded, in which case no resources exist. */
-const NO_MODULE = /connect to 'drbd' generic netlink family/;
+/** Without the kernel module, no resources exist. The tools run modprobe only if /proc/drbd is absent. */
+const NO_MODULE = /connect to 'drbd' generic netlink family|Failed to modprobe drbd/;
 const REFUSED = /State change failed: \((-\d+)\)/;
 const NOT_DEFINED = /not defined in your config|no resources defined!/;
 /** drbdadm has its own timeout for the drbdsetup that it runs, and leaves that process behind. */
@@ -145,7 +145,7 @@ function commandLine({ file, args }: Command): string {
 
 /** DRBD quotes lines from files that it cannot parse, and these may contain a `shared-secret`. */
 function sanitize(message: string): string {
-  return shortened(oneLine(createRedactor().redact(message)).trim(), MAX_MESSAGE_LENGTH);
+  return abridged(oneLine(createRedactor().redact(message)).trim(), MAX_MESSAGE_LENGTH);
 }
 
 function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
@@ -153,6 +153,13 @@ function failureOf(command: Command, outcome: CommandOutcome): DrbdFailure {
   if (outcome.kind === 'not-started') return { reason };
   if (outcome.kind !== 'exited') return { reason, unfinished: true };
   const output = `${outcome.stderr}\n${outcome.stdout}`;
+  if (NO_MODULE.test(output)) {
+    const detail = /^modprobe: (?:FATAL|ERROR): (.*)/m.exec(output)?.[1];
+    return {
+      reason: `the kernel module drbd is not loaded${detail ? ` (${sanitize(detail)})` : ''}`,
+      noModule: true,
+    };
+  }
   const refusal = REFUSED.exec(output)?.[1];
   if (refusal !== undefined) return { reason, refusal: Number(refusal) };
   if (NOT_DEFINED.test(output)) return { reason, notDefined: true };

@@ -2,6 +2,7 @@
  * The `drbd` type: a replicated device that is Primary where its service runs. A start promotes it and a stop demotes
  * it. The device stays up and keeps replicating on every node that may run the service.
  */
+import { loadModule } from '#src/conditions/kernel-modules.ts';
 import { formatDuration } from '#src/config/duration.ts';
 import { pause } from '#src/host/ports.ts';
 import type { Agent, AgentTiming, MonitorResult, Operation, OperationResult, Unready } from '../agent.ts';
@@ -44,6 +45,8 @@ export function createDrbdAgent(): Agent {
   const isUnproven = createHistoryCheck();
   /** The reason for each resource whose backing disk was held during its last restore. */
   const held = new Map<string, string>();
+  /** The cause and the remedy, if the last restore could not load the kernel module. */
+  let noModule: string | undefined;
 
   /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
   function watching(operation: Operation): DrbdWatch {
@@ -90,10 +93,11 @@ export function createDrbdAgent(): Agent {
     const failure = await tools.adjust(name);
     if (failure?.disk === 'held') held.set(name, failure.reason);
     else held.delete(name);
+    noModule = failure?.noModule && `${failure.reason}; ${loadModule('drbd', operation.nodeName).text}`;
     // In a three-node cluster, usually only two hosts define the resource.
     return failure === undefined || failure.notDefined === true
       ? { ok: true }
-      : { ok: false, reason: failure.reason, timedOut: false };
+      : { ok: false, reason: noModule ?? failure.reason, timedOut: false };
   }
 
   async function checkReadiness(operation: Operation): Promise<Unready> {
@@ -117,7 +121,8 @@ export function createDrbdAgent(): Agent {
     }
     const why =
       found === undefined
-        ? (held.get(name) ??
+        ? (noModule ??
+          held.get(name) ??
           `DRBD ${name} is down on ${operation.nodeName}; if it stays down, run drbdadm adjust ${name} there to see why`)
         : found.problem;
     return { start: why, move: why, down: found === undefined || found.missing === true };

@@ -44,8 +44,8 @@ export function deviceOf(mounts: readonly Mount[], path: string): string | undef
   return mountOf(mounts, path)?.device;
 }
 
-/** mountinfo escapes spaces, tabs, newlines and backslashes in octal. */
-function unquoted(text: string): string {
+/** mountinfo and fstab escape spaces, tabs, newlines and backslashes in octal. */
+export function unquoted(text: string): string {
   return text.replace(/\\([0-7]{3})/g, (_, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 8)),
   );

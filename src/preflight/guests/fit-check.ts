@@ -17,6 +17,7 @@ import { error, type FitQuestion, type GuestFinding, unverified, warning } from 
 import { stateFindings } from './host-bound-state.ts';
 import { readOnlyPaths } from './host-obstacles.ts';
 import { type Inspected, inspectResources } from './host-resources.ts';
+import { withMissingMounts } from './mount-check.ts';
 import { HOW_TO_EDIT } from './trial-errors.ts';
 
 export interface StandbyFit extends Pick<DisksHere, 'writable'> {
@@ -159,7 +160,9 @@ export async function fitOf(
   ];
   const paths = [...backing.paths, ...resources.paths];
   const omitted = [...skippedParts(parseDomain(definition) ?? domain, provided), ...backing.omitted];
-  return { findings: all, disks, writable, written: use.written, paths, omitted };
+  const images = [...disks.map(({ source }) => source), ...backing.paths];
+  const explained = await withMissingMounts(ports, withoutProvided(domain, provided), images, all);
+  return { findings: explained, disks, writable, written: use.written, paths, omitted };
 }
 
 /** Checks that the guest could read and write its files. */

@@ -2,11 +2,11 @@
 
 import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
-import { inspectPaths, type Observation } from '#src/preflight/paths.ts';
 import type { ReportingHost } from '../part.ts';
+import { mountsOf, pathStates } from './path-states.ts';
 
 export interface HostObserver {
-  /** The kind of each path, or the first path whose storage did not respond. `others` are inspected along with them. */
+  /** The state of each path (see pathStates), or the first whose storage did not respond. `others` are inspected too. */
   paths(
     paths: readonly string[],
     others: () => readonly string[],
@@ -34,7 +34,7 @@ const DEVICES = ['/dev/kvm', '/dev/net/tun'];
 
 export function createHostObserver(ports: ReportingHost['ports']): HostObserver {
   const { clock, files } = ports;
-  let shared = { until: 0, asked: new Set<string>(), seen: new Map() as ReadonlyMap<string, Observation> };
+  let shared = { until: 0, asked: new Set<string>(), seen: new Map<string, string>(), mounts: '' };
   let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };
 
   function stamp(path: string): Promise<string> {
@@ -51,14 +51,24 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
 
   return {
     async paths(paths, others) {
-      if (clock.now() >= shared.until || !paths.every((path) => shared.asked.has(path))) {
+      const isCurrent = clock.now() < shared.until && paths.every((path) => shared.asked.has(path));
+      let mountAt = await mountsOf(files);
+      if (!isCurrent || [...shared.asked].map(mountAt).join() !== shared.mounts) {
         const asked = new Set([...paths, ...others()]);
-        const seen = await inspectPaths(ports, [...asked]);
+        const mounts = [...asked].map(mountAt).join();
+        const seen = await pathStates(ports, [...asked]);
         const keepsTimingOut = seen.size < asked.size && shared.seen.size < shared.asked.size;
-        shared = { asked, seen, until: clock.now() + (keepsTimingOut ? TIMED_OUT_AGE : OBSERVATION_AGE) };
+        shared = {
+          asked,
+          seen,
+          mounts,
+          until: clock.now() + (keepsTimingOut ? TIMED_OUT_AGE : OBSERVATION_AGE),
+        };
+        mountAt = await mountsOf(files);
       }
-      const silent = paths.find((path) => !shared.seen.has(path));
-      return silent === undefined ? paths.flatMap((path) => shared.seen.get(path)?.is ?? []) : { silent };
+      // An automount blocks while its server is unreachable. The direct checks then name the mount.
+      const silent = paths.find((path) => !shared.seen.has(path) && !mountAt(path).startsWith('autofs '));
+      return silent === undefined ? paths.map((path) => shared.seen.get(path) ?? 'missing') : { silent };
     },
     async software(definition) {
       const { emulator, files: named = [] } = parseDomain(definition) ?? {};

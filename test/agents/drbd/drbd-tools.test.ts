@@ -83,6 +83,17 @@ test('without the kernel module there are no resources', async () => {
   expect(await drbd.query()).toEqual([]);
 });
 
+test('a module that cannot be loaded is named, with the reason from modprobe', async () => {
+  const stderr = `modprobe: ERROR: could not insert 'drbd': Key was rejected by service
+Failed to modprobe drbd (No such file or directory)`;
+  const drbd = createDrbd({ run: async () => ({ kind: 'exited', code: 20, stdout: '', stderr }) });
+  expect(await drbd.query()).toEqual([]);
+  expect(await drbd.adjust('r0')).toEqual({
+    reason: "the kernel module drbd is not loaded (could not insert 'drbd': Key was rejected by service)",
+    noModule: true,
+  });
+});
+
 test('error messages from the tools are passed on', async () => {
   const drbd = await drbdWith({
     drbdsetup: 'echo "no answer from the kernel" >&2; exit 20',

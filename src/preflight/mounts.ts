@@ -1,0 +1,65 @@
+/** Finds the file systems that should contain a path, but are not mounted. */
+import { isWithin, mountOf, parseMounts, unquoted } from '#src/agents/mapped/mount-table.ts';
+import { type Advice, advise } from '#src/conditions/advise.ts';
+import { type AskPorts, askForPartialOutput } from './ask-host.ts';
+
+export interface MissingMount {
+  readonly point: string;
+  /** It omits the path, so that all users of the file system share one warning. */
+  readonly message: string;
+  readonly fix: Advice;
+}
+
+/** The paths are resolved last, because an automount blocks while its server is unreachable. */
+const SCRIPT = `cat /proc/self/mountinfo; printf '\\0'
+cat /etc/fstab; printf '\\0'
+grep -Hs '^Where *=' /etc/systemd/system/*.mount /run/systemd/system/*.mount; printf '\\0'
+realpath -mz -- "$@"`;
+
+/** The caller must have accessed the paths, which triggers their automounts. Never rejects. */
+export async function missingMounts(
+  ports: AskPorts,
+  paths: readonly string[],
+): Promise<ReadonlyMap<string, MissingMount>> {
+  const asked = [...new Set(paths)].filter((path) => /^\/(?!dev\/|sys\/)/.test(path));
+  if (asked.length === 0) return new Map();
+  const output = await askForPartialOutput(ports, 'sh', ['-c', SCRIPT, 'sh', ...asked]);
+  const [table = '', fstab = '', units = '', ...resolved] = output.split('\0').slice(0, -1);
+  const mounts = parseMounts(table);
+  const automounts = mounts.flatMap(({ type, path }) => (type === 'autofs' ? ofAutomounter(path) : []));
+  // An outer file system must be mounted first.
+  const configured = [...ofUnits(units), ...ofFstab(fstab), ...automounts].toSorted(
+    (a, b) => a.point.length - b.point.length,
+  );
+  const mounted = mounts.filter(({ type }) => type !== 'autofs');
+  return new Map(
+    asked.flatMap((given, index) => {
+      const path = (resolved.length === asked.length && resolved[index]) || given;
+      const depth = mountOf(mounted, path)?.path.length ?? Infinity;
+      const missing = configured.find(({ point }) => point.length > depth && isWithin(point, path));
+      return missing === undefined ? [] : [[given, missing] as const];
+    }),
+  );
+}
+
+function ofFstab(text: string): readonly MissingMount[] {
+  return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*[^\s/])/gm)].map(([, field = '']) =>
+    notMounted(unquoted(field), '/etc/fstab', ['mount', unquoted(field)]),
+  );
+}
+
+function ofUnits(lines: string): readonly MissingMount[] {
+  return [...lines.matchAll(/([^/\n]+\.mount):Where *= *(\/.*[^\s/])/g)].map(([, unit = '', point = '']) =>
+    notMounted(point, unit, ['systemctl', 'start', unit]),
+  );
+}
+
+function notMounted(point: string, file: string, command: readonly string[]): MissingMount {
+  const fix = advise`make its server or device available, and run on this host: ${{ command }}`;
+  return { point, message: `${point} is listed in ${file}, but is not mounted`, fix };
+}
+
+function ofAutomounter(point: string): MissingMount {
+  const fix = advise`make its server available. For the cause, run on this host: ${{ command: ['journalctl', '-u', 'autofs'] }}`;
+  return { point, message: `the automounter could not mount a file system in ${point}`, fix };
+}

@@ -1,0 +1,52 @@
+/** Naming the missing mount behind a path. */
+import { expect, test } from 'vitest';
+import type { AskPorts } from '#src/preflight/ask-host.ts';
+import { error } from '#src/preflight/guests/guest-types.ts';
+import { withMissingMounts } from '#src/preflight/guests/mount-check.ts';
+import { missingMounts } from '#src/preflight/mounts.ts';
+
+const FSTAB = `/dev/sda1 / ext4 defaults 0 1
+#nas:/old /srv/old nfs defaults
+nas:/inner /srv/nas/inner nfs defaults
+nas:/guests\t/srv/nas/ nfs nofail
+nas:/more /srv/my\\040nas nfs nofail`;
+const UNITS = '/etc/systemd/system/srv-unit.mount:Where=/srv/unit\n';
+
+/** Each mount is a path and a type. */
+function host(mounts: readonly string[], resolved = ''): AskPorts {
+  const table = ['/ ext4', ...mounts].map((one) => `1 1 0:1 / ${one.replace(' ', ' rw - ')} source rw`);
+  const stdout = [table.join('\n'), FSTAB, UNITS, resolved].join('\0');
+  return { commands: { run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) } };
+}
+
+test.each([
+  ['/srv/nas/inner/a', [], 'mount /srv/nas'],
+  ['/srv/nas/inner/a', ['/srv/nas nfs4'], 'mount /srv/nas/inner'],
+  ['/srv/my nas/a', [], 'mount /srv/my nas'],
+  ['/srv/nas/a', ['/srv/nas autofs'], 'mount /srv/nas'],
+  ['/srv/unit/a', ['/srv/unit autofs'], 'systemctl start srv-unit.mount'],
+  ['/net/nas/a', ['/net autofs'], 'journalctl -u autofs'],
+  ['/net/nas/a', ['/net autofs', '/net/nas nfs4'], undefined],
+  ['/srv/nas/a', ['/srv/nas autofs', '/srv/nas nfs4'], undefined],
+  ['/srv/nas2/a', [], undefined],
+  ['/srv/old/a', [], undefined],
+])('%s with the mounts %j has the remedy %s', async (path, mounts, command) => {
+  const found = await missingMounts(host(mounts), [path]);
+  expect(found.get(path)?.fix.steps[0]?.command.join(' ')).toBe(command);
+});
+
+test('one finding replaces those about the disks, even behind symbolic links', async () => {
+  const images = ['/images/a', '/images/b'];
+  const findings = [...images, 'bridge br0'].map((one) => error(`${one} does not exist`, ''));
+  const ports = host([], '/srv/nas/a\0/srv/nas/b\0');
+  expect(await withMissingMounts(ports, { files: [], hostPaths: [] }, images, findings)).toMatchObject([
+    { text: '/srv/nas is listed in /etc/fstab, but is not mounted' },
+    { text: 'bridge br0 does not exist' },
+  ]);
+});
+
+test('a shared directory that is an empty mount point is a finding', async () => {
+  const domain = { files: [], hostPaths: [{ what: 'shared directory /srv/nas', path: '/srv/nas' }] };
+  expect(await withMissingMounts(host([]), domain, [], [])).toHaveLength(1);
+  expect(await withMissingMounts(host(['/srv/nas nfs4']), domain, [], [])).toEqual([]);
+});
