@@ -29,6 +29,7 @@ import type { ShutdownDeadline } from '#src/cluster/operations/shutdown/deadline
 import { createServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
+import { createRepairCheck } from '#src/cluster/services/repairs.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { strandedGuest } from '#src/cluster/services/stranded-guests.ts';
@@ -200,7 +201,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
 
   const directives = createDirectives({ ledger, submit: deps.submit, changed: () => restricted() });
 
-  const forFacts = { ...deps, changed: (): void => services.evaluate() };
+  const forFacts = { ...deps, changed: factsChanged };
   const health = createClusterHealth(forFacts);
   const prerequisites = createClusterPrerequisites(forFacts);
   const memory = createClusterMemory(forFacts);
@@ -248,6 +249,13 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     changed,
   });
 
+  const checkRepairs = createRepairCheck({
+    ...deps,
+    ledger: deps.currentLedger,
+    services,
+    health,
+    prerequisites,
+  });
   const movesBlocked = (): string | undefined => startsBlocked() ?? missed();
   const returns = createReturns({ services, directives, config, members, clock, nodeName, movesBlocked });
   const drain = createDrain({
@@ -305,8 +313,18 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return copy?.fault === 'diskless' ? `DRBD ${copy.resource} has no local disk` : undefined;
   }
 
+  function retryRepaired(): void {
+    if (!stopped) checkRepairs();
+  }
+
+  function factsChanged(): void {
+    retryRepaired();
+    services.evaluate();
+  }
+
   function changed(): void {
     deps.changed();
+    retryRepaired();
     // Reboots are checked first, because a node that cannot be rebooted does not need to be drained.
     rebooting.check();
     drain.check();
@@ -350,7 +368,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
       health: health.onReport,
       prerequisites: prerequisites.onReport,
       memory: memory.onReport,
-      store: (key, fact) => void deps.submit(new Map([[key, fact]])),
+      store: (key, fact) => void deps.submit(new Map([[key, fact]])).then(retryRepaired),
     },
     directives,
     drain,

@@ -1,9 +1,11 @@
 /** Determines the guests that a node may have to take over. */
+
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
+import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 import { runsElsewhere } from './sync-rules.ts';
 
 export function isEligible(config: ClusterConfig, guest: string, node: NodeId): boolean {
@@ -12,8 +14,8 @@ export function isEligible(config: ClusterConfig, guest: string, node: NodeId): 
   return service !== undefined && mayRunOn(service, config, node);
 }
 
-/** Whether the guest runs on another node, and may run on this one. */
+/** Whether the guest may run on this node, and either runs on another one or has failed to start here. */
 export function isStandbyOf(config: ClusterConfig, ledger: Ledger, guest: string, node: NodeId): boolean {
   const entry = serviceEntry(ledger, guestsOf(config).get(guest)?.service ?? '');
-  return runsElsewhere(entry, node) && isEligible(config, guest, node);
+  return (runsElsewhere(entry, node) || awaitsRetryOn(entry, node)) && isEligible(config, guest, node);
 }

@@ -2,6 +2,7 @@
  * Tracks what this node lacks in order to take over each service. It publishes the findings in the ledger, and warns
  * about those that would make a failover fail.
  */
+
 import {
   type FitnessFinding,
   type FitnessRecord,
@@ -21,6 +22,7 @@ import { sameJson } from '#src/host/json.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { ExtraChecks, RequirementsResult, Unmet } from '#src/preflight/service-fitness.ts';
+import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 
 export interface FitnessWatchDeps
   extends Pick<PublisherDeps<FitnessRecord>, 'epoch' | 'sendReport' | 'clock'> {
@@ -162,10 +164,10 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     timer = clock.after(timedOut ? pause : Math.min(pause, INTERVAL_MS), () => void check());
   }
 
-  /** If a service is not running, status already explains why. */
-  function runsElsewhere(service: string): boolean {
+  /** The error of a failed start may name neither its cause nor a remedy. */
+  function isStandby(service: string): boolean {
     const entry = serviceEntry(deps.ledger(), service);
-    return entry?.state === 'started' && entry.owner !== self;
+    return (entry?.state === 'started' && entry.owner !== self) || awaitsRetryOn(entry, self);
   }
 
   return {
@@ -199,7 +201,7 @@ export function createFitnessWatch(deps: FitnessWatchDeps): FitnessWatch {
     },
     follow: () => publisher.follow(),
     warnings() {
-      const services = ofServices().filter(([service]) => runsElsewhere(service));
+      const services = ofServices().filter(([service]) => isStandby(service));
       const ofGuests = [...standby, ...storage.values()].flatMap(({ guest, findings }) =>
         findings
           .filter(({ prevents, unknown }) => prevents === 'start' && !unknown)

@@ -1,5 +1,7 @@
 /** The reporting part that checks a guest on its standby after each round of the core's synchronizer. */
+
 import { createLoop } from '#src/cluster/base/monitor.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -7,6 +9,7 @@ import type { Virsh } from '#src/libvirt/virsh.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
+import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 import type { Part, PartContext } from '../part.ts';
 import { fitsHere } from './fits-here.ts';
 import { libvirtDown } from './libvirt-down.ts';
@@ -67,6 +70,15 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     standby.unanswered(guest, isDown ? await libvirtDown(ports.files, answer.missing) : undefined);
   }
 
+  /** A guest that is down is checked at every tick, because its start is retried when the finding is gone. */
+  function awaitingRepair(): readonly string[] {
+    return standby.results().flatMap(({ guest, state: result }) => {
+      if (result !== 'failed' || silentSince.has(guest)) return [];
+      const entry = serviceEntry(state.committed, guestsOf(config()).get(guest)?.service ?? '');
+      return entry?.owner === 0 && awaitsRetryOn(entry, self) ? guest : [];
+    });
+  }
+
   /** Checks one guest at a time, so that thirty guests do not start their checks concurrently. */
   async function checkPolled(): Promise<Millis> {
     if (guestsOf(config()).size === 0) return TICK;
@@ -75,7 +87,8 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     for (const { guest, isSilent } of rounds) if (!isSilent) silentSince.delete(guest);
     const due = rounds.filter(({ guest }) => standby.isStandby(guest));
     const answered = due.flatMap(({ guest, isSilent }) => (isSilent ? [] : guest));
-    for await (const input of inputsOf(answered)) await standby.check(input);
+    for await (const input of inputsOf([...new Set([...answered, ...awaitingRepair()])]))
+      await standby.check(input);
     for (const { guest, isSilent } of due) if (isSilent) await checkLibvirt(guest);
     return TICK;
   }

@@ -49,7 +49,7 @@ export interface StandbyCheckDeps
 }
 
 export interface StandbyCheck {
-  /** Whether the guest runs on another node, and may run on this one. */
+  /** See isStandbyOf. */
   isStandby(guest: string): boolean;
   /** Checks the guest if necessary. */
   check(input: CheckInput): Promise<void>;
@@ -251,13 +251,16 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     { guest, devices, inUse }: CheckInput,
     { definition }: Checked,
   ): Promise<readonly GuestFinding[]> {
+    const { state, owner } = entryOf(guest) ?? {};
+    // During a retry on this host, the guest would conflict with itself.
+    if (owner === self) return watched.get(guest)?.conflicts ?? [];
     const withGuests = await resourceConflicts(guest, definition, inUse);
     const withPrograms = withGuests.length > 0 ? [] : await occupiedPorts(ports.files, guest, definition);
     return [
       ...devices,
       ...withGuests,
       // During a migration, the guest's own QEMU may listen here.
-      ...(entryOf(guest)?.state === 'started' ? withPrograms : []),
+      ...(state === 'started' || owner === 0 ? withPrograms : []),
       ...(await hugePageShortage(ledger(), self, keptAs(guest)?.service ?? '', ports.files)),
     ];
   }

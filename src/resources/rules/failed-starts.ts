@@ -12,6 +12,8 @@ export const FAILURE_TIMEOUT: Millis = 600_000;
 /** The delay after the first failure. Each further failure doubles it, up to the failure timeout. */
 const FIRST_PAUSE: Millis = 60_000;
 
+const RETRY_STATES: readonly ServiceEntry['state'][] = ['stopped', 'starting', 'stopping', 'recovering'];
+
 export interface FailureStanding extends Failure {
   /** When the node may be retried, in wall-clock ms. */
   readonly retryAt: Millis;
@@ -40,6 +42,12 @@ export function unrefutedFailures({
 }: Pick<ServiceEntry, 'failedOn' | 'notTo' | 'clearedFailures'>): readonly Failure[] {
   const all = [...clearedFailures, ...failedOn.filter(({ atStart }) => atStart === true), ...notTo];
   return [...new Map(all.map((failure) => [`${failure.node} ${failure.atStart}`, failure])).values()];
+}
+
+/** Whether the service should run but does not, and its last start on the node has failed. It stays true during a retry. */
+export function awaitsRetryOn(entry: ServiceEntry | undefined, node: number): boolean {
+  if (entry === undefined || entry.held || !RETRY_STATES.includes(entry.state)) return false;
+  return unrefutedFailures(entry).some((failure) => failure.node === node && failure.atStart === true);
 }
 
 /** Whether the service has failed on the node since it was last enabled, or last failed after a stable run. */

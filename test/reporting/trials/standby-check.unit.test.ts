@@ -263,6 +263,19 @@ test.each([EMULATOR, '/run/libvirtd.pid', '/etc/libvirt/nwfilter'])(
   },
 );
 
+test('a guest that failed to start here keeps its finding through a retry, and needs no round to lose it', async () => {
+  const { host, service, after } = standby();
+  const failedOn = [{ node: 2, at: 0, why: 'no bridge', atStart: true }] as const;
+  Reflect.deleteProperty(host.paths, '/sys/class/net/br0');
+  for (const state of ['stopped', 'starting', 'stopping', 'stopped'] as const) {
+    service('g', { state, owner: state === 'stopped' ? 0 : 2, failedOn });
+    expect(await after()).toBe('failed: bridge br0 does not exist');
+  }
+  host.isPolled = false;
+  host.paths['/sys/class/net/br0'] = 'directory';
+  expect(await after()).not.toContain('br0');
+});
+
 test('a new definition is pending until its own trial has passed', async () => {
   const { host, put, after } = standby();
   await after();
