@@ -833,6 +833,46 @@ export const WARNINGS = {
     impact: ({ node }) => `its guests cannot start on ${node} or migrate there`,
     render: ({ node }: DeadStorage) => ({ remedies: [restoreStorage(node)] }),
   },
+  'guest.io-fault': {
+    severity: 'critical',
+    area: 'storage',
+    meaning: 'A disk request of a running guest has failed, or has been pending for 30 s.',
+    title: ({ node }) => `Disk I/O of guests on ${node} fails or is stalled`,
+    render: ({ node, faults }: Named<'node'> & { faults: readonly string[] }) => ({
+      cause: firstOf(faults, 5),
+      remedies: [
+        advise`check the storage, and the access of ${node} to it. After the repair, restart any guest that no longer writes to its disk`,
+      ],
+    }),
+  },
+  'drbd.copies-differ': {
+    area: 'storage',
+    meaning: 'The same blocks of a DRBD resource have differed in three consecutive comparisons.',
+    title: ({ resource }) => `The copies of DRBD ${resource} differ`,
+    impact: () => 'a failover or a migration would change the data in these blocks',
+    render: ({ resource, minor, offset }: Named<'resource'> & { minor: number; offset: number }) => ({
+      cause: `repeated comparisons found a difference at byte ${offset} of /dev/drbd${minor}`,
+      remedies: [
+        advise`follow "Repair blocks that differ" in the manual, starting with: ${picket('disk', 'verify', resource)}`,
+      ],
+    }),
+  },
+  'drbd.verify-overdue': {
+    severity: 'warning',
+    area: 'storage',
+    meaning:
+      'The periodic comparison of DRBD copies fails repeatedly, or has not completed for twice `verify_interval`.',
+    title: () => 'The comparison of the DRBD copies is overdue',
+    render: ({ resources, error }: { resources: readonly string[]; error: string | undefined }) => ({
+      cause: `${firstOf(resources, 5)}: ${error ?? 'no pass has completed in time'}`,
+      remedies: [
+        advise`check whether the copies can be compared: ${picket('disk', 'verify', '--dry-run')}`,
+        ...(error === undefined
+          ? [advise`increase verify_interval in <rm>: ${picket('config', 'edit')}`]
+          : []),
+      ],
+    }),
+  },
   'guest.stalled': {
     severity: 'critical',
     area: 'storage',

@@ -1,5 +1,5 @@
 /** Finds the service that contains a libvirt guest. */
-import type { ClusterConfig, ResourceConfig } from './model.ts';
+import type { ClusterConfig, ResourceConfig, ServiceConfig } from './model.ts';
 import { withDescendants } from './resources/order.ts';
 
 export interface KeptGuest {
@@ -25,14 +25,20 @@ function findGuests(services: ClusterConfig['services']): ReadonlyMap<string, Ke
   const found = new Map<string, KeptGuest>();
   for (const { id, resources } of services) {
     const all = resources.flatMap(withDescendants);
-    const drbd = all
-      .filter(({ type }) => type === 'drbd')
-      .map(({ name, attributes }) => attributes['resource'] ?? name);
+    const drbd = drbdResourcesOf([{ resources }]);
     const volumes = all.filter(({ type }) => type === 'clvm' || type === 'lvm').flatMap(pathsOf);
     for (const resource of all)
       if (resource.type === 'vm') found.set(resource.name, { service: id, resource, drbd, volumes });
   }
   return found;
+}
+
+/** The DRBD resources of the services, by their drbdadm names. */
+export function drbdResourcesOf(services: readonly Pick<ServiceConfig, 'resources'>[]): readonly string[] {
+  return services
+    .flatMap(({ resources }) => resources.flatMap(withDescendants))
+    .filter(({ type }) => type === 'drbd')
+    .map(({ name, attributes }) => attributes['resource'] ?? name);
 }
 
 /** Returns both device paths: /dev/GROUP/VOLUME, and /dev/mapper/GROUP-VOLUME with the dashes in each name doubled. */

@@ -45,6 +45,8 @@ export interface ClusterConfig {
   readonly onNetworkLoss?: 'migrate' | 'ignore';
   /** How often each guest's trial start is repeated. If absent, trials run only after a change. */
   readonly trialInterval?: Millis;
+  /** The time between two comparisons of a DRBD resource's copies. If absent, only an operator compares them. */
+  readonly verifyInterval?: Millis;
 }
 
 /** A program or URL that is called for each matching event. */

@@ -3,7 +3,7 @@
  * 20 MiB, so it runs only if libvirt's socket cannot be used.
  */
 import type { Cancel, Clock, Commands, Log, Millis } from '#src/host/ports.ts';
-import { BY_GUEST, subscribe } from './lifecycle-events.ts';
+import { BY_GUEST, LIFECYCLE, subscribe } from './domain-events.ts';
 import { VIRSH_ENVIRONMENT } from './virsh.ts';
 
 export type Listener = () => void;
@@ -53,7 +53,7 @@ export function createEventListener(
       stop = clock.after(pauseNext, listen);
       pauseNext = Math.min(2 * pauseNext, LONGEST_PAUSE_MS);
     };
-    let end: Cancel = subscribe({ clock, commands }, uri, {
+    let end: Cancel = subscribe({ clock, commands }, uri, LIFECYCLE, {
       event: handle,
       ended,
       unavailable() {

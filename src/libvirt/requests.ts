@@ -103,7 +103,12 @@ const VERBS: Readonly<Record<string, Verb>> = {
   },
   domtime: flagged(337),
   // An empty device name selects the sum of all disks.
-  domblkstat: { ...plain(64), content: (domain) => joined(domain, text('')), answer: readBlockStats },
+  domblkstat: {
+    procedure: 64,
+    options: { '--device': true },
+    content: (domain, given) => joined(domain, text(given.get('--device') ?? '')),
+    answer: readBlockStats,
+  },
   dumpxml: {
     ...flagged(14, { '--security-info': 1, '--inactive': 2, '--migratable': 8 }),
     answer: (reply) => reply.text(),

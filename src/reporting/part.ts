@@ -26,6 +26,8 @@ export interface ReportingHost {
   readonly hasLibvirt?: boolean;
   /** The file that records which alerts were delivered. */
   readonly alertsPath: string;
+  /** The file that records the progress of the periodic DRBD verification. */
+  readonly verifyPath?: string;
   /** The resource type of the guests, for the records of their backups. Defaults to `vm`. */
   readonly guestType?: string;
   readonly drbd?: Drbd;

@@ -5,12 +5,14 @@ import { createAlertMonitor } from './alerts/monitor.ts';
 import { createNotifier } from './alerts/notifier.ts';
 import { createBackupTracker } from './backups/tracker.ts';
 import { createDiagnostics } from './diagnostics/part.ts';
+import { createIoWatch } from './io/part.ts';
 import { renderMetrics } from './metrics/render.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
 import { createStatus } from './status/part.ts';
 import { createWhy } from './status/why.ts';
 import { createTrials } from './trials/part.ts';
+import { createVerification } from './verify/part.ts';
 import { createWebLinks } from './web/links.ts';
 
 export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => Part<Name> } = {
@@ -24,6 +26,8 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
       conditions: () => context.status().conditions ?? [],
     }),
   trials: createTrials,
+  io: createIoWatch,
+  verify: createVerification,
   readiness: createReadinessWatch,
   alerts: createAlertMonitor,
   diagnostics: createDiagnostics,

@@ -6,8 +6,8 @@ import { expect, it, test, vi } from 'vitest';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock, Commands } from '#src/host/ports.ts';
 import { askDaemon } from '#src/libvirt/daemon-socket.ts';
+import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
 import { reuseConnections } from '#src/libvirt/idle-connections.ts';
-import { subscribe } from '#src/libvirt/lifecycle-events.ts';
 import type { Reading } from '#src/libvirt/readings.ts';
 import { createXdrReader, joined, text, textParameter, word } from '#src/libvirt/xdr.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
@@ -263,7 +263,7 @@ it('does not repeat a request that was sent on a reused connection', async () =>
 it('reports lifecycle events until libvirt closes the connection', async () => {
   const { ports, count, emit, disconnect } = daemon({ [REGISTER]: word(0) });
   const subscriber = { event: vi.fn(), ended: vi.fn(), unavailable: vi.fn() };
-  subscribe(ports, URI, subscriber);
+  subscribe(ports, URI, LIFECYCLE, subscriber);
   await expect.poll(() => count(REGISTER)).toBe(1);
   emit(5);
   disconnect();
@@ -275,7 +275,7 @@ it('reports lifecycle events until libvirt closes the connection', async () => {
 it('reports that events are unavailable if libvirt refuses the subscription', async () => {
   const { ports, open } = daemon({});
   await new Promise<void>((unavailable) => {
-    subscribe(ports, URI, { event: () => {}, ended: () => {}, unavailable });
+    subscribe(ports, URI, LIFECYCLE, { event: () => {}, ended: () => {}, unavailable });
   });
   await expect.poll(open).toBe(0);
 });

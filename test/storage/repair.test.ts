@@ -172,6 +172,13 @@ describe('disk verify', () => {
     });
   });
 
+  test('does not adopt a running verification, which may cover only a slice', async () => {
+    const world = await populatedWorld();
+    for (const host of world.hosts) replicaOf(world, host, 'web').resource.verified = 99;
+    const { changes } = await succeed(world, diskVerify('web'));
+    expect(changes.join()).toContain('--start=0');
+  });
+
   test('skips disconnected copies', async () => {
     const world = await populatedWorld();
     cutLink(world);

@@ -29,7 +29,7 @@
  *   and whenever a part of the proof is missing, the guest stays paused until a probe reports the handover.
  */
 import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
-import { subscribe } from '#src/libvirt/lifecycle-events.ts';
+import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
 import type { Guest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { isExiting, qemuOf } from './qemu-exit.ts';
@@ -66,7 +66,7 @@ export async function watchSwitchover(guest: Guest): Promise<Cancel> {
     switchover?.handedOver();
   }
 
-  const unsubscribe = subscribe(ports, uri, {
+  const unsubscribe = subscribe(ports, uri, LIFECYCLE, {
     event(event) {
       if (event.guest !== name || event.what !== 'Suspended') return;
       const isFirst = pausedAt === undefined;

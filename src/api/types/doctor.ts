@@ -141,6 +141,7 @@ export const MemberLook = object({
   status: StatusDocument,
   host: hostFacts,
   key: KeyFacts,
+  noPeriodicVerify: optional(flag('cluster.xml has DRBD resources, but no `verify_interval`')),
   drbd: optional(union(list(drbdResource), drbdProblem)),
   problems: list(configProblem, 'Requirements of the active cluster.xml that the host does not meet'),
   strays: optional(list(StrayCopy, 'Services that are active on this member but not owned by it')),

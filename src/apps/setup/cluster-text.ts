@@ -77,7 +77,7 @@ export function clusterText(answers: ClusterAnswers): string {
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
     ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
-    one('rm', RECOMMENDED_ATTRIBUTES.rm),
+    one('rm', { ...RECOMMENDED_ATTRIBUTES.rm, ...RECOMMENDED_ATTRIBUTES.newDisks }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

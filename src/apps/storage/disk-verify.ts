@@ -1,4 +1,5 @@
 /** `picket disk verify`: compares the copies of DRBD resources block by block, while they are in use. */
+import { parseVerifyLog } from '#src/agents/drbd/verify.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { pause } from '#src/host/ports.ts';
 import {
@@ -90,41 +91,45 @@ async function verify(
   report: Report,
 ): Promise<Verdict> {
   const minors = minorsOf(source);
-  const readLog = async (): Promise<readonly string[]> =>
-    (await source.run(['dmesg']))
-      .split('\n')
-      .filter((line) => minors.includes(Number(/ drbd(\d+)(?: \S+)?: /.exec(line)?.[1])));
-  const earlier = new Set(await readLog());
+  const readLog = async (): Promise<readonly string[]> => (await source.run(['dmesg'])).split('\n');
   const size = (await Promise.all(minors.map((minor) => deviceSize(source, minor)))).reduce(
     (sum, one) => sum + one,
     0,
   );
   const meter = progressMeter(clock, report, size);
   let counters = await readCounters(source, name, minors);
+  // A verification that is already running may cover only a slice, so its result cannot be used.
+  if (counters.verified !== undefined) report('waiting for a running verification');
+  while (counters.verified !== undefined) {
+    await pause(clock, 2_000);
+    counters = await readCounters(source, name, minors);
+  }
+  const earlier = new Set(await readLog());
+  const marked = counters.outOfSync;
   // Without --start, DRBD would resume where an aborted verification stopped. drbdadm 8.4 lacks that option.
   const commands =
     source.drbdVersion === 8
       ? minors.map((minor) => ['drbdsetup', 'verify', String(minor)])
       : [['drbdadm', 'verify', name]];
-  if (counters.verified === undefined)
-    for (const command of commands) await source.run([...command, '--start=0']);
+  for (const command of commands) await source.run([...command, '--start=0']);
   do {
     await pause(clock, 2_000);
     counters = await readCounters(source, name, minors);
     if (counters.verified !== undefined) meter(size * (1 - counters.verified / 100));
   } while (counters.verified !== undefined);
-  const log = (await readLog()).filter((line) => !earlier.has(line)).join('\n');
-  const { outOfSync: differingBytes } = counters;
-  // A lost connection also ends the verification, and only the log distinguishes that from success.
-  if ((log.match(/Online verify +done/g)?.length ?? 0) < minors.length * (copies.length - 1))
+  const lines = (await readLog()).filter((line) => !earlier.has(line));
+  const logs = minors.map((minor) => parseVerifyLog(lines, minor));
+  if (logs.some(({ start = 0, completed }) => start !== 0 || completed < copies.length - 1))
     return unverified(name, `the verification was aborted; see journalctl -k on ${source.name}`);
-  const ranges = [...log.matchAll(/ (drbd\d+)(?: \S+)?: Out of sync: start=(\d+), size=(\d+)/g)].map(
-    ([, device, start, sectors]) => {
-      return { device: `/dev/${device}`, offset: Number(start) * 512, length: Number(sectors) * 512 };
-    },
+  const ranges = logs.flatMap((log, index) =>
+    log.ranges.map((range) => ({ device: `/dev/drbd${minors[index]}`, ...range })),
   );
-  const skipped = /done but (\d+) \w+ blocks skipped/.exec(log)?.[1];
-  if (differingBytes === 0 && skipped !== undefined)
+  // DRBD keeps a block marked until the next resync, even if it has become equal since an earlier verification.
+  const isStale =
+    ranges.length === 0 && counters.outOfSync <= marked && logs.every(({ start }) => start === 0);
+  const differingBytes = isStale ? 0 : counters.outOfSync;
+  const skipped = logs.reduce((sum, log) => sum + log.skipped, 0);
+  if (differingBytes === 0 && skipped > 0)
     return unverified(name, `DRBD skipped ${skipped} blocks that were being written. Try again later`);
   if (differingBytes === 0)
     return { name, state: 'identical', message: `${name}: the copies are identical`, differingBytes, ranges };

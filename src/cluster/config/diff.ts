@@ -106,6 +106,10 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(
       `trial_interval ${after.trialInterval === undefined ? 'is removed' : `becomes ${duration(after.trialInterval)}`}`,
     );
+  if (before.verifyInterval !== after.verifyInterval)
+    lines.push(
+      `verify_interval ${after.verifyInterval === undefined ? 'is removed' : `becomes ${duration(after.verifyInterval)}`}`,
+    );
   if (before.maxParallel !== after.maxParallel || before.statusPollInterval !== after.statusPollInterval)
     lines.push('<rm> settings');
   return lines;

@@ -45,6 +45,8 @@ export const PARTS = {
   metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
   trials: { feature: 'the guest check (trial starts)', calls: [] },
+  io: { feature: "the monitoring of the guests' I/O", calls: [] },
+  verify: { feature: 'the periodic verification of DRBD copies', calls: [] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
@@ -98,6 +100,8 @@ interface OwnMethods {
     /** A warning for each node whose failure would cause a lack of memory once the guest is added. */
     memoryWarnings(view: View, guest: NewGuest): readonly GuestFinding[];
   };
+  readonly io: object;
+  readonly verify: object;
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &
     HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'> };

@@ -285,6 +285,11 @@ export const RM = element(
       "How often each guest's trial start is repeated on its standby nodes. See [Trial starts](guests.md#trial-starts).",
       'only after a change',
     ),
+    verify_interval: may(
+      time(60 * SECOND, 365 * DAY),
+      'The time between two comparisons of the copies of each DRBD resource. See [Verify the copies](disks.md#verify-the-copies).',
+      'never',
+    ),
     read_as: may(
       choice(...READ_AS),
       "Selects Picket's or rgmanager's semantics for `priority`, `exclusive`, `depend` and a missing `nofailback`. See [Picket or rgmanager](#picket-or-rgmanager).",

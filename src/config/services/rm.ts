@@ -32,6 +32,7 @@ export type RmConfig = Pick<
   | 'overcommit'
   | 'onNetworkLoss'
   | 'trialInterval'
+  | 'verifyInterval'
 >;
 
 const INTERVAL = 10_000;
@@ -65,6 +66,7 @@ export function readRm(
     );
   const onNetworkLoss = attributes.choice('on_network_loss', NETWORK_LOSSES, 'warn');
   const trialInterval = attributes.duration('trial_interval', 0);
+  const verifyInterval = attributes.duration('verify_interval', 0);
   if (attributes.flag('disabled', false)) {
     const message = `disabled="${attributes.text('disabled')}" prevented rgmanager from starting, so another resource manager runs these services`;
     attributes.error('disabled', message, 'stop that resource manager on every node, then set disabled="0"');
@@ -94,7 +96,17 @@ export function readRm(
   const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
   const network = onNetworkLoss === 'warn' ? {} : { onNetworkLoss };
   const trials = trialInterval === 0 ? {} : { trialInterval };
-  return { domains, services, health, statusPollInterval, maxParallel, ...memory, ...network, ...trials };
+  return {
+    domains,
+    services,
+    health,
+    statusPollInterval,
+    maxParallel,
+    ...memory,
+    ...network,
+    ...trials,
+    ...(verifyInterval > 0 && { verifyInterval }),
+  };
 }
 
 /** Reports and removes resources that are direct children of `<rm>`. */

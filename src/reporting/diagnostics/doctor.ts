@@ -18,7 +18,7 @@ import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
 import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
 import type { Area } from '#src/conditions/types.ts';
-import { guestsOf } from '#src/config/guests.ts';
+import { drbdResourcesOf, guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
@@ -97,6 +97,8 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
     return {
       came,
       started: node.startedAt,
+      ...(deps.config().verifyInterval === undefined &&
+        drbdResourcesOf(deps.config().services).length > 0 && { noPeriodicVerify: true }),
       ...mapTexts(facts, createRedactor(secrets).redact),
       left: clock.wall(),
     };

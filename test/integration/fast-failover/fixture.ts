@@ -31,7 +31,10 @@ function start(cluster: FastCluster): Promise<Duel> {
     await writeFile(
       clusterFile(lab),
       text
-        .replaceAll(/ (fast_failover|overcommit|on_network_loss|trial_interval|read_as)="[^"]*"/g, '')
+        .replaceAll(
+          / (fast_failover|overcommit|on_network_loss|trial_interval|verify_interval|read_as)="[^"]*"/g,
+          '',
+        )
         .replace(/<bmc_timer[^>]*>/, '<watchdog timeout="60s"/>'),
     );
     await lab.install(node, bootScript(lab, node, home));

@@ -28,6 +28,7 @@ import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
 import { reportFields, reportText } from '#src/views/doctor/text.ts';
 import { untestedNotes } from '#src/views/doctor/untested.ts';
+import { verificationNotes } from '#src/views/doctor/verification.ts';
 import { versionNotes } from '#src/views/doctor/versions.ts';
 import { palette, print, width } from '../shared/terminal.ts';
 import { hostHere } from './host.ts';
@@ -100,7 +101,9 @@ export async function examine(
     ...failoverTimeNotes(status),
     ...drillNotes(status),
     ...untestedNotes(status),
-    ...(collected instanceof ControlError ? [] : [...alertNotes(collected), ...resyncNotes(collected)]),
+    ...(collected instanceof ControlError
+      ? []
+      : [...alertNotes(collected), ...resyncNotes(collected), ...verificationNotes(collected)]),
     ...(guests instanceof ControlError
       ? []
       : [...uplinkNotes(guests), ...leaseNotes(guests), ...trialNotes(guests)]),

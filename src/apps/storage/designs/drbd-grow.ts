@@ -30,6 +30,8 @@ type Side = Copy & { readonly volume: Volume } & Partial<Extension>;
 const BLOCK = 4096;
 /** The peer first writes its whole bitmap, which is 32 MiB for each TiB. */
 const METADATA_MS: Millis = 600_000;
+/** A slice of the periodic verification ends within this time, even on a busy disk. */
+const SLICE_MS: Millis = 180_000;
 
 const minorOf = (copy: Copy): number => minorsOf(copy)[0] ?? -1;
 const sizeOn = (copy: Copy): Promise<number> => deviceSize(copy, minorOf(copy));
@@ -205,8 +207,11 @@ async function findSource(cluster: Cluster, { name, copies, expected }: Resource
     .find((one) => one.name === name && one.connections.some((options) => options.has('disk/size')));
   if (limited !== undefined)
     fail(`DRBD ${name} has a fixed size. Remove the option size from ${limited.file} on each node`);
-  if ((await readCounters(source, name, minorsOf(source))).verified !== undefined)
-    fail(`DRBD ${name} is being verified. Try again afterward`);
+  await waitFor(cluster.clock, SLICE_MS, async () =>
+    (await readCounters(source, name, minorsOf(source))).verified === undefined
+      ? undefined
+      : `DRBD ${name} is being verified. Try again afterward`,
+  );
   const promotion = service === undefined ? `drbdadm primary ${name}` : `picket enable ${service.id}`;
   if (source.drbdVersion === 8 && source.status?.role !== 'Primary')
     fail(`DRBD 8.4 can grow only while it is Primary. First run: ${promotion}`);

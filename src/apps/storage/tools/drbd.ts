@@ -1,5 +1,6 @@
 /** Queries DRBD on a node. */
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
+import { isVerifying } from '#src/agents/drbd/verify.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';
@@ -138,9 +139,7 @@ export async function readCounters(
   const amounts = [...text.matchAll(/\b(?:oos|out-of-sync):(\d+)/g)];
   return {
     outOfSync: amounts.reduce((sum, [, kib]) => sum + Number(kib) * 1024, 0),
-    verified: /:Verify[ST]\b/.test(text)
-      ? Number(/\b(?:verified|done): *([\d.]+)/.exec(text)?.[1] ?? 0)
-      : undefined,
+    verified: isVerifying(text) ? Number(/\b(?:verified|done): *([\d.]+)/.exec(text)?.[1] ?? 0) : undefined,
   };
 }
 

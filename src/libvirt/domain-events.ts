@@ -1,13 +1,19 @@
-/** Receives the lifecycle events of all guests from the socket of the local libvirt daemon. */
+/** Receives the events of all guests from the socket of the local libvirt daemon. */
 import type { Cancel } from '#src/host/ports.ts';
 import { type DaemonPorts, SOCKETS } from './daemon-socket.ts';
 import { readDomain } from './requests.ts';
 import { openRpc, type Rpc } from './rpc.ts';
-import { createXdrReader, joined, word } from './xdr.ts';
+import { createXdrReader, joined, word, type XdrReader } from './xdr.ts';
 
-export interface Subscriber {
-  /** `what` and `detail` are the texts that virsh prints. `detail` is empty unless it is `BY_GUEST`. */
-  event(event: { readonly guest: string; readonly what: string; readonly detail: string }): void;
+interface EventKind<Event> {
+  /** The virDomainEventID. */
+  readonly id: number;
+  readonly procedure: number;
+  read(guest: string, reader: XdrReader): Event;
+}
+
+export interface Subscriber<Event> {
+  event(event: Event): void;
   /** The subscription was established and has ended. */
   ended(how: string): void;
   /** The subscription could not be established. */
@@ -20,9 +26,10 @@ export const BY_GUEST = 'Finished after guest request';
 const SHUTDOWN_GUEST = 1;
 
 const REGISTER_CALLBACK = 316;
-const LIFECYCLE_EVENT = 318;
-/** The lifecycle event ID, and no domain to filter by. */
-const ALL_GUESTS = joined(word(0), word(0));
+/** The optional domain to filter by is absent. */
+const ALL_GUESTS = word(0);
+/** VIR_DOMAIN_EVENT_IO_ERROR_PAUSE. */
+const PAUSE = 1;
 /** virDomainEventType. */
 const EVENTS = [
   'Defined',
@@ -36,21 +43,48 @@ const EVENTS = [
   'Crashed',
 ];
 
+/** `what` and `detail` are the texts that virsh prints. `detail` is empty unless it is `BY_GUEST`. */
+export const LIFECYCLE: EventKind<Readonly<Record<'guest' | 'what' | 'detail', string>>> = {
+  id: 0,
+  procedure: 318,
+  read(guest, reader) {
+    const what = EVENTS[reader.word()] ?? '';
+    return { guest, what, detail: what === 'Shutdown' && reader.word() === SHUTDOWN_GUEST ? BY_GUEST : '' };
+  },
+};
+
+/** QEMU sends this event with every error policy, but not for an empty drive or an unsupported discard. */
+export const IO_ERRORS: EventKind<{
+  readonly guest: string;
+  readonly alias: string;
+  readonly isPaused: boolean;
+}> = {
+  id: 4,
+  procedure: 322,
+  read(guest, reader) {
+    // Skip the path of the disk.
+    reader.text();
+    return { guest, alias: reader.text(), isPaused: reader.word() === PAUSE };
+  },
+};
+
 /** The subscriber is never called synchronously, or after the subscription is canceled. */
-export function subscribe({ clock, commands }: DaemonPorts, uri: string, subscriber: Subscriber): Cancel {
+export function subscribe<Event>(
+  { clock, commands }: DaemonPorts,
+  uri: string,
+  kind: EventKind<Event>,
+  subscriber: Subscriber<Event>,
+): Cancel {
   let rpc: Rpc | undefined;
   let isSubscribed = false;
   let isCanceled = false;
 
   function event(procedure: number, content: Uint8Array): void {
-    if (procedure !== LIFECYCLE_EVENT || isCanceled) return;
+    if (procedure !== kind.procedure || isCanceled) return;
     const reader = createXdrReader(content);
     // Skip the callback ID.
     reader.word();
-    const guest = readDomain(reader);
-    const what = EVENTS[reader.word()] ?? '';
-    const detail = what === 'Shutdown' && reader.word() === SHUTDOWN_GUEST ? BY_GUEST : '';
-    subscriber.event({ guest, what, detail });
+    subscriber.event(kind.read(readDomain(reader), reader));
   }
 
   async function register(path: string): Promise<boolean> {
@@ -61,7 +95,8 @@ export function subscribe({ clock, commands }: DaemonPorts, uri: string, subscri
     };
     rpc = openRpc(commands.dial, clock, path, { event, lost });
     const reply =
-      (await rpc.greet(uri)) && (await rpc.call(REGISTER_CALLBACK, ALL_GUESTS).catch(() => false));
+      (await rpc.greet(uri)) &&
+      (await rpc.call(REGISTER_CALLBACK, joined(word(kind.id), ALL_GUESTS)).catch(() => false));
     isSubscribed = reply !== false && lostBy === undefined;
     if (!isSubscribed) rpc.close();
     return isSubscribed;

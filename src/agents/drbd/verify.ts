@@ -1,0 +1,48 @@
+/** DRBD's online verification. Only the kernel log shows whether one has completed, and which blocks it found to differ. */
+
+/** In bytes. */
+export interface BlockRange {
+  readonly offset: number;
+  readonly length: number;
+}
+
+export interface VerifyLog {
+  /** The offset at which the verification began. Undefined if the log has overflowed, so that `ranges` may be incomplete. */
+  readonly start: number | undefined;
+  /** The number of peers with which it has completed. A lost connection ends it too. */
+  readonly completed: number;
+  readonly ranges: readonly BlockRange[];
+  /** The number of blocks that DRBD 9 has skipped because they were being written. */
+  readonly skipped: number;
+}
+
+export const SECTOR = 512;
+
+/** Parses the last verification that this host has started for the device. */
+export function parseVerifyLog(lines: readonly string[], minor: number): VerifyLog {
+  const own = lines.filter((line) => Number(/ drbd(\d+)(?: \S+)?: /.exec(line)?.[1]) === minor);
+  const began = /Starting Online Verify from sector (\d+)/;
+  const log = own
+    .slice(
+      Math.max(
+        0,
+        own.findLastIndex((line) => began.test(line)),
+      ),
+    )
+    .join('\n');
+  const start = began.exec(log)?.[1];
+  return {
+    start: start === undefined ? undefined : Number(start) * SECTOR,
+    completed: log.match(/Online verify +done/g)?.length ?? 0,
+    ranges: [...log.matchAll(/Out of sync: start=(\d+), size=(\d+)/g)].map(([, first, sectors]) => ({
+      offset: Number(first) * SECTOR,
+      length: Number(sectors) * SECTOR,
+    })),
+    skipped: Number(/done but (\d+) \w+ blocks skipped/.exec(log)?.[1] ?? 0),
+  };
+}
+
+/** `status` is /proc/drbd for DRBD 8.4, and the output of `drbdsetup status` for DRBD 9. */
+export function isVerifying(status: string): boolean {
+  return /:Verify[ST]\b/.test(status);
+}

@@ -1,0 +1,187 @@
+/** The reporting part that detects failed and stalled disk requests of the KVM guests on this node. */
+import { createLoop } from '#src/cluster/base/monitor.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { storageFaultOf } from '#src/cluster/ledger/storage-records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import { type Cancel, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { IO_ERRORS, subscribe } from '#src/libvirt/domain-events.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { type Virsh, virshAt } from '#src/libvirt/virsh.ts';
+import { lostAmong } from '#src/membership/ledger.ts';
+import type { Part, PartContext } from '../part.ts';
+import { advance, faultOf, type History, ROUND_MS, type Sample } from './history.ts';
+import {
+  busyDevices,
+  kernelPath,
+  type LiveDisk,
+  liveDisks,
+  type Pending,
+  pendingInQueues,
+  pendingInThreads,
+} from './pending.ts';
+
+/** Guests without a sign of trouble are sampled in turn, so the idle cost does not depend on their number. */
+const PER_ROUND = 3;
+const QUERY_MS: Millis = 3_000;
+
+export function createIoWatch(
+  context: PartContext,
+  virsh: Virsh = virshAt(context.ports, QEMU_URI, QUERY_MS),
+  listen: typeof subscribe = subscribe,
+): Part<'io'> {
+  if (context.hasLibvirt !== true) return { methods: {} };
+  const { self, config, ledger, ports, clock } = context;
+  const memo = context.memo<readonly (readonly [string, History])[]>('histories');
+  const histories = new Map(memo.get());
+  /** The aliases of the disks that have failed since each guest's last sample. */
+  const newErrors = new Map<string, Set<string>>();
+  /** An unanswered query occupies a worker of libvirt, which a stop may need. These guests get no further one until then. */
+  const silentUntil = new Map<string, Millis>();
+  const devicePaths = new Map<string, string>();
+  let busy: ReadonlyMap<string, string> = new Map();
+  let stuck: ReadonlyMap<string, string> = new Map();
+  let isDiskHung = false;
+  let turn = 0;
+  let unsubscribe: Cancel | undefined;
+  const loop = createLoop(clock, round);
+
+  const serviceOf = (guest: string): string => guestsOf(config()).get(guest)?.service ?? '';
+  const isHere = (guest: string): boolean => serviceEntry(ledger(), serviceOf(guest))?.owner === self;
+  const isStarted = (guest: string): boolean =>
+    isHere(guest) && serviceEntry(ledger(), serviceOf(guest))?.state === 'started';
+
+  /** Storage may be suspended until a lost node has been fenced. */
+  function isExplained(guest: string): boolean {
+    return (
+      (isDiskHung && guestsOf(config()).get(guest)?.drbd.length !== 0) ||
+      lostAmong(config().nodes, ledger()).length > 0 ||
+      storageFaultOf(healthRecord(ledger(), self), context.boot, serviceOf(guest)) !== undefined
+    );
+  }
+
+  function listenForErrors(): Cancel {
+    const ended = (): void => {
+      unsubscribe = undefined;
+    };
+    return listen(ports, QEMU_URI, IO_ERRORS, {
+      ended,
+      unavailable: ended,
+      event({ guest, alias, isPaused }) {
+        // The guest's agent reports a pause.
+        if (!isPaused) newErrors.set(guest, (newErrors.get(guest) ?? new Set<string>()).add(alias));
+      },
+    });
+  }
+
+  /** For the queries that take libvirt's job lock. */
+  function monitorOf(guest: string): Virsh {
+    return async (args) => {
+      if (!isStarted(guest) || clock.now() < (silentUntil.get(guest) ?? -Infinity))
+        return { kind: 'silent', message: 'skipped', missing: false, late: false };
+      const answer = await virsh(args);
+      if (answer.kind === 'silent') silentUntil.set(guest, clock.now() + 6 * ROUND_MS);
+      return answer;
+    };
+  }
+
+  async function pendingInDevices(disks: readonly LiveDisk[]): Promise<readonly Pending[]> {
+    const found: Pending[] = [];
+    for (const disk of disks) {
+      if (stuck.size === 0 || disk.blockDevice === undefined) continue;
+      const path = devicePaths.get(disk.blockDevice) ?? (await kernelPath(ports.commands, disk.blockDevice));
+      devicePaths.set(disk.blockDevice, path);
+      const mark = stuck.get(path);
+      if (mark !== undefined) found.push({ mark, disk: { ...disk, delay: 0 } });
+    }
+    return found;
+  }
+
+  async function pendingOf(
+    guest: string,
+    pid: string,
+    disks: readonly LiveDisk[],
+  ): Promise<Sample['pending']> {
+    const local = [...(await pendingInDevices(disks)), ...(await pendingInThreads(ports.files, pid))];
+    if (local.length === 0 && disks.every(({ queues }) => queues === undefined)) return [];
+    // A paused guest keeps a failed request in its queue.
+    const answer = await virsh(['domstate', guest]);
+    if (answer.kind === 'done' && answer.state?.state !== 'running') return [];
+    const queued = await pendingInQueues(monitorOf(guest), guest, disks);
+    return queued === undefined && local.length === 0 ? undefined : [...(queued ?? []), ...local];
+  }
+
+  async function failedOf(guest: string, disks: readonly LiveDisk[]): Promise<Sample['failed']> {
+    const aliases = newErrors.get(guest);
+    newErrors.delete(guest);
+    const failed = [];
+    for (const disk of disks) {
+      const isNew = aliases?.has(disk.alias) === true;
+      if (!isNew && !histories.get(guest)?.errors.some(({ target }) => target === disk.target)) continue;
+      const answer = await monitorOf(guest)(['domblkstat', guest, '--device', disk.target]);
+      const writes = answer.kind === 'done' ? /wr_req (\d+)/.exec(answer.stdout)?.[1] : undefined;
+      failed.push({ disk, isNew, writes: writes === undefined ? undefined : Number(writes) });
+    }
+    return failed;
+  }
+
+  /** Returns whether libvirt responds. */
+  async function sample(guest: string): Promise<boolean> {
+    const pid = (await readTextOrEmpty(ports.files, `/run/libvirt/qemu/${guest}.pid`)).trim();
+    const xml = pid === '' ? undefined : await virsh(['dumpxml', guest]);
+    if (xml?.kind === 'silent') return false;
+    const disks = xml?.kind === 'done' ? liveDisks(xml.stdout) : [];
+    const pending = pid === '' ? [] : await pendingOf(guest, pid, disks);
+    const failed = await failedOf(guest, disks);
+    const history = advance(histories.get(guest), { pid, pending, failed, isExplained: isExplained(guest) });
+    if (history === undefined) histories.delete(guest);
+    else histories.set(guest, history);
+    return true;
+  }
+
+  async function round(): Promise<Millis> {
+    const all = [...guestsOf(config()).keys()];
+    // A standby listens too, because the first write after a failover may fail.
+    if (all.length > 0) unsubscribe ??= listenForErrors();
+    for (const known of [histories, newErrors, silentUntil])
+      for (const guest of known.keys()) if (!isHere(guest)) known.delete(guest);
+    const guests = all.filter(isStarted);
+    isDiskHung = (isDiskHung || histories.size > 0) && context.observe().warnings.some(({ code }) => code === 'drbd.disk-hung');
+    const before = busy;
+    busy = guests.length === 0 ? new Map() : await busyDevices(ports.files);
+    stuck = new Map([...busy].filter(([path, mark]) => before.get(path) === mark));
+    if (stuck.size === 0) devicePaths.clear();
+    // Guests often share their storage.
+    const isSuspect =
+      stuck.size > 0 || [...histories.values()].some(({ waits }) => waits.some(({ age }) => age > 0));
+    turn += PER_ROUND;
+    const due = guests.filter(
+      (guest, index) =>
+        isSuspect ||
+        histories.has(guest) ||
+        newErrors.has(guest) ||
+        (index + turn) % guests.length < PER_ROUND,
+    );
+    for (const guest of due) if (loop.stopped.aborted || !(await sample(guest))) break;
+    const lasting = [...histories].filter(([guest, one]) => one.errors.length > 0 || faultOf(guest, one));
+    if (lasting.length > 0 || memo.get()?.length) memo.set(lasting);
+    return ROUND_MS;
+  }
+
+  return {
+    methods: {},
+    start: loop.start,
+    stop() {
+      loop.stop();
+      unsubscribe?.();
+    },
+    warnings() {
+      const faults = [...histories].flatMap(([guest, history]) =>
+        isHere(guest) && !isExplained(guest) ? (faultOf(guest, history) ?? []) : [],
+      );
+      const node = context.nodeName(self);
+      return faults.length === 0 ? [] : [condition('guest.io-fault', { node, faults: faults.toSorted() })];
+    },
+  };
+}

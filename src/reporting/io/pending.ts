@@ -1,0 +1,124 @@
+/**
+ * Finds the disk requests that a guest is waiting for. libvirt counts only completed requests, so its statistics cannot
+ * distinguish a stalled guest from an idle one.
+ */
+import { find, memoized, readTree, type XmlNode } from '#src/config/xml/tree.ts';
+import { type Commands, type Files, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+
+export interface LiveDisk {
+  /** Such as `vda`. */
+  readonly target: string;
+  /** The name of the device in QEMU and in libvirt's events. */
+  readonly alias: string;
+  readonly isReadOnly: boolean;
+  readonly blockDevice: string | undefined;
+  /** The virtio device of a network disk, and its first queue for disk requests. */
+  readonly queues: { readonly device: string; readonly first: number } | undefined;
+  /** How long `<iotune>` may delay a request. */
+  readonly delay: Millis;
+}
+
+export interface Pending {
+  /** The mark changes whenever a request completes. */
+  readonly mark: string;
+  /** Absent if the disk cannot be identified. */
+  readonly disk?: LiveDisk;
+}
+
+const LARGEST_REQUEST = 32 * 2 ** 20;
+const MAX_QUEUES = 256;
+
+/** The disks in the XML of a running guest, without its removable media. */
+export const liveDisks: (xml: string) => readonly LiveDisk[] = memoized((xml) =>
+  find(readTree(xml), 'devices', 'disk')
+    .filter(({ attributes }) => !['cdrom', 'floppy'].includes(attributes['device'] ?? ''))
+    .map(liveDisk),
+);
+
+function liveDisk(disk: XmlNode): LiveDisk {
+  const value = (element: string, name: string): string | undefined =>
+    find(disk, element)[0]?.attributes[name];
+  const alias = value('alias', 'name') ?? '';
+  const byBus: Readonly<Record<string, LiveDisk['queues']>> = {
+    virtio: { device: alias, first: 0 },
+    scsi: { device: `scsi${value('address', 'controller')}`, first: 2 },
+  };
+  const rates = (find(disk, 'iotune')[0]?.children ?? [])
+    .filter(({ name, text }) => name.endsWith('_bytes_sec') && Number(text) > 0)
+    .map(({ text }) => Number(text));
+  return {
+    target: value('target', 'dev') ?? alias,
+    alias,
+    isReadOnly: find(disk, 'readonly').length > 0,
+    blockDevice: value('source', 'dev'),
+    queues: disk.attributes['type'] === 'network' ? byBus[value('target', 'bus') ?? ''] : undefined,
+    delay: (1_000 * LARGEST_REQUEST) / Math.min(...rates),
+  };
+}
+
+/**
+ * The requests to network disks, which the kernel does not see. The query needs QEMU 7.2 and taints the domain, so no other
+ * disk uses it. QEMU answers from memory, and libvirt holds its job lock for one queue at a time. Returns undefined if there is no answer.
+ */
+export async function pendingInQueues(
+  virsh: Virsh,
+  guest: string,
+  disks: readonly LiveDisk[],
+): Promise<readonly Pending[] | undefined> {
+  const found: Pending[] = [];
+  // The disks of a SCSI controller share its queues.
+  for (const [device, group] of Map.groupBy(disks, ({ queues }) => queues?.device)) {
+    const [slowest] = group.toSorted((a, b) => b.delay - a.delay);
+    if (slowest?.queues === undefined) continue;
+    const disk = { ...slowest, target: group.map(({ target }) => target).join(' or ') };
+    const path = `/machine/peripheral/${device}/virtio-backend`;
+    for (let queue = slowest.queues.first; queue < MAX_QUEUES; queue += 1) {
+      const command = JSON.stringify({ execute: 'x-query-virtio-queue-status', arguments: { path, queue } });
+      const answer = await virsh(['qemu-monitor-command', guest, command]);
+      if (answer.kind !== 'done') return undefined;
+      const inUse = /"inuse": ?(\d+)/.exec(answer.stdout)?.[1];
+      const completed = /"used-idx": ?(\d+)/.exec(answer.stdout)?.[1];
+      if (inUse === undefined || completed === undefined) break;
+      if (inUse !== '0') found.push({ mark: `${device} ${queue} ${completed}`, disk });
+    }
+  }
+  return found;
+}
+
+/** The threads of QEMU that are in uninterruptible sleep, as on a frozen file system or a suspended device. */
+export async function pendingInThreads(
+  files: Pick<Files, 'read' | 'list'>,
+  pid: string,
+): Promise<readonly Pending[]> {
+  const found: Pending[] = [];
+  for (const thread of await files.list(`/proc/${pid}/task`).catch(() => [])) {
+    const status = await readTextOrEmpty(files, `/proc/${pid}/task/${thread}/status`);
+    // Since Linux 6.4, some workers of the kernel are listed as threads of QEMU.
+    if (/^State:\s+D/m.test(status) && !/^Name:\s+(vhost|kvm)-/.test(status))
+      found.push({ mark: `${thread} ${/^voluntary_ctxt_switches:\s+(\d+)/m.exec(status)?.[1]}` });
+  }
+  return found;
+}
+
+/** The marks of the block devices that have requests in flight, by path. No thread waits for an asynchronous request. */
+export async function busyDevices(files: Pick<Files, 'read'>): Promise<ReadonlyMap<string, string>> {
+  const busy = new Map<string, string>();
+  for (const line of (await readTextOrEmpty(files, '/proc/diskstats')).split('\n')) {
+    const [, , name, reads, , , , writes, , , , inFlight, , , discards] = line.trim().split(/\s+/);
+    if (Number(inFlight) > 0) busy.set(`/dev/${name}`, [name, reads, writes, discards].join(' '));
+  }
+  return busy;
+}
+
+/** Resolves a link such as /dev/vg0/web without opening the device. */
+export async function kernelPath(commands: Pick<Commands, 'run'>, path: string): Promise<string> {
+  const outcome = await commands.run({
+    file: 'readlink',
+    args: ['-f', '--', path],
+    env: { PATH: USUAL_PATH },
+    timeout: 5_000,
+  });
+  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout.trim() : path;
+}

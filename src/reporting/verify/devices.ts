@@ -1,0 +1,83 @@
+/** Lists the DRBD devices that this node verifies, and has the kernel compare one slice of a device. */
+import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
+import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/agents/drbd/verify.ts';
+import { isSameHost } from '#src/config/node-names.ts';
+import { type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { hasCopy, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
+import type { PartContext } from '../part.ts';
+import type { SliceResult } from './progress.ts';
+
+export interface Device {
+  readonly resource: string;
+  readonly minor: number;
+  readonly version: 8 | 9;
+  readonly peers: number;
+}
+
+type Ports = PartContext['ports'];
+
+const POLL_MS: Millis = 5_000;
+/** DRBD ends at the reply for the stop sector, and may not log a difference whose reply arrives after that. */
+const OVERLAP = 4 * 2 ** 20;
+
+async function output({ commands }: Ports, file: string, ...args: string[]): Promise<string> {
+  const outcome = await commands.run({ file, args, env: { PATH: USUAL_PATH, LC_ALL: 'C' }, timeout: 15_000 });
+  return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '';
+}
+
+/** The first node with a copy is responsible in any role, so a migration loses no progress. Undefined if drbdadm fails. */
+export async function ownDevices(
+  { ports, config, self }: PartContext,
+  resources: readonly string[],
+): Promise<readonly Device[] | undefined> {
+  return parseDefinitions(await output(ports, 'drbdadm', 'dump-xml'))?.flatMap(
+    ({ name: resource, version, hosts }) => {
+      const copies = hosts.filter(hasCopy);
+      const [first] = config().nodes.flatMap(({ id, name, addresses }) =>
+        copies
+          .filter(
+            ({ names, ips }) =>
+              names.some((one) => isSameHost(one, name)) || addresses.some(({ ip }) => ips.includes(ip)),
+          )
+          .map(({ volumes }) => ({ id, volumes })),
+      );
+      if (first?.id !== self || copies.length < 2 || !resources.includes(resource)) return [];
+      return first.volumes.map(({ minor }) => ({ resource, minor, version, peers: copies.length - 1 }));
+    },
+  );
+}
+
+export async function sizeOf({ files }: Ports, { minor }: Device): Promise<number> {
+  return Number(await readTextOrEmpty(files, `/sys/block/drbd${minor}/size`)) * SECTOR;
+}
+
+/** Includes the verifications of an operator or a peer. A second request would move the end of a running one. */
+export async function isAnyVerifying(ports: Ports, { version }: Device): Promise<boolean> {
+  return isVerifying(
+    await (version === 8 ? readTextOrEmpty(ports.files, '/proc/drbd') : output(ports, 'drbdsetup', 'status')),
+  );
+}
+
+export async function verifySlice(
+  ports: Ports,
+  device: Device,
+  slice: BlockRange,
+  cancel: AbortSignal,
+): Promise<SliceResult> {
+  const { minor, version, peers } = device;
+  const { offset, length } = slice;
+  const refusal = await createDrbd(ports.commands).verify(minor, version, {
+    offset,
+    length: length + OVERLAP,
+  });
+  if (refusal !== undefined) return { failure: refusal.reason };
+  do await pause(ports.clock, POLL_MS, cancel);
+  while (!cancel.aborted && (await isAnyVerifying(ports, device)));
+  const { start, completed, ranges } = parseVerifyLog((await output(ports, 'dmesg')).split('\n'), minor);
+  // Many differences can displace the first line from the log.
+  const isOurs = start === undefined ? ranges.length > 0 : start === offset;
+  return isOurs && completed >= peers
+    ? { ranges }
+    : { failure: 'the kernel log shows no completed verification' };
+}

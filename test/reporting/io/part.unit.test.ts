@@ -1,0 +1,144 @@
+/** When a guest's I/O is reported. test/integration/guests/io-faults.lab.test.ts uses the real libvirt and QEMU. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import type { Virsh } from '#src/libvirt/virsh.ts';
+import { createIoWatch } from '#src/reporting/io/part.ts';
+import { fakeContext } from '../fake-context.ts';
+
+beforeEach(() => void vi.useFakeTimers({ now: 0 }));
+afterEach(() => void vi.useRealTimers());
+
+function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {}) {
+  const names = Array.from({ length: count }, (_, index) => `g${index}`);
+  const fake = fakeContext(names, () => '/dev/dm-3\n');
+  for (const name of names) fake.texts.set(`/run/libvirt/qemu/${name}.pid`, '7');
+  const qemu = { inUse: 0, completed: 0, step: 0, writes: 5, state: 'running', isSilent: false };
+  const calls: string[] = [];
+  const xml = `<domain><devices><disk type='${type}' device='${device}'><target dev='vda' bus='virtio'/><alias name='d0'/>${extra}</disk></devices></domain>`;
+  const virsh: Virsh = async ([verb = '', , command = '']) => {
+    calls.push(verb);
+    if (qemu.isSilent && command !== '') return { kind: 'silent', message: '', missing: false, late: true };
+    qemu.completed += qemu.step;
+    const queue = command.includes('"queue":0') ? { inuse: qemu.inUse, 'used-idx': qemu.completed } : {};
+    const stdout = { dumpxml: xml, domblkstat: `wr_req ${qemu.writes}` }[verb] ?? JSON.stringify(queue);
+    return { kind: 'done', stdout, state: { state: qemu.state, reason: '' } };
+  };
+  let emit: (event: never) => void;
+  function start() {
+    const started = createIoWatch(fake.context, virsh, (_ports, _uri, _kind, { event }) => {
+      emit = event;
+      return () => {};
+    });
+    started.start?.();
+    return started;
+  }
+  let part = start();
+  return {
+    ...fake,
+    qemu,
+    calls,
+    fail: (isPaused = false) => emit({ guest: 'g0', alias: 'd0', isPaused } as never),
+    restart() {
+      part.stop?.();
+      part = start();
+    },
+    async after(seconds: number) {
+      await vi.advanceTimersByTimeAsync(seconds * 1_000);
+      return part.warnings?.().map(({ cause }) => cause);
+    },
+  };
+}
+
+const STALLED = ['disk vda of g0 does not respond'];
+const FAILED = ['disk vda of g0 returned I/O errors'];
+
+test('a stall is reported until a request completes, even if QEMU stops answering', async () => {
+  const { qemu, after } = host();
+  qemu.inUse = 1;
+  expect(await after(20)).toEqual([]);
+  expect(await after(20)).toEqual(STALLED);
+  qemu.isSilent = true;
+  expect(await after(100)).toEqual(STALLED);
+  Object.assign(qemu, { isSilent: false, step: 1 });
+  expect(await after(70)).toEqual([]);
+});
+
+test.each([
+  ['idle', {}, { inUse: 0 }],
+  ['busy', {}, { step: 1 }],
+  ['paused', {}, { state: 'paused' }],
+  ['throttled', { extra: '<iotune><write_bytes_sec>10000</write_bytes_sec></iotune>' }, {}],
+])('a guest that is %s has no fault', async (_, options, state) => {
+  const { qemu, after } = host(options);
+  Object.assign(qemu, { inUse: 1 }, state);
+  expect(await after(300)).toEqual([]);
+});
+
+test('a migrating guest is not queried', async () => {
+  const { calls, setState, after } = host();
+  await after(1);
+  setState('g0', 'migrating');
+  calls.length = 0;
+  await after(60);
+  expect(calls).toEqual([]);
+});
+
+test('thirty stalled guests are one condition', async () => {
+  const { qemu, after } = host({ count: 30 });
+  qemu.inUse = 1;
+  expect(await after(60)).toEqual([expect.stringContaining('25 more')]);
+});
+
+test('thirty guests on local disks cost three queries per round, none of them to QEMU', async () => {
+  const { calls, after } = host({ type: 'file', count: 30 });
+  await after(15);
+  expect(calls).toEqual(Array(6).fill('dumpxml'));
+});
+
+test.each([
+  ['/proc/diskstats', ' 253 3 dm-3 9 0 72 1 4 0 32 1 2 50 50 0 0 0 0 0 0', STALLED],
+  ['/proc/diskstats', ' 253 4 dm-4 9 0 72 1 4 0 32 1 2 50 50 0 0 0 0 0 0', []],
+  [
+    '/proc/7/task/8/status',
+    'Name:\tworker\nState:\tD (disk sleep)\nvoluntary_ctxt_switches:\t4',
+    ['a disk of g0 does not respond'],
+  ],
+])('the kernel shows the stall of a local disk in %s', async (path, text, expected) => {
+  const { texts, after } = host({ type: 'block', extra: "<source dev='/dev/vg0/g0'/>" });
+  texts.set(path, text);
+  expect(await after(60)).toEqual(expected);
+  texts.delete(path);
+  expect(await after(10)).toEqual([]);
+});
+
+test.each(['writes', 'restarts'])('an error is reported until the guest %s', async (how) => {
+  const { qemu, texts, fail, restart, after } = host();
+  fail();
+  expect(await after(30)).toEqual(FAILED);
+  restart();
+  expect(await after(600)).toEqual(FAILED);
+  if (how === 'writes') qemu.writes += 1;
+  else texts.set('/run/libvirt/qemu/g0.pid', '9');
+  expect(await after(10)).toEqual([]);
+});
+
+test.each([
+  ['cdrom', false],
+  ['disk', true],
+])('an error of a %s is ignored (paused: %s)', async (device, isPaused) => {
+  const { fail, after } = host({ device });
+  fail(isPaused);
+  expect(await after(40)).toEqual([]);
+});
+
+test('a fault that the test reads report causes no second condition, even while it ends', async () => {
+  const { qemu, ledger, fail, after } = host();
+  const services = ['service:g0'];
+  const storage = [{ name: '/nas', why: '', since: 0, services, writers: services, hangs: true }];
+  ledger.set('health:1', { value: { boot: 'b', checks: {}, storage } });
+  qemu.inUse = 1;
+  fail();
+  expect(await after(40)).toEqual([]);
+  ledger.delete('health:1');
+  Object.assign(qemu, { inUse: 0, writes: 6 });
+  for (let round = 0; round < 20; round += 1) expect(await after(10)).toEqual([]);
+});

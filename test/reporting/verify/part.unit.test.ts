@@ -1,0 +1,145 @@
+/** The periodic verification on a model of DRBD 8.4. test/vm/witness-verify.test.ts uses the kernel. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { parseStatusText } from '#src/agents/drbd/status-text.ts';
+import { createVerification } from '#src/reporting/verify/part.ts';
+import { fakeContext } from '../fake-context.ts';
+
+/** In sectors. */
+const GIB = 2 ** 21;
+/** In minutes. */
+const DAY = 1_440;
+const NAMES = ['web', 'db'];
+
+beforeEach(() => void vi.useFakeTimers({ now: 1e12 }));
+afterEach(() => void vi.useRealTimers());
+
+function host(self = 1) {
+  const kernel = {
+    bad: [] as number[],
+    refusal: '',
+    aborts: false,
+    peer: 'role:Secondary\n    replication:Established peer-disk:UpToDate',
+  };
+  const slices: string[] = [];
+  const log: string[] = [];
+  const definitions = NAMES.map((name, minor) => {
+    const hosts = ['n2', 'n1'].map(
+      (node) => `<host name="${node}"><device minor="${minor}"/><disk>/dev/a</disk></host>`,
+    );
+    return `<resource name="${name}">${hosts.join('')}</resource>`;
+  });
+  const fake = fakeContext(NAMES, (line) => {
+    if (line === 'dmesg') return log.join('\n');
+    if (line === 'drbdadm dump-xml') return `<config>${definitions.join('')}</config>`;
+    if (kernel.refusal !== '') return new Error(kernel.refusal);
+    const [, minor = -1, start = 0, stop = 0] =
+      /^drbdsetup verify (\d+) --start=(\d+)s --stop=(\d+)s$/.exec(line)?.map(Number) ?? [];
+    const print = (text: string) => log.push(`[1.0] block drbd${minor}: ${text}`);
+    slices.push(`${NAMES[minor]} ${Math.floor(start / GIB)}`);
+    print(`Starting Online Verify from sector ${start}`);
+    for (const sector of kernel.bad)
+      if (minor === 0 && sector >= start && sector < stop)
+        print(`Out of sync: start=${sector}, size=8 (sectors)`);
+    if (!kernel.aborts) print('Online verify done (total 9 sec; paused 0 sec; 9 K/sec)');
+    return '';
+  });
+  fake.config.verifyInterval = DAY * 60_000;
+  fake.texts.set('/sys/block/drbd0/size', String(2.5 * GIB)).set('/sys/block/drbd1/size', String(GIB));
+  const query = async () =>
+    parseStatusText(
+      NAMES.map((name) => `${name} role:Primary\n  disk:UpToDate\n  peer ${kernel.peer}\n`).join(''),
+    );
+  function start() {
+    const started = createVerification({ ...fake.context, self, drbd: { query } as never });
+    started.start?.();
+    return started;
+  }
+  let part = start();
+  return {
+    ...fake,
+    kernel,
+    slices,
+    restart() {
+      part.stop?.();
+      part = start();
+    },
+    async after(minutes: number) {
+      await vi.advanceTimersByTimeAsync(minutes * 60_000);
+      return part
+        .warnings?.()
+        .map(({ code, cause }) => `${code}: ${cause}`)
+        .join('\n');
+    },
+  };
+}
+
+test('each interval has one pass of one slice per minute, which continues after a restart', async () => {
+  const { slices, restart, after } = host();
+  const pass = ['web 0', 'db 0', 'web 1', 'web 2'];
+  await after(2.5);
+  expect(slices).toEqual(pass.slice(0, 2));
+  restart();
+  await after(DAY - 10);
+  expect(slices).toEqual(pass);
+  expect(await after(60)).toBe('');
+  expect(slices.slice(4).toSorted()).toEqual(pass.toSorted());
+});
+
+test('a lasting difference is reported until it is repaired', async () => {
+  const { kernel, slices, restart, after } = host();
+  kernel.bad = [1.5 * GIB];
+  expect(await after(20)).toBe('');
+  expect(await after(10)).toMatch(/^drbd.copies-differ: .* 1610612736 of \/dev\/drbd0$/);
+  restart();
+  Object.assign(kernel, { bad: [], aborts: true });
+  expect(await after(15)).toContain('copies-differ');
+  kernel.aborts = false;
+  expect(await after(15)).toBe('');
+  expect(slices.at(-1)).toBe('web 2');
+});
+
+test('blocks that differ only briefly are not reported', async () => {
+  const { kernel, slices, after } = host();
+  for (let minute = 0; minute < 60; minute += 1) {
+    kernel.bad = [8 * minute];
+    expect(await after(1)).toBe('');
+  }
+  expect(slices).toContain('web 2');
+});
+
+test.each([
+  [{ refusal: 'Need a verify algorithm' }, 'Need a verify algorithm'],
+  [{ aborts: true }, 'no completed verification'],
+])('a verification that fails with %o is reported', async (fault, text) => {
+  const { kernel, after } = host();
+  Object.assign(kernel, fault);
+  expect(await after(30)).toBe('');
+  expect(await after(40)).toContain(text);
+  Object.assign(kernel, { refusal: '', aborts: false });
+  expect(await after(15)).toBe('');
+});
+
+test.each<[string, (one: ReturnType<typeof host>) => unknown]>([
+  [
+    'a resync',
+    ({ kernel }) => Object.assign(kernel, { peer: kernel.peer.replace('Established', 'SyncSource') }),
+  ],
+  ['the peer', ({ kernel }) => Object.assign(kernel, { peer: 'connection:Connecting' })],
+  ['a migration', ({ setState }) => setState('db', 'migrating')],
+  ['an operation', ({ state }) => state.operations.push({})],
+  ['another verification', ({ texts }) => texts.set('/proc/drbd', ' 9: cs:VerifyT ')],
+])('the verification waits for %s, and is eventually overdue', async (_, block) => {
+  const one = host();
+  block(one);
+  expect(await one.after(30)).toBe('');
+  vi.setSystemTime(Date.now() + 2 * DAY * 60_000);
+  expect(await one.after(2)).toContain('drbd.verify-overdue');
+  expect(one.slices).toEqual([]);
+});
+
+test('nothing runs on the second node, or without verify_interval', async () => {
+  const [first, second] = [host(), host(2)];
+  first.config.verifyInterval = undefined;
+  await first.after(30);
+  expect([...first.slices, ...second.slices]).toEqual([]);
+});
