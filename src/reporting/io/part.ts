@@ -147,7 +147,9 @@ export function createIoWatch(
     for (const known of [histories, newErrors, silentUntil])
       for (const guest of known.keys()) if (!isHere(guest)) known.delete(guest);
     const guests = all.filter(isStarted);
-    isDiskHung = (isDiskHung || histories.size > 0) && context.observe().warnings.some(({ code }) => code === 'drbd.disk-hung');
+    isDiskHung =
+      (isDiskHung || histories.size > 0) &&
+      context.observe().warnings.some(({ code }) => code === 'drbd.disk-hung');
     const before = busy;
     busy = guests.length === 0 ? new Map() : await busyDevices(ports.files);
     stuck = new Map([...busy].filter(([path, mark]) => before.get(path) === mark));
