@@ -65,7 +65,7 @@ test(
       }
       await healthy();
     } finally {
-      await setVerifyInterval('30d');
+      await setVerifyInterval('720h');
     }
     expect(await asOperator(pair.lab, 'picket disk verify web0 --yes')).toContain('the copies are identical');
   },
