@@ -596,8 +596,8 @@ const TABLE = {
       access: 'operators',
       summary: 'Collect diagnostics from every member',
       reply: json(DoctorResult),
-      // This covers the calls between the daemons: the fence devices, followed by five steps of the port tests.
-      timeout: () => 60_000,
+      // This covers the calls between the daemons: the fence devices, five steps of the port tests, and the publication.
+      timeout: () => 80_000,
     }),
   },
   operations: {

@@ -1,27 +1,17 @@
-/** The catalog of the problems that only `picket doctor` detects. Its other findings have the code of their condition. */
+/** The codes of `picket doctor` that are not conditions: its advice, and the reasons why there is no status. */
 export const FINDINGS = {
   'backup.unsafe-retention': 'The command after a scheduled backup can delete the backups of other clusters.',
-  'check.unavailable': 'A check timed out, failed, was not permitted, or needs a newer daemon.',
   'clock.not-synchronized': 'The clock of a host is not synchronized.',
   'config.unreadable': 'cluster.xml is missing or cannot be read.',
   'daemon.crashed': 'systemd has restarted picketd after an error.',
-  'daemon.not-enabled': 'picketd is not enabled at boot.',
   'daemon.unreachable': 'picketd is not running on this host, or does not respond.',
-  'disk.read-only': 'The file system of the state directory is read-only.',
   'disk.slow': 'A write to the state directory took more than a second.',
-  'drbd.disconnected': 'A DRBD resource is not connected to a peer.',
-  'drbd.disk-unusable': 'A DRBD disk is not up to date, or has failed.',
   'drbd.resyncing': 'A DRBD resource is being resynchronized.',
-  'drbd.sector-size': 'The backing disks of a DRBD resource have different sector sizes.',
   'fence.untested': 'The fencing of a node has never been tested.',
   'guest.check-failed': 'A guest, or its host, fails a check of `picket doctor GUEST`.',
-  'host.check-failed': 'cluster.xml, or a host, fails a check of `picket check`.',
   'host.probe-missing': 'The program that detects duplicate service addresses is not installed.',
-  'key.unusable': 'The key file is missing, invalid, or differs from the key in use.',
   'link.late': 'Heartbeats arrive too late for the configured deadtime.',
   'link.port-blocked': 'A TCP port of DRBD, the lock manager or live migration is blocked.',
   'migration.unencrypted': 'A live migration would send guest memory unencrypted over a shared network.',
   'service.disabled': 'A service has been disabled for more than a day.',
-  'service.stray': 'A service is active on a node that does not own it.',
-  'volume.size-differs': 'A shared volume is smaller on one node than on another.',
 } as const;

@@ -46,3 +46,9 @@ export function memoryText(mib: number): string {
 export function buildText(version: string, commit = ''): string {
   return commit === '' ? version : `${version} (commit ${commit})`;
 }
+
+/** Formats a size in MiB or GiB. */
+export function bytes(count: number): string {
+  const [unit, name] = count < 1024 ** 3 ? [1024 ** 2, 'MiB'] : [1024 ** 3, 'GiB'];
+  return `${Math.floor(count / unit)} ${name}`;
+}

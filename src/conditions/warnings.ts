@@ -8,6 +8,7 @@ import { commonCpuRemedy, lacksFeatures, restartRemedy } from './cpu-text.ts';
 import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
+import { HOST_FAULTS } from './host-faults.ts';
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
@@ -45,6 +46,7 @@ type LockHeld = Named<'service' | 'resource' | 'node' | 'fenced' | 'error'> & {
 };
 
 export const WARNINGS = {
+  ...HOST_FAULTS,
   'daemon.restarting': {
     area: 'daemon',
     meaning: 'picketd exits repeatedly and is restarted.',

@@ -39,7 +39,7 @@ import type { Life } from './life.ts';
 import type { LockWorld } from './lock-manager.ts';
 import type { MemoryWorld } from './memory.ts';
 import { type Network, PORT } from './network.ts';
-import { SimulatedNode } from './node.ts';
+import { type InspectedHost, SimulatedNode } from './node.ts';
 import type { ReadTimer } from './power.ts';
 import { createCommands, type Follow, type Processes, type Program } from './processes.ts';
 import { createDice, type Dice } from './random.ts';
@@ -69,6 +69,7 @@ export interface WorldParts {
   /** The resource agents. Defaults to those in agents.ts. A function is called for each daemon. */
   readonly agents?: AgentRegistry | (() => AgentRegistry) | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
+  readonly inspectedOf?: ((node: number) => InspectedHost) | undefined;
   readonly isUnitMissing: (service: string) => boolean;
   readonly onEvent: (event: ClusterEvent, scope: EventScope) => void;
   /** Called with each version of cluster.xml that the daemon reads. */
@@ -181,6 +182,7 @@ export async function runDaemon(
     exit: parts.exit,
     canPowerOff: true,
     ...(parts.hostCheckOf && { checkHost: parts.hostCheckOf(self.id) }),
+    ...parts.inspectedOf?.(self.id),
     checkRequirements: simulatedRequirements(self.id, parts.isUnitMissing),
     configuration,
   });

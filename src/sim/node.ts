@@ -6,6 +6,8 @@ import { type Core, PART_NAMES, type PartName } from '#src/cluster/reporter/cont
 import type { ReportingHost } from '#src/reporting/part.ts';
 import { createRunner, type Run, type Runner } from '#src/reporting/runner.ts';
 
+export type InspectedHost = Pick<ReportingHost, 'inspectHost' | 'drbd' | 'rereadKeys'>;
+
 export const INJECTED = 'injected fault';
 
 export class SimulatedNode extends Node {

@@ -32,6 +32,7 @@ import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
 import { createWorldLog } from './log.ts';
 import { createMemoryWorld } from './memory.ts';
 import { createNetwork } from './network.ts';
+import type { InspectedHost } from './node.ts';
 import { outsider } from './outsider.ts';
 import { createPingTarget, PING_PROGRAM } from './ping-target.ts';
 import { createPowerWorld, FENCE_PROGRAM, type ReadTimer, STORAGE_FENCE_PROGRAM } from './power.ts';
@@ -87,6 +88,8 @@ export interface WorldOptions {
   readonly replicationLink?: number;
   /** The host check of each node. By default, hosts are not checked. */
   readonly hostCheckOf?: (node: number) => HostCheck;
+  /** What the inspections of each host find. By default, hosts are not inspected. */
+  readonly inspectedOf?: (node: number) => InspectedHost;
   /** How each node reads the watchdog timers of BMCs, if its devices are not those of power.ts. */
   readonly timerReader?: (by: number) => ReadTimer;
   /** The bridge of a service, such as `br0` (bridges.ts). By default, this is its attribute `bridge`. */
@@ -125,6 +128,7 @@ export function createWorldFrom(
     isDrbdDisconnected,
     replicationLink = Math.max(0, config.heartbeat.links.indexOf(config.replicationLink ?? '')),
     hostCheckOf,
+    inspectedOf,
     timerReader,
     bridgeOf = configuredBridge,
     bootTime,
@@ -375,6 +379,7 @@ export function createWorldFrom(
       log,
       agents,
       hostCheckOf,
+      inspectedOf,
       isUnitMissing: (service) => services.isUnitMissing(service, self.id),
       bootTime,
       fact(text) {

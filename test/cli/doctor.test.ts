@@ -146,9 +146,9 @@ describe('a node', () => {
       'warning node2: picketd exited with an error and was restarted 3 times | on node2: journalctl -u picket -p warning -n 50',
     ],
     [
-      'has a full disk',
+      'has little free space',
       { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 1 } },
-      'error node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
+      'warning node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
     ],
     [
       'has a read-only disk',
@@ -175,7 +175,9 @@ describe('a node', () => {
   });
 
   test('whose clock is an hour ahead is reported, but a slow response is not', () => {
-    expect(judged(FIRST, second({}, 3_600_000))).toEqual([
+    const conditions = [condition('clock.skew', { node: 'node2', own: 'node1', ahead: 3_600_000 })];
+    const first = { ...FIRST, look: diagnostics({ status: healthy({ conditions }) }) };
+    expect(judged(first, second({}, 3_600_000))).toEqual([
       'error node2: the clock of node2 is 60 min ahead of node1 | on node2: chronyc makestep',
     ]);
     const slow = { ...second(), clock: { ahead: 2_500, unsure: 2_400 } };
@@ -185,8 +187,8 @@ describe('a node', () => {
   test('whose clock is unsynchronized gets the remedy when two clocks differ', () => {
     const clock = { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] };
     const loose = { ...FIRST, look: diagnostics({ host: { ...HOST, clock } }) };
-    expect(judged(loose, second({}, 5_000))[0]).toBe(
-      'error node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
+    expect(judged(loose, second({}, 5_000))).toContain(
+      'warning node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
     );
   });
 

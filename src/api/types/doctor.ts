@@ -25,6 +25,37 @@ import {
 import { nodeReport, StatusDocument } from './status.ts';
 import { steps } from './step.ts';
 
+export const diskFields = {
+  volumes: optional(
+    list(
+      object({
+        kind: oneOf(['lvm', 'gfs2']),
+        name: text(),
+        size: number('Bytes'),
+        refresh: list(list(text())),
+      }),
+      'Shared volumes in use, each with the commands that make the host detect a new size',
+    ),
+  ),
+  backingDisks: optional(
+    list(
+      object({
+        resource: text(),
+        index: integer(),
+        path: text(),
+        sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
+        resync: optional(
+          object({
+            limit: number("The resync rate that DRBD's settings allow, in MiB/s"),
+            linkSpeed: number('The speed of the replication link, in Mbit/s'),
+          }),
+        ),
+      }),
+      'The backing disk of each DRBD volume',
+    ),
+  ),
+};
+
 const hostFacts = schemaOf<HostFacts>()(
   object({
     unit: optional(object({ state: text(), atBoot: flag(), restarts: integer(), since: nullable(time()) })),
@@ -38,34 +69,7 @@ const hostFacts = schemaOf<HostFacts>()(
         'Missing programs that would detect a duplicate service address',
       ),
     ),
-    volumes: optional(
-      list(
-        object({
-          kind: oneOf(['lvm', 'gfs2']),
-          name: text(),
-          size: number('Bytes'),
-          refresh: list(list(text())),
-        }),
-        'Shared volumes in use, each with the commands that make the host detect a new size',
-      ),
-    ),
-    backingDisks: optional(
-      list(
-        object({
-          resource: text(),
-          index: integer(),
-          path: text(),
-          sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
-          resync: optional(
-            object({
-              limit: number("The resync rate that DRBD's settings allow, in MiB/s"),
-              linkSpeed: number('The speed of the replication link, in Mbit/s'),
-            }),
-          ),
-        }),
-        'The backing disk of each DRBD volume',
-      ),
-    ),
+    ...diskFields,
     silent: list(text(), 'Checks that timed out'),
     silentAreas: optional(list(oneOf(AREAS), 'The area of each entry in `silent`')),
   }),
@@ -143,6 +147,7 @@ export const MemberLook = object({
   key: KeyFacts,
   noPeriodicVerify: optional(flag('cluster.xml has DRBD resources, but no `verify_interval`')),
   drbd: optional(union(list(drbdResource), drbdProblem)),
+  spareDrbd: optional(list(text(), 'DRBD resources that are neither in cluster.xml nor Primary')),
   problems: list(configProblem, 'Requirements of the active cluster.xml that the host does not meet'),
   strays: optional(list(StrayCopy, 'Services that are active on this member but not owned by it')),
   unencrypted: optional(list(UnencryptedMigration, 'Migrations from this member that would cause a warning')),

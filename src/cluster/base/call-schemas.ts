@@ -1,5 +1,7 @@
 /** The arguments and replies of the calls in calls.ts. Members may run different versions, so new fields are optional. */
+
 import * as v from 'valibot';
+import { diskFields } from '#src/api/types/doctor.ts';
 import { finding } from '#src/api/types/guest-commands.ts';
 import { clientOperationFields } from '#src/api/types/in-progress.ts';
 import {
@@ -344,3 +346,11 @@ export const replacementList = object({
 /** A device of a member that differs from the one that the guest has. `start` also prevents a live migration. */
 export type DeviceObstacle = Infer<typeof DeviceObstacle>;
 export const DeviceObstacle = object({ prevents: oneOf(['start', 'migration']), cause: text(), fix: text() });
+
+/** The results of a member's inspections that the other members need for theirs. */
+export type HostSummary = Infer<typeof HostSummary>;
+export const HostSummary = object({
+  ...diskFields,
+  hasKey: optional(flag('The key file is usable')),
+  error: optional(text("The first error in the member's status")),
+});

@@ -28,7 +28,7 @@ import {
   union,
 } from '#src/api/types/schema.ts';
 import { shutdownFields } from '#src/api/types/shutdown.ts';
-import { Explanation } from '#src/api/types/status.ts';
+import { Explanation, StatusDocument } from '#src/api/types/status.ts';
 import * as web from '#src/api/types/web-links.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -258,6 +258,13 @@ export const CALLS = {
 
   /** The timeout covers the member's own limit (REPLY_MS) and the round trip. */
   doctor: member(none, MemberLook, 25_000),
+  /** Compares the member with its peers, publishes its warnings, and returns its status. */
+  'doctor-publish': member(
+    object({ silent: list(object({ node: text(), problem: text() })) }),
+    object({ status: StatusDocument }),
+    10_000,
+  ),
+  'host-summary': member(object({ reinspect: flag() }), schemas.HostSummary, 5_000),
   /** Checks the fence devices now, and lists the checks that timed out. */
   'check-devices': member(none, object({ silent: texts }), 11_000),
   ports: member(schemas.PortRequest, schemas.PortReply, 7_000),

@@ -14,13 +14,17 @@ import {
 import { hasCode } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { committedLedger } from '#src/membership/ledger.ts';
 
 export interface OwnWarnings extends Monitor {
   /** When each warning first appeared, by its text, in wall-clock ms. */
   readonly since: ReadonlyMap<string, Millis>;
+  /** Publishes the current warnings without the second check, and waits briefly until all members have them. */
+  publish(): Promise<void>;
 }
 
 const CHECK_INTERVAL_MS: Millis = 2_000;
+const STORED_WITHIN_MS: Millis = 3_000;
 
 /** Matches the ID of a resource, which may follow the path of its parents. */
 const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb):/;
@@ -71,6 +75,15 @@ export function createOwnWarnings(
     start: loop.start,
     follow: () => publisher.follow(),
     since,
+    async publish() {
+      check();
+      lasting = seen;
+      publisher.follow();
+      const until = deps.clock.now() + STORED_WITHIN_MS;
+      const isStored = (): boolean =>
+        sameWarnings(lasting?.warnings ?? [], warningsOf(committedLedger(deps.membership().agreement), self));
+      while (deps.epoch() !== undefined && !isStored() && deps.clock.now() < until) await deps.nextChange();
+    },
     stop() {
       loop.stop();
       publisher.stop();

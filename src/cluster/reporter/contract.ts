@@ -51,7 +51,7 @@ export const PARTS = {
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
     feature: 'diagnostics (doctor and report)',
-    calls: ['doctor', 'check-devices', 'ports', 'notify-test', 'report'],
+    calls: ['doctor', 'doctor-publish', 'host-summary', 'check-devices', 'ports', 'notify-test', 'report'],
   },
   backups: {
     feature: 'backup tracking',
@@ -150,7 +150,10 @@ export interface Actions {
   secrets(): readonly string[];
   peerKeys(): readonly PeerKeys[];
   slowestWrite(): HostFacts['slowest'];
-  checkHost(): ReturnType<ConfigManager['checkHost']>;
+  /** A requested check also repeats the checks of the readiness. */
+  checkHost(isRequested: boolean): ReturnType<ConfigManager['checkHost']>;
+  /** See OwnWarnings.publish. */
+  publishWarnings(): Promise<void>;
   /** For these three, see guests/standby-inputs.ts. */
   syncRounds(after: number): readonly SyncRound[];
   standbyInputs(guests: readonly string[]): Promise<readonly StandbyInput[]>;

@@ -70,8 +70,12 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     secrets: configManager.secrets,
     peerKeys: () => keysOfPeers(membership, parts.nodeName),
     slowestWrite: () => node.slowestWrite?.(),
-    checkHost: () =>
-      configManager.checkHost({ text: configManager.localConfig.current.text, name: 'cluster.xml' }),
+    async checkHost(isRequested) {
+      const { current, config } = configManager.localConfig;
+      const what = { text: current.text, name: 'cluster.xml' };
+      return isRequested ? configManager.checkHost(what) : node.checkHost?.(what, config.services);
+    },
+    publishWarnings: () => parts.watches.publishWarnings(),
     syncRounds: standbyInputs.rounds,
     standbyInputs: (guests) => standbyResults.swept().then(() => standbyInputs.of(guests)),
     resourcesInUse: standbyInputs.resourcesInUse,

@@ -1,14 +1,19 @@
 /** Selects the conditions that are problems, so that `picket status`, its `--check` and the alerts agree. */
+
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { hasCode, isCritical } from '../catalog.ts';
 import { legacy, waitsOf, warningsOf } from '../legacy.ts';
 import { commandLine, type Step } from '../step.ts';
 import type { Condition } from '../types.ts';
+import { errorsOf } from './errors.ts';
 import { addsDetail } from './readiness.ts';
 import { redundancy } from './redundancy.ts';
 import { statesOf } from './states.ts';
 
-/** The conditions that determine the verdict. Of the waits, only the critical ones and an operator's restrictions do. */
+/**
+ * The conditions that determine the verdict. Of the waits, the critical ones and an operator's restrictions do. Any other
+ * wait usually explains a state, so it is listed only if it is an error and nothing else is wrong.
+ */
 export function decisive(status: StatusDocument): readonly Condition[] {
   const warnings = newWarnings(status).filter((one) => !hasCode(one, 'service.frozen'));
   const all = [
@@ -19,6 +24,7 @@ export function decisive(status: StatusDocument): readonly Condition[] {
     ...statesOf(status).filter(addsDetail),
     ...warnings.filter((one) => !isCritical(one)),
   ];
+  if (all.length === 0) return errorsOf(status);
   return all.some((one) => hasCode(one, 'view.missing')) ? all.filter(isCritical) : all;
 }
 

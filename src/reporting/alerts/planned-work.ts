@@ -94,6 +94,8 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
   const kinds = operations.map(({ kind }) => kind);
   if (hasCode(one, 'failover.not-ready', 'failover.unknown')) {
     const isReduced = away.length > 0 || nodes.some(({ standby }) => standby !== undefined);
+    if (hasCode(one, 'failover.unknown') && kinds.includes('storage') && conditions.some(isReplication))
+      return true;
     const isAboutData = one.causes?.every(({ kind }) => kind === 'data') === true;
     return isReduced || (isAboutData && conditions.some((other) => isResync(other, status)));
   }
@@ -103,7 +105,7 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
   if (hasCode(one, 'migration.cpu-differs')) return nodes.some(({ standby }) => standby !== undefined);
   if (isResync(one, status)) return true;
   if (one.area === 'cluster.xml') return kinds.includes('config-apply') || kinds.includes('node-change');
-  if (hasCode(one, 'node.other-key') && kinds.includes('key-rotate')) return true;
+  if (hasCode(one, 'node.other-key', 'key.unusable') && kinds.includes('key-rotate')) return true;
   if (isReplication(one) && (away.length > 0 || kinds.includes('storage'))) return true;
   // A direct cable has no carrier while the host at its other end is off.
   if (hasCode(one, 'link.no-carrier') && away.length > 0) return true;
@@ -111,7 +113,10 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
 }
 
 function isReplication(one: Condition): boolean {
-  return hasCode(one, 'drbd.copy-unusable') || (hasCode(one, 'resource.degraded') && isDrbd(one));
+  return (
+    hasCode(one, 'drbd.copy-unusable', 'drbd.disconnected', 'drbd.disk-unusable') ||
+    (hasCode(one, 'resource.degraded') && isDrbd(one))
+  );
 }
 
 function isDrbd({ resource = '' }: Condition): boolean {

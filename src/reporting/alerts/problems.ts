@@ -41,8 +41,9 @@ export function problemsOf(status: StatusDocument, intentions: Intentions): read
     (one) => one.severity !== 'info' && !hasCode(one, 'service.undecided'),
   );
   // `service.unknown` and `node.offline` always accompany a state of the view, a lost node or the redundancy.
+  // The member that `node.has-errors` refers to reports its errors itself.
   const others = decisive(status).filter(
-    (one) => one.kind !== 'wait' && !hasCode(one, 'service.unknown', 'node.offline'),
+    (one) => one.kind !== 'wait' && !hasCode(one, 'service.unknown', 'node.offline', 'node.has-errors'),
   );
   const outages = others.filter((one) => one.kind === 'state' && isCritical(one));
   const explanationOf = (one: Condition): Condition | undefined =>

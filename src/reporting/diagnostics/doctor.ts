@@ -1,16 +1,10 @@
 /**
- * The daemon side of `picket doctor`, available on any member. Every member reports its own state and that of its host,
- * and the command line evaluates the results.
+ * The daemon side of `picket doctor`, available on any member. Every member repeats its inspections, publishes the
+ * resulting conditions, and reports its status and the facts about its host.
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type {
-  ClockDifference,
-  DoctorNode,
-  DoctorResult,
-  KeyFacts,
-  MemberLook,
-} from '#src/api/types/doctor.ts';
+import type { ClockDifference, DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
@@ -21,28 +15,22 @@ import type { Area } from '#src/conditions/types.ts';
 import { drbdResourcesOf, guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type Millis, waitAtMost } from '#src/host/ports.ts';
-import { peersCutOffBy } from '#src/membership/key-rotation.ts';
+import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
 import type { PartContext } from '../part.ts';
+import { type HostWatch, INSPECTION_MS, STRAY_SCAN_MS } from './host-watch.ts';
 
-type NodeDoctor = HandlersOf<'doctor'> & CallHandlers<'doctor' | 'check-devices' | 'ports'>;
+type NodeDoctor = HandlersOf<'doctor'> &
+  CallHandlers<'doctor' | 'doctor-publish' | 'check-devices' | 'ports'>;
 
-/**
- * The time limit for finding stray services. It is shorter than HOST_CHECK_MS. The periodic probes cover the services
- * that are not reached in this time.
- */
-const STRAY_SCAN_MS: Millis = 5_000;
 /** The time limit for checking the fence devices. It is shorter than the timeout of the call. */
 const DEVICES_MS: Millis = 8_000;
-/** A check that is still running then is reported as unavailable, so that the call returns the other results in time. */
-const REPLY_MS: Millis = HOST_CHECK_MS + 2_000;
 const NO_FACTS: MemberLook['host'] = { silent: [] };
 
 type Unchecked = readonly [area: Area, message: string];
 
-export function createNodeDoctor(deps: PartContext): NodeDoctor {
+export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDoctor {
   const { self, core, state: node } = deps;
   const { clock, commands, probes } = deps.ports;
 
@@ -54,43 +42,39 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
     async function inTime<T>(
       area: Area,
       subject: string,
-      work: Promise<T> | undefined,
+      work: Promise<{ readonly facts: T } | undefined>,
     ): Promise<T | undefined> {
-      const result = await waitAtMost(clock, REPLY_MS, Promise.all([work]));
+      const result = await waitAtMost(clock, INSPECTION_MS, work);
       if (result === undefined)
-        unchecked.push([area, `cannot check ${subject}: timed out after ${REPLY_MS / 1_000} s`]);
-      return result?.[0];
+        unchecked.push([area, `cannot check ${subject}: timed out after ${INSPECTION_MS / 1_000} s`]);
+      return result?.facts;
     }
-    async function requirements(): Promise<MemberLook['problems'] | undefined> {
-      const start = clock.now();
-      const found = await core.checkHost();
-      const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
-      if (clock.now() - start >= HOST_CHECK_MS) unchecked.push(['cluster.xml', late]);
-      return found;
-    }
-    const { services, heartbeat } = deps.config();
-    const [host = NO_FACTS, key, drbd, problems = [], { strays, isComplete }, unencrypted = []] =
-      await Promise.all([
-        inTime('storage', 'the clock, the disks and the shared volumes', deps.inspectHost?.(services)),
-        inTime('key file', heartbeat.auth, keyHere()),
-        inTime('storage', 'DRBD', deps.drbd?.query()),
-        inTime('cluster.xml', 'the requirements of cluster.xml', requirements()),
-        core.findStrays(STRAY_SCAN_MS),
-        inTime('guests', 'the encryption of migrations', core.predictUnencrypted()),
-      ]);
+    const { heartbeat } = deps.config();
+    const encryption = core.predictUnencrypted().then((facts) => ({ facts }));
+    const [host = NO_FACTS, key, drbd, checks, copies, unencrypted = []] = await Promise.all([
+      inTime('storage', 'the clock, the disks and the shared volumes', watch.system.run(true)),
+      inTime('key file', heartbeat.auth, watch.key.run(true)),
+      inTime('storage', 'DRBD', watch.drbd.run(true)),
+      inTime('cluster.xml', 'the requirements of cluster.xml', watch.checks.run(true)),
+      watch.strays.run(true),
+      inTime<MemberLook['unencrypted']>('guests', 'the encryption of migrations', encryption),
+    ]);
+    const { problems = [], isLate } = checks ?? {};
+    const { strays = [], isComplete } = copies?.facts ?? {};
+    const late = `the host check timed out after ${HOST_CHECK_MS / 1_000} s; there may be more problems`;
+    if (isLate) unchecked.push(['cluster.xml', late]);
     if (!isComplete)
       unchecked.push([
         'services',
         `cannot check every service for a second copy: timed out after ${STRAY_SCAN_MS / 1_000} s`,
       ]);
     const [slowest, secrets] = await Promise.all([core.slowestWrite(), core.secrets()]);
-    const hasDrbd = drbd !== undefined && !('missing' in drbd);
     const facts = {
       status,
       host: withUnchecked({ ...host, ...(slowest && { slowest }) }, unchecked),
       key: key ?? { path: heartbeat.auth, problem: '', foreign: [] },
       problems,
-      ...(hasDrbd && { drbd }),
+      ...drbd,
       ...(strays.length > 0 && { strays }),
       ...(unencrypted.length > 0 && { unencrypted }),
     };
@@ -104,19 +88,6 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
     };
   }
 
-  /** Checks whether a daemon started with the current key file could communicate with the other nodes. */
-  async function keyHere(): Promise<KeyFacts> {
-    const path = deps.config().heartbeat.auth;
-    const keys = await deps.rereadKeys?.();
-    if (keys === undefined) return { path, problem: '', foreign: [] };
-    if ('problem' in keys) {
-      const { problem, summary, steps } = keys;
-      return { path, problem, summary, steps, foreign: [] };
-    }
-    const foreign = peersCutOffBy(keys, await core.peerKeys());
-    return { path, problem: '', foreign };
-  }
-
   async function ask(id: NodeId, name: string): Promise<DoctorNode> {
     const sent = clock.wall();
     const reply = await deps.rpc().ask(id, 'doctor', {});
@@ -126,6 +97,21 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
     }
     const offset = id === self ? null : difference(sent, reply, clock.wall());
     return { node: name, problem: '', look: reply, clock: offset };
+  }
+
+  /** Makes the members publish their results, and replaces each status with one that includes them. */
+  async function published(nodes: readonly DoctorNode[]): Promise<readonly DoctorNode[]> {
+    const silent = nodes.flatMap(({ node, problem, absence }) =>
+      absence === 'no-response' ? { node, problem } : [],
+    );
+    return Promise.all(
+      nodes.map(async (one) => {
+        const id = deps.config().nodes.find(({ name }) => name === one.node)?.id;
+        if (one.look === null || id === undefined) return one;
+        const reply = await deps.rpc().ask(id, 'doctor-publish', { silent });
+        return reply instanceof Error ? one : { ...one, look: { ...one.look, status: reply.status } };
+      }),
+    );
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
@@ -182,6 +168,14 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
 
   return {
     doctor: answer,
+    async 'doctor-publish'({ silent }) {
+      await watch.compare(silent);
+      // The core receives the warnings of the parts with each timer.
+      await pause(clock, 1);
+      await core.publishWarnings();
+      const { redact } = createRedactor(await core.secrets());
+      return { status: mapTexts(JSON.parse(JSON.stringify(deps.status())) as StatusDocument, redact) };
+    },
     'check-devices': answerDevices,
     ports: answerPorts,
     async look() {
@@ -195,7 +189,9 @@ export function createNodeDoctor(deps: PartContext): NodeDoctor {
         portsOfMembers(),
       ]);
       const alerts = deps.config().alerts?.length ?? 0;
-      return { nodes, guests: guestsOf(deps.config()).size, alerts, ...ports };
+      // Only the second pass finds the warnings that the other members have published in the first.
+      const current = await published(nodes).then(published);
+      return { nodes: current, guests: guestsOf(deps.config()).size, alerts, ...ports };
     },
   };
 }

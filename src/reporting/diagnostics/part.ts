@@ -1,11 +1,29 @@
-/** The reporting part behind `picket doctor`, `picket report` and `picket notify test`. */
+/** The reporting part behind the inspections of the host, `picket doctor`, `picket report` and `picket notify test`. */
+
 import type { Part, PartContext } from '../part.ts';
 import { createNodeDoctor } from './doctor.ts';
+import { createHostWatch } from './host-watch.ts';
 import { createNotifyTest } from './notify-test.ts';
 import { createReportExchange } from './report-exchange.ts';
 
 export function createDiagnostics(context: PartContext): Part<'diagnostics'> {
   const { run: notifyTest, answer: answerTest } = createNotifyTest(context);
   const { ask, answer: report } = createReportExchange({ ...context, node: context });
-  return { methods: { ...createNodeDoctor(context), ask, report, notifyTest, 'notify-test': answerTest } };
+  const watch = createHostWatch(context);
+  const { start, stop, reloaded, warnings, localWarnings } = watch;
+  return {
+    start,
+    stop,
+    reloaded,
+    warnings,
+    localWarnings,
+    methods: {
+      ...createNodeDoctor(context, watch),
+      'host-summary': watch.summary,
+      ask,
+      report,
+      notifyTest,
+      'notify-test': answerTest,
+    },
+  };
 }

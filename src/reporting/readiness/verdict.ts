@@ -2,8 +2,10 @@
 
 import type { NodeReadiness, ReadinessCause } from '#src/api/types/readiness.ts';
 import { directive, inMaintenance, LOCK } from '#src/cluster/ledger/directive-records.ts';
+import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { votesWithout } from '#src/cluster/ledger/witness-role.ts';
 import { advise } from '#src/conditions/advise.ts';
+import { mayPreventFailover } from '#src/conditions/host-faults.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { APPLY_CHANGE, REPAIR_WITNESS_DISK } from '#src/conditions/remedies.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -50,7 +52,13 @@ export function assessMembers(input: VerdictInput): readonly NodeReadiness[] {
     const quorum = isAlone ? [] : quorumCauses(input, node.id, survivors);
     const blocking = isAlone
       ? [NO_NODE]
-      : [...quorum, ...fencingCauses(input, node), ...diskCauses(input, survivors), ...common];
+      : [
+          ...quorum,
+          ...fencingCauses(input, node),
+          ...diskCauses(input, survivors),
+          ...hostCauses(input, survivors),
+          ...common,
+        ];
     const all: readonly ReadinessCause[] = [
       ...blocking.map((cause) => ({ ...cause, services: [] })),
       ...(isAlone ? [] : ofServices),
@@ -127,6 +135,17 @@ function diskCauses(
     const node = nameOfNode(config.nodes, id);
     if (unstored.includes(id)) return [{ kind: 'member', node, text: `${node} cannot write its ledger` }];
     return hasSpace ? [] : [{ kind: 'member', node, text: `the system disk of ${node} is full` }];
+  });
+}
+
+/** An inspection does not determine which services a fault would keep down, so the outcome is unknown. */
+function hostCauses({ config, ledger }: VerdictInput, survivors: readonly NodeId[]): readonly Cause[] {
+  return survivors.flatMap((id): readonly Cause[] => {
+    const fault = warningsOf(ledger, id).find(mayPreventFailover);
+    if (fault === undefined) return [];
+    const node = nameOfNode(config.nodes, id);
+    const text = `${node} has a fault that may prevent a failover (${fault.code})`;
+    return [{ kind: 'member', node, text, pending: true, unknown: true }];
   });
 }
 

@@ -31,7 +31,11 @@ export function withCablesFirst(
     symptom !== undefined && explains(cable, symptom, status);
   const causes = cables.map((cable) => {
     const effects = findings.flatMap((one) => (isExplained(one, cable) && one.symptom?.effect) || []);
-    return cableFinding(cable, [...new Set(effects)], status);
+    const error = findings.find((one) => isExplained(one, cable) && one.severity === 'error');
+    return {
+      ...cableFinding(cable, [...new Set(effects)], status),
+      ...(error && { severity: error.severity }),
+    };
   });
   const others = findings.filter((one) => !cables.some((cable) => isExplained(one, cable)));
   return [...causes, ...sorted(others.map(({ symptom: _, ...rest }) => rest))];
@@ -103,7 +107,7 @@ function cableFinding(
   return {
     code: 'link.no-carrier',
     area: 'links',
-    severity: 'error',
+    severity: 'warning',
     nodes,
     text: `link ${link} has no carrier on ${listed(nodes)}. Check the cable and the ports at its ends${impact}`,
     ...(since !== undefined && { since }),

@@ -2,11 +2,12 @@
 
 import type { PortReport } from '#src/api/types/doctor.ts';
 import type { NodeStatus, StatusDocument } from '#src/api/types/status.ts';
-import { concerns, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
+import { concerns, condition, hasCode, isClusterWide } from '#src/conditions/catalog.ts';
+import { isTransient, TRANSIENT_MS } from '#src/conditions/derived/errors.ts';
 import { addsDetail } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { explains, fencingStates, statesOf } from '#src/conditions/derived/states.ts';
-import { by, listed } from '#src/conditions/format.ts';
+import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
 import { conditionsOf, legacyIdentity, waitsOf } from '#src/conditions/legacy.ts';
 import { picket, startDaemon } from '#src/conditions/picket.ts';
@@ -14,25 +15,21 @@ import { endingText, restoreBmcPower } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Area, Condition } from '#src/conditions/types.ts';
 import { duration } from '#src/config/elapsed-time.ts';
-import type { Millis } from '#src/host/ports.ts';
 import { readinessNote } from '../status/readiness.ts';
 import { drillFindings } from './drills.ts';
 import {
   asStep,
   codeOf,
   type Finding,
-  FORGOTTEN,
   type HealthyArea,
   NOT_REPLICATED,
   type Symptom,
+  severityOf,
 } from './finding.ts';
 import { healthyLinks, linkFindings } from './links.ts';
 import { witnessFindings } from './ports.ts';
 import { survivedPowerLosses } from './power-loss.ts';
 import { disabledFindings, healthyServices } from './services.ts';
-
-/** A wait that ends automatically within this time is not reported. */
-const TRANSIENT_MS: Millis = 60_000;
 
 /** `status` is from the queried node. `all` is from every member that responded, including that node. */
 export function clusterFindings(
@@ -87,6 +84,7 @@ function hasOwnFinding(
   queried: StatusDocument,
   all: readonly StatusDocument[],
 ): boolean {
+  if (hasCode(one, 'node.has-errors')) return all.some(({ node }) => node === one.node);
   if (hasCode(one, 'clock.skew')) return all.length > 1;
   // Each node reports that its peer uses a different version.
   if (hasCode(one, 'config.version-differs')) return reporter.node !== queried.node;
@@ -114,7 +112,7 @@ function stateFinding(one: State): Finding {
   return {
     code: codeOf(one),
     area,
-    severity: one.severity === 'error' ? 'error' : 'warning',
+    severity: severityOf(one),
     // The node of `failover.not-ready` is only assumed to fail.
     nodes: node === undefined || causes !== undefined ? [] : [node],
     text: fix === undefined ? text : `${text} (${fix})`,
@@ -136,30 +134,27 @@ function isRebootPending({ reboot }: NodeStatus): boolean {
 }
 
 /** Reports a standby node. Once it is drained, no wait mentions it, but it still cannot accept services. */
-function standby(node: NodeStatus, { at, waits }: StatusDocument): readonly Finding[] {
+function standby(node: NodeStatus, status: StatusDocument): readonly Finding[] {
   const { name, standby: directive } = node;
   if (
     directive === undefined ||
     isRebootPending(node) ||
-    waits.some(({ since }) => since === directive.since)
+    status.waits.some(({ since }) => since === directive.since)
   )
     return [];
-  const severity = at - directive.since < FORGOTTEN ? 'warning' : 'error';
-  const text = `${name} was put in standby${by(directive.who)} and accepts no services, even if another node fails`;
-  const steps = [picket('online', name)];
+  const one = condition('node.standby', { node: name, who: directive.who, since: directive.since });
+  const { summary: text = one.text, steps } = one;
+  const severity = severityOf(one, status);
   return [
     { code: 'node.standby', area: 'services', severity, nodes: [name], text, since: directive.since, steps },
   ];
 }
 
 function waitFindings(wait: Condition, status: StatusDocument): readonly Finding[] {
-  const { at, node, nodes, view } = status;
-  const { text: what, area, since = at, until = null, ends = [], steps } = wait;
-  const isComplete = view !== null && nodes.every(({ standing }) => standing === 'member');
-  if (isComplete && steps.length === 0 && (until !== null || at - since < TRANSIENT_MS)) return [];
-  // A wait that an operator caused is only a warning, until it has lasted so long that it was probably forgotten.
-  const severity = wait.severity === 'warning' && at - since < FORGOTTEN ? 'warning' : 'error';
-  const about = { code: codeOf(wait), severity, since } as const;
+  if (isTransient(wait, status)) return [];
+  const { at, node, nodes } = status;
+  const { text: what, area, since = at, ends = [], steps } = wait;
+  const about = { code: codeOf(wait), severity: severityOf(wait, status), since };
   const lines = steps.map(commandLine);
   const rebooting = nodes.find(
     (one) => isRebootPending(one) && lines.includes(commandLine(picket('online', one.name))),
@@ -184,9 +179,7 @@ function firstTry({ steps }: Condition, { view }: StatusDocument): string {
 
 function warningFindings(warning: Condition, status: StatusDocument): readonly Finding[] {
   const { area, node = status.node, text, summary = text, action, steps } = warning;
-  // The summary may hide errors.
-  const severity =
-    warning.severity === 'error' || hasCode(warning, 'status.incomplete') ? 'error' : 'warning';
+  const severity = severityOf(warning);
   return [
     {
       code: codeOf(warning),

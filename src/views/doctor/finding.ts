@@ -1,15 +1,15 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 
-import type { Code } from '#src/conditions/catalog.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { isError } from '#src/conditions/derived/errors.ts';
 import type { FINDINGS } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { AREAS, type Area, type Condition } from '#src/conditions/types.ts';
 import type { ConfigProblem } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
-
-/** A directive that is older than this has probably been forgotten. */
-export const FORGOTTEN: Millis = 86_400_000;
+import type { HostProblem } from '#src/preflight/host-problems.ts';
 
 export interface Finding {
   readonly code: Code | keyof typeof FINDINGS;
@@ -70,6 +70,25 @@ export function codeOf({ code }: Condition): Finding['code'] {
   return code as Code;
 }
 
+export function severityOf(one: Condition, status?: StatusDocument): Finding['severity'] {
+  return isError(one, status) ? 'error' : 'warning';
+}
+
+export function problemFinding(one: HostProblem): Finding {
+  const { check, area, node, cause, steps, isUnreplicated } = one;
+  return {
+    // Doctor's code for this problem is also the code of a wait.
+    code: hasCode(one, 'drbd.io-suspended') ? 'drbd.suspended' : codeOf(one),
+    ...(check && { check }),
+    area,
+    severity: severityOf(one),
+    nodes: [node],
+    text: cause,
+    steps,
+    ...(isUnreplicated && { symptom: NOT_REPLICATED }),
+  };
+}
+
 /** A step for one node, or for any node if `on` is absent. Pass a list if an argument may contain spaces. */
 export function asStep(command: string | readonly string[], on?: string): Step {
   const args = typeof command === 'string' ? command.split(' ') : command;
@@ -124,10 +143,4 @@ export function withRemedy(
   if (steps.length > 0)
     return { nodes: [node], text: message, steps: steps.map((step) => ({ ...step, on: node })) };
   return { nodes: [node], text: hint === '' ? message : `${message} (${hint})`, steps: [otherwise] };
-}
-
-/** Formats a size in MiB or GiB. */
-export function bytes(count: number): string {
-  const [unit, name] = count < 1024 ** 3 ? [1024 ** 2, 'MiB'] : [1024 ** 3, 'GiB'];
-  return `${Math.floor(count / unit)} ${name}`;
 }

@@ -6,7 +6,7 @@ import { listed } from '#src/conditions/format.ts';
 import { conditionsOf } from '#src/conditions/legacy.ts';
 import type { Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { asStep, codeOf, type Finding, type HealthyArea } from './finding.ts';
+import { asStep, codeOf, type Finding, type HealthyArea, severityOf } from './finding.ts';
 
 /** The most specific fault comes first, because one end of a broken link often only detects that it is down. */
 const MOST_SPECIFIC: readonly Code[] = [
@@ -30,7 +30,7 @@ export function linkFindings(all: readonly StatusDocument[]): readonly Finding[]
         {
           code: codeOf(best.fault),
           area: 'links',
-          severity: 'error',
+          severity: severityOf(best.fault),
           nodes: [],
           text: best.fault.text,
           ...began(link, all),

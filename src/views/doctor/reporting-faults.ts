@@ -5,8 +5,8 @@ export function withoutRepeatedFaults(findings: readonly Finding[]): readonly Fi
   return findings.flatMap((one): Finding | readonly Finding[] => {
     if (findings.some((fault) => prevents(fault, one))) return [];
     // The exit code must still show that a check is missing.
-    const isError = findings.some((check) => check.severity === 'error' && prevents(one, check));
-    return isError ? { ...one, severity: 'error' } : one;
+    const error = findings.find((check) => check.severity === 'error' && prevents(one, check));
+    return error ? { ...one, severity: error.severity } : one;
   });
 }
 

@@ -80,7 +80,7 @@ export async function examine(
   const ports = collected instanceof ControlError ? undefined : collected.ports;
   const findings = [
     ...hosts,
-    ...clusterFindings(status, all, ports),
+    ...clusterFindings(status, all, ports).filter((one) => !hosts.some((host) => repeats(one, host))),
     ...(ports === undefined ? [] : portFindings(ports)),
     ...(guests instanceof ControlError
       ? [guestCheckFailure(guests, status.node)]
@@ -115,6 +115,11 @@ export async function examine(
     well: areasWithoutErrors({ findings, well }),
   };
   return { report, guests, collected };
+}
+
+/** The status shows a host's problem after the name of the host. */
+function repeats(shown: Finding, { text, nodes: [node], severity }: Finding): boolean {
+  return shown.severity === severity && shown.text === `${node}: ${text}`;
 }
 
 /** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */

@@ -1,10 +1,12 @@
 /** `picket doctor` without a responding daemon: finds the cause on this host and suggests a fix. */
+
 import type { ControlError } from '#src/api/client-error.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
-import { asStep, type Finding, sorted } from '#src/views/doctor/finding.ts';
-import { hostFindings, keyFinding, problemFinding } from '#src/views/doctor/nodes.ts';
+import { failedCheck, unusableKey } from '#src/preflight/host-problems.ts';
+import { asStep, type Finding, problemFinding, sorted } from '#src/views/doctor/finding.ts';
+import { hostFindings } from '#src/views/doctor/nodes.ts';
 import { type CheckedFile, checkFile } from '../config/check-command.ts';
 import { readHostname } from '../shared/hostname.ts';
 import { CliError, explain } from '../shared/run.ts';
@@ -45,7 +47,7 @@ function noFile(node: string, text: string): Finding {
 
 function fileFindings(node: string, { path, problems, key, config }: CheckedFile): readonly Finding[] {
   const found = problems.map((problem) => {
-    const { text, ...rest } = problemFinding(node, problem, asStep('picket check', node));
+    const { text, ...rest } = problemFinding(failedCheck(node, problem, asStep('picket check', node)));
     return { ...rest, text: `${path}:${problem.line}: ${text}` };
   });
   if (key === undefined || config === undefined) return found;
@@ -57,7 +59,10 @@ function fileFindings(node: string, { path, problems, key, config }: CheckedFile
   const more = isNew
     ? `. If no node has a key yet, generate one with picket keygen ${auth}. Otherwise, copy it from ${other}`
     : '';
-  return [keyFinding(node, { ...key, summary: `${key.summary}${more}` }, asStep(copy, node)), ...found];
+  return [
+    problemFinding(unusableKey(node, `${key.summary}${more}`, key.steps, asStep(copy, node))),
+    ...found,
+  ];
 }
 
 function daemonFinding(node: string, error: ControlError, { unit }: HostFacts, isBlocked: boolean): Finding {

@@ -1,0 +1,108 @@
+/** Derives the problems of a host's DRBD resources and shared volumes. See host-problems.ts. */
+import { bytes } from '#src/conditions/format.ts';
+import type { HostFaultCode } from '#src/conditions/host-faults.ts';
+import { run, type Step, whenRepaired } from '#src/conditions/step.ts';
+import type { DrbdProblem, DrbdResource } from '#src/host/ports.ts';
+import type { HostFacts } from './host-facts.ts';
+import { type HostProblem, hostProblem, type ProblemDetails } from './host-problems.ts';
+
+/** The resources in `spare` are not in use, so their problems are only warnings. */
+export function drbdProblems(
+  node: string,
+  drbd: readonly DrbdResource[] | DrbdProblem,
+  spare: readonly string[] = [],
+): readonly HostProblem[] {
+  if (!('problem' in drbd))
+    return drbd.flatMap((one) => resourceProblems(node, one, spare.includes(one.name)));
+  // A host that has the tools but no loaded module does not use DRBD.
+  if (drbd.silent !== true) return [];
+  const steps = [run(node, 'journalctl', '-k', '-p', 'warning', '-n', '20')];
+  return [hostProblem('check.unavailable', node, `DRBD: ${drbd.problem}`, steps, { area: 'storage' })];
+}
+
+function resourceProblems(
+  node: string,
+  { name, suspended, disks, connections, isClient }: DrbdResource,
+  isSpare: boolean,
+): readonly HostProblem[] {
+  const found: HostProblem[] = [];
+  const drbdadm = (verb: string): Step => run(node, 'drbdadm', verb, name);
+  function add(code: HostFaultCode, text: string, step: Step, details?: ProblemDetails): void {
+    const severity = isSpare ? 'warning' : 'error';
+    found.push(
+      hostProblem(code, node, `DRBD ${name}: ${text}`, [step], { resource: name, severity, ...details }),
+    );
+  }
+  if (suspended.length > 0)
+    add('drbd.io-suspended', `I/O is suspended (${suspended.join(', ')})`, run(node, 'picket', 'status'));
+  for (const { name: peer, state, resyncs = [], isClient: isPeerClient } of connections) {
+    if (state === 'Connected' || resyncs.length > 0) continue;
+    const what = peer === 'peer' ? 'its peer' : peer;
+    const text = `not connected to ${isPeerClient ? 'the diskless node ' : ''}${what} (${state})`;
+    if (state === 'StandAlone')
+      add('drbd.disconnected', `disconnected from ${what} and not retrying (StandAlone)`, drbdadm('connect'));
+    else if (isClient === true || isPeerClient === true)
+      add('drbd.disconnected', text, drbdadm('status'), { severity: 'warning' });
+    else
+      add('drbd.disconnected', `${text}, so writes are not replicated`, drbdadm('status'), {
+        isUnreplicated: true,
+      });
+  }
+  const bad = isClient === true ? undefined : disks.find((state) => state !== 'UpToDate');
+  const text = `the disk state is ${bad}`;
+  if (bad === 'Diskless' || bad === 'Failed')
+    add('drbd.disk-unusable', text, whenRepaired('the backing device is repaired', drbdadm('attach')));
+  else if (bad !== undefined && connections.every(({ resyncs = [] }) => resyncs.length === 0))
+    add('drbd.disk-unusable', text, drbdadm('status'), {
+      isUnreplicated: bad === 'Outdated' || bad === 'Consistent',
+    });
+  return found;
+}
+
+interface HostDisks extends Pick<HostFacts, 'volumes' | 'backingDisks'> {
+  readonly node: string;
+}
+
+/** Compares the disks of a host with those of its peers. */
+export function diskDifferences(own: HostDisks, peers: readonly HostDisks[]): readonly HostProblem[] {
+  return [...largerSectors(own, peers), ...smallerVolumes(own, peers)];
+}
+
+/** Reports the DRBD backing disks of this node that would reject a peer's smallest write. */
+function largerSectors(
+  { node, backingDisks = [] }: HostDisks,
+  peers: readonly HostDisks[],
+): readonly HostProblem[] {
+  const everywhere = peers.flatMap((peer) =>
+    (peer.backingDisks ?? []).map((disk) => ({ ...disk, peer: peer.node })),
+  );
+  return backingDisks.flatMap(({ resource, index, path, sectorSize }) => {
+    const smaller = everywhere.find(
+      (other) => other.resource === resource && other.index === index && other.sectorSize < sectorSize,
+    );
+    if (smaller === undefined) return [];
+    const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in the manual`;
+    const steps = [run(node, 'lsblk', '--inverse', '-o', 'NAME,LOG-SEC,MODEL,SERIAL', path)];
+    return hostProblem('drbd.sector-size', node, text, steps, { resource });
+  });
+}
+
+/** Reports the shared volumes that are smaller on this node than on another, because it has missed their growth. */
+function smallerVolumes(
+  { node, volumes = [] }: HostDisks,
+  peers: readonly HostDisks[],
+): readonly HostProblem[] {
+  const everywhere = peers.flatMap((peer) =>
+    (peer.volumes ?? []).map((volume) => ({ ...volume, peer: peer.node })),
+  );
+  return volumes.flatMap(({ kind, name, size, refresh }) => {
+    const [largest] = everywhere
+      .filter((other) => other.kind === kind && other.name === name && other.size > size)
+      .toSorted((a, b) => b.size - a.size);
+    if (largest === undefined) return [];
+    const what = kind === 'gfs2' ? `the device of GFS2 ${name}` : name;
+    const text = `${what} is ${bytes(largest.size - size)} smaller on ${node} than on ${largest.peer}, so I/O to the added space fails on ${node}`;
+    const steps = refresh.map((command) => run(node, ...command));
+    return hostProblem('volume.size-differs', node, text, steps, { resource: name });
+  });
+}

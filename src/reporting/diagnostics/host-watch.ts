@@ -1,0 +1,264 @@
+/** Lists the inspections of this host. They run at long intervals, and immediately for `picket doctor`. */
+
+import type { KeyFacts, MemberLook } from '#src/api/types/doctor.ts';
+import type { StatusDocument } from '#src/api/types/status.ts';
+import type { HostSummary } from '#src/cluster/base/call-schemas.ts';
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
+import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
+import type { Actions } from '#src/cluster/reporter/contract.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
+import { decisive } from '#src/conditions/derived/decisive.ts';
+import { errorsOf } from '#src/conditions/derived/errors.ts';
+import { run } from '#src/conditions/step.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { startOrder } from '#src/config/resources/order.ts';
+import { mapTexts } from '#src/config/safe-text.ts';
+import { createRedactor } from '#src/config/secrets/redactor.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
+import { peersCutOffBy } from '#src/membership/key-rotation.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import {
+  failedCheck,
+  type HostProblem,
+  hostProblem,
+  isUsableKey,
+  keyProblems,
+  silentMember,
+  strayCopy,
+  systemProblems,
+} from '#src/preflight/host-problems.ts';
+import { diskDifferences, drbdProblems } from '#src/preflight/storage-problems.ts';
+import type { PartContext } from '../part.ts';
+import { CONFIRM_MS, createInspection, type Inspection, type InspectionRules } from './inspection.ts';
+
+const MINUTE: Millis = 60_000;
+/** The first results are confirmed before the readiness leaves the state `checking`. */
+const FIRST_DELAY_MS: Millis = 30_000;
+/** The time limit for finding stray services. The periodic probes cover the services that are not reached in this time. */
+export const STRAY_SCAN_MS: Millis = 5_000;
+/** A check that is still running then is reported as unavailable, so that doctor gets the other results in time. */
+export const INSPECTION_MS: Millis = HOST_CHECK_MS + 2_000;
+/** This is shorter than the timeout of the call `host-summary`. */
+const REINSPECT_MS: Millis = 3_000;
+
+type Peer = HostSummary & { readonly node: string; readonly problem?: string };
+type DrbdFacts = Pick<MemberLook, 'drbd' | 'spareDrbd'>;
+
+export interface HostWatch extends Loop {
+  readonly system: Inspection<HostFacts>;
+  readonly key: Inspection<KeyFacts>;
+  readonly drbd: Inspection<DrbdFacts>;
+  readonly checks: Inspection<{ readonly problems: MemberLook['problems']; readonly isLate: boolean }>;
+  readonly strays: Inspection<Awaited<ReturnType<Actions['findStrays']>>>;
+  /** Compares this host with its peers now. The members in `silent` have just failed to respond to doctor. */
+  compare(silent: readonly Peer[]): Promise<void>;
+  readonly summary: CallHandlers<'host-summary'>['host-summary'];
+  reloaded(): void;
+  warnings(): readonly Condition[];
+  localWarnings(): readonly Condition[];
+}
+
+export function createHostWatch(deps: PartContext): HostWatch {
+  const { self, core, clock, state, config } = deps;
+  const node = deps.nodeName(self);
+  let silentForDoctor: readonly Peer[] = [];
+  let isReloaded = false;
+
+  async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
+    const { redact } = createRedactor(await core.secrets());
+    const status = deps.status();
+    const shown = decisive(status);
+    return (
+      found
+        .filter((one) => !isReportedOtherwise(one, shown, status))
+        // A password may be a word that also occurs in a code or a name.
+        .map(({ code, kind, severity, area, node, ...texts }) => ({
+          code,
+          kind,
+          severity,
+          area,
+          node,
+          ...mapTexts(texts, redact),
+        }))
+    );
+  }
+
+  function inspection<Facts>(name: string, rules: InspectionRules<Facts>): Inspection<Facts> {
+    return createInspection({ clock, limit: INSPECTION_MS, raised: deps.memo(name), select }, rules);
+  }
+
+  const system: HostWatch['system'] = inspection('system', {
+    interval: 10 * MINUTE,
+    read: () => deps.inspectHost?.(config().services),
+    problems: (facts) => systemProblems(node, facts),
+    isComplete: ({ silentAreas = [] }) => silentAreas.every((area) => area === 'clocks'),
+  });
+
+  const key: HostWatch['key'] = inspection('key', {
+    interval: MINUTE,
+    read: readKey,
+    problems: (facts) => keyProblems(node, facts, peers.latest()?.find(({ hasKey }) => hasKey)?.node),
+  });
+
+  // The core monitors the resources of the services continuously.
+  const drbd: HostWatch['drbd'] = inspection('drbd', {
+    interval: 10 * MINUTE,
+    read: readDrbd,
+    problems: (facts) => drbdProblems(node, facts.drbd ?? [], facts.spareDrbd),
+    isComplete: ({ drbd: found = [] }) => !('silent' in found),
+  });
+
+  const checks: HostWatch['checks'] = inspection('checks', {
+    interval: 30 * MINUTE,
+    async read(isRequested) {
+      const start = clock.now();
+      const problems = (await core.checkHost(isRequested)) ?? [];
+      return { problems, isLate: clock.now() - start >= HOST_CHECK_MS };
+    },
+    problems: ({ problems }) => problems.map((problem) => failedCheck(node, problem)),
+    isComplete: ({ problems, isLate }) => !isLate && !problems.some(({ timedOut }) => timedOut),
+  });
+
+  // The core probes for second copies periodically and acts on them, so this only covers the time until then.
+  const strays: HostWatch['strays'] = inspection('strays', {
+    interval: Infinity,
+    read: () => core.findStrays(STRAY_SCAN_MS),
+    problems: (found) => found.strays.map((stray) => strayCopy(node, stray, deps.status().services)),
+  });
+
+  const peers: Inspection<readonly Peer[]> = inspection('peers', {
+    interval: MINUTE,
+    read: (isRequested) => askPeers(false, isRequested ? silentForDoctor : []),
+    problems: (all) =>
+      all.flatMap(({ node: peer, problem, error }) => {
+        if (problem !== undefined) return silentMember(peer, problem);
+        return error === undefined
+          ? []
+          : hostProblem('node.has-errors', peer, error, [run(peer, 'picket', 'status')]);
+      }),
+  });
+
+  const disks: Inspection<readonly Peer[]> = inspection('disks', {
+    interval: MINUTE,
+    async read(isRequested) {
+      if (isRequested || !disks.hasFault()) return peers.latest();
+      // The facts of either host may predate a change, so only new ones can confirm a difference.
+      const [all] = await Promise.all([askPeers(true, []), system.run(false)]);
+      return all;
+    },
+    problems: (all) => diskDifferences({ ...system.latest(), node }, all),
+  });
+
+  /** Checks whether a daemon started with the current key file could communicate with the other nodes. */
+  async function readKey(): Promise<KeyFacts> {
+    const path = config().heartbeat.auth;
+    const keys = await deps.rereadKeys?.();
+    if (keys === undefined) return { path, problem: '', foreign: [] };
+    if ('problem' in keys) {
+      const { problem, summary, steps } = keys;
+      return { path, problem, summary, steps, foreign: [] };
+    }
+    return { path, problem: '', foreign: peersCutOffBy(keys, await core.peerKeys()) };
+  }
+
+  async function readDrbd(): Promise<DrbdFacts> {
+    const found = await deps.drbd?.query();
+    if (found === undefined || 'missing' in found) return {};
+    if ('problem' in found) return { drbd: found };
+    const resources = config().services.flatMap(startOrder);
+    const used = resources.flatMap(({ type, name, attributes }) =>
+      type === 'drbd' ? (attributes['resource'] ?? name) : [],
+    );
+    const spareDrbd = found.flatMap(({ name, role, connections }) =>
+      used.includes(name) || role === 'Primary' || connections.some(({ peerRole }) => peerRole === 'Primary')
+        ? []
+        : name,
+    );
+    return { drbd: found, ...(spareDrbd.length > 0 && { spareDrbd }) };
+  }
+
+  function askPeers(reinspect: boolean, silent: readonly Peer[]): Promise<readonly Peer[]> {
+    const others = state.view?.members.filter(({ id }) => id !== self) ?? [];
+    return Promise.all(
+      others.map(async ({ id }): Promise<Peer> => {
+        const peer = deps.nodeName(id);
+        const reply =
+          silent.find((one) => one.node === peer) ??
+          (await deps.rpc().ask(id, 'host-summary', { reinspect }));
+        if (!(reply instanceof Error)) return { ...reply, node: peer };
+        const { absence, problem } = reply.absent;
+        return { node: peer, ...(absence === 'no-response' && { problem }) };
+      }),
+    );
+  }
+
+  const own = [system, key, drbd, checks, strays, disks];
+
+  async function round(): Promise<Millis> {
+    // These operations pass through states that would otherwise be faults.
+    const isChanging = state.operations.some(({ kind }) =>
+      ['storage', 'key-rotate', 'config-apply', 'node-change'].includes(kind),
+    );
+    if (isReloaded && !isChanging) {
+      isReloaded = false;
+      await checks.run(false);
+    }
+    for (const one of [peers, ...own])
+      if (!loop.stopped.aborted && (!isChanging || one.conditions().length > 0)) await one.runIfDue();
+    return CONFIRM_MS;
+  }
+  const loop = createLoop(clock, round, FIRST_DELAY_MS);
+
+  return {
+    ...loop,
+    start() {
+      // A simulated host has nothing to inspect.
+      if (deps.inspectHost !== undefined) loop.start();
+    },
+    system,
+    key,
+    drbd,
+    checks,
+    strays,
+    async compare(silent) {
+      silentForDoctor = silent;
+      await peers.run(true);
+      await disks.run(true);
+      loop.start();
+    },
+    async summary({ reinspect }) {
+      if (reinspect) await waitAtMost(clock, REINSPECT_MS, system.run(false));
+      const { volumes = [], backingDisks = [] } = system.latest() ?? {};
+      const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));
+      const hasKey = isUsableKey(key.latest());
+      return { volumes, backingDisks, hasKey, ...(first && { error: first.summary ?? first.text }) };
+    },
+    reloaded() {
+      isReloaded = true;
+    },
+    warnings: () => own.flatMap((one) => one.conditions()),
+    localWarnings: peers.conditions,
+  };
+}
+
+/** `shown` lists the conditions that make the status not OK, so a problem is never dropped from an OK status. */
+function isReportedOtherwise(
+  one: HostProblem,
+  shown: readonly Condition[],
+  { node }: StatusDocument,
+): boolean {
+  return shown.some((other) => {
+    if (hasCode(one, 'node.has-errors')) return other.code !== one.code;
+    if (one.node !== node)
+      return other.node === one.node && hasCode(other, 'reporting.failed', 'daemon.core-only');
+    if (hasCode(one, 'service.stray'))
+      return hasCode(other, 'service.failed') && other.service === one.service;
+    if (!hasCode(one, 'drbd.disconnected', 'drbd.disk-unusable', 'drbd.io-suspended')) return false;
+    if (hasCode(other, 'drbd.copy-unusable', 'drbd.split-brain', 'drbd.resume-failed'))
+      return other.resource === one.resource;
+    if (hasCode(other, 'resource.degraded', 'resource.not-ready'))
+      return other.resource?.endsWith(`drbd:${one.resource}`);
+    return one.isUnreplicated && hasCode(other, 'node.offline', 'node.lost', 'view.missing');
+  });
+}

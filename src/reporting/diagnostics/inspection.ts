@@ -1,0 +1,114 @@
+/** One periodic inspection of the host: its schedule, its latest facts, and the conditions that follow from them. */
+import { hasCode } from '#src/conditions/catalog.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
+import type { HostProblem } from '#src/preflight/host-problems.ts';
+import type { Memo } from '../part.ts';
+
+/** A fault must be found again after this time, because a file may be missing for a moment while it is replaced. */
+export const CONFIRM_MS: Millis = 10_000;
+/** The longest interval while there is a fault. It bounds the time until a repair is detected. */
+const REPAIR_MS: Millis = 50_000;
+/** A shorter series of timeouts may only mean that the host is busy. */
+const BUSY_MS: Millis = 120_000;
+/** A process that hangs on dead storage may be unkillable, so checks become less frequent while they time out. */
+const HUNG_MS: Millis = 10 * 60_000;
+/** Thirty resources with one fault must not displace the other warnings. `picket doctor` lists them all. */
+const MAX_PER_CODE = 3;
+
+export interface InspectionRules<Facts> {
+  /** The interval while there is no fault. */
+  readonly interval: Millis;
+  read(isRequested: boolean): Promise<Facts | undefined> | undefined;
+  problems(facts: Facts): readonly HostProblem[];
+  /** Facts that are incomplete do not prove a repair. */
+  isComplete?(facts: Facts): boolean;
+}
+
+export interface InspectionDeps {
+  readonly clock: Clock;
+  readonly limit: Millis;
+  readonly raised: Memo<readonly Condition[]>;
+  /** Removes the problems that the status already reports under another code, and any secrets. */
+  readonly select: (found: readonly HostProblem[]) => Promise<readonly HostProblem[]>;
+}
+
+export interface Inspection<Facts> {
+  latest(): Facts | undefined;
+  conditions(): readonly Condition[];
+  hasFault(): boolean;
+  /** A requested run raises its conditions without a confirmation. The result is undefined after a timeout. */
+  run(isRequested: boolean): Promise<{ readonly facts: Facts | undefined } | undefined>;
+  runIfDue(): Promise<unknown>;
+}
+
+export function createInspection<Facts>(
+  { clock, limit, raised, select }: InspectionDeps,
+  rules: InspectionRules<Facts>,
+): Inspection<Facts> {
+  const conditions = (): readonly Condition[] => raised.get() ?? [];
+  let latest: Facts | undefined;
+  /** When each fault was first found. */
+  let seen = new Map<string, Millis>();
+  let due = rules.interval === Infinity && conditions().length === 0 ? Infinity : 0;
+  let started = 0;
+  let adopted = 0;
+
+  function adopt(found: readonly Condition[], isComplete: boolean, isRequested: boolean): void {
+    const now = clock.now();
+    const before = conditions();
+    const kept = isComplete ? [] : before.filter((one) => !hasCode(one, 'check.unavailable'));
+    const all = [...new Map([...kept, ...found].map((one) => [one.text, one])).values()];
+    seen = new Map(all.map((one) => [keyOf(one), seen.get(keyOf(one)) ?? now]));
+    const age = (one: Condition): Millis => now - (seen.get(keyOf(one)) ?? now);
+    const confirmed = all.flatMap((one) => {
+      const since = before.find((other) => keyOf(other) === keyOf(one))?.since;
+      const isLasting = age(one) >= (hasCode(one, 'check.unavailable') ? BUSY_MS : CONFIRM_MS / 2);
+      return isRequested || isLasting || since !== undefined
+        ? { ...one, since: since ?? Math.round(clock.wall()) }
+        : [];
+    });
+    if (before.length + confirmed.length > 0)
+      raised.set(
+        [...Map.groupBy(confirmed, ({ code }) => code).values()].flatMap((same) =>
+          same.slice(0, MAX_PER_CODE),
+        ),
+      );
+    // A new fault is checked often, so that a brief one clears before it causes an alert.
+    const retries = all.map((one) => Math.min(age(one) / 2, isComplete ? REPAIR_MS : HUNG_MS));
+    due = now + Math.min(rules.interval, isComplete ? Infinity : HUNG_MS, ...retries);
+  }
+
+  async function run(isRequested: boolean): ReturnType<Inspection<Facts>['run']> {
+    const mine = ++started;
+    const result = await waitAtMost(clock, limit, Promise.all([rules.read(isRequested)]));
+    const facts = result?.[0];
+    const errors =
+      facts === undefined ? [] : rules.problems(facts).filter(({ severity }) => severity === 'error');
+    const found = errors.length === 0 ? [] : await select(errors);
+    // A slow run must not replace newer facts, but the errors that doctor prints are always raised.
+    if (mine > adopted || isRequested) {
+      adopted = Math.max(adopted, mine);
+      latest = facts ?? latest;
+      const isComplete = result !== undefined && (facts === undefined || rules.isComplete?.(facts) !== false);
+      adopt(
+        found.map(({ check: _, isUnreplicated: __, ...one }) => one),
+        isComplete,
+        isRequested,
+      );
+    }
+    return result && { facts };
+  }
+
+  return {
+    latest: () => latest,
+    conditions,
+    hasFault: () => seen.size > 0,
+    run,
+    runIfDue: async () => clock.now() >= due && run(false),
+  };
+}
+
+function keyOf({ code, node, service, resource }: Condition): string {
+  return [code, node, service, resource].join(' ');
+}

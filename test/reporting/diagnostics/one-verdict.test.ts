@@ -1,0 +1,233 @@
+/** `picket doctor` never reports an error while the status of any member is OK. */
+import { expect, onTestFinished, test } from 'vitest';
+import type { StrayCopy } from '#src/api/types/doctor.ts';
+import { examine } from '#src/apps/cli/doctor/command.ts';
+import type { Core } from '#src/cluster/reporter/contract.ts';
+import { type Code, classify, condition } from '#src/conditions/catalog.ts';
+import type { HostFaultCode } from '#src/conditions/host-faults.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { WAITS } from '#src/conditions/waits.ts';
+import { WARNINGS } from '#src/conditions/warnings.ts';
+import type { KeyProblem } from '#src/config/key-file.ts';
+import type { ConfigProblem } from '#src/config/model.ts';
+import type { Drbd, DrbdProblem, DrbdResource } from '#src/host/ports.ts';
+import type { HostFacts } from '#src/preflight/host-facts.ts';
+import { clusterConfig } from '#src/sim/cluster-config.ts';
+import { createWorldFrom } from '#src/sim/world.ts';
+import { check } from '#src/views/status/check.ts';
+import { asked, isWhole, statusOf } from '#test/cluster/support/cluster.ts';
+
+const MINUTE = 60_000;
+
+/** How node2 differs from a healthy host. */
+interface Fault {
+  readonly host?: Partial<HostFacts>;
+  readonly key?: KeyProblem;
+  readonly drbd?: readonly DrbdResource[] | DrbdProblem;
+  readonly problems?: readonly ConfigProblem[];
+  readonly strays?: readonly StrayCopy[];
+  /** A condition that the core does not publish. */
+  readonly local?: Condition;
+}
+
+const VOLUME = { kind: 'lvm', name: 'vg/a', size: 2 ** 31, refresh: [['lvchange', '--refresh']] } as const;
+const BACKING = { resource: 'r0', index: 0, path: '/dev/sdb', sectorSize: 512 };
+const PEER = { name: 'node1', peerId: 0, state: 'Connected', peerRole: 'Primary', peerDisks: ['UpToDate'] };
+const R0 = { name: 'r0', role: 'Secondary', suspended: [], disks: ['UpToDate'], connections: [PEER] };
+const NO_FENCING = {
+  severity: 'error',
+  area: 'storage',
+  check: 'drbd',
+  file: 'cluster.xml',
+  line: 1,
+  column: 1,
+  path: '/',
+  message: 'DRBD fencing is off',
+  hint: 'enable it',
+} as const;
+
+/** The type requires a case for each new code. */
+const FAULTS: Record<HostFaultCode, Fault & { readonly staysReady?: true; readonly printedAs?: Code }> = {
+  'check.unavailable': { drbd: { problem: 'drbdsetup timed out', silent: true } },
+  'daemon.not-enabled': {
+    host: { unit: { state: 'active', atBoot: false, restarts: 0, since: null } },
+    staysReady: true,
+  },
+  'disk.read-only': {
+    host: { disk: { path: '/var/lib/picket', mount: '/', readOnly: true, free: 1, size: 1 } },
+  },
+  'drbd.disconnected': { drbd: [{ ...R0, connections: [{ ...PEER, state: 'StandAlone' }] }] },
+  'drbd.disk-unusable': { drbd: [{ ...R0, disks: ['Diskless'] }] },
+  'drbd.io-suspended': { drbd: [{ ...R0, suspended: ['user'] }], printedAs: 'drbd.suspended' },
+  'drbd.sector-size': { host: { backingDisks: [{ ...BACKING, sectorSize: 4096 }] } },
+  'host.check-failed': { problems: [NO_FENCING] },
+  'key.unusable': { key: { problem: 'no key', summary: 'no key', steps: [] }, staysReady: true },
+  'node.has-errors': {
+    local: condition('watchdog.plain-file', {}),
+    staysReady: true,
+    printedAs: 'watchdog.plain-file',
+  },
+  'service.stray': { strays: [{ service: 'service:web', resources: ['ip:a'] }], staysReady: true },
+  'volume.size-differs': { host: { volumes: [{ ...VOLUME, size: 2 ** 30 }] } },
+};
+
+async function startPair() {
+  let fault: Fault = {};
+  let inspections = 0;
+  const on = (node: number): Fault => (node === 2 ? fault : {});
+  const world = createWorldFrom(clusterConfig({ nodes: 2, services: [{ name: 'web' }] }), 1, undefined, {
+    hostCheckOf: (node) => async () => on(node).problems ?? [],
+    inspectedOf: (node) => ({
+      async inspectHost() {
+        inspections += 1;
+        return { silent: [], volumes: [VOLUME], backingDisks: [BACKING], ...on(node).host };
+      },
+      rereadKeys: async () => on(node).key as KeyProblem,
+      drbd: { query: async () => on(node).drbd ?? [R0] } as Drbd,
+    }),
+  });
+  onTestFinished(() => world.end());
+  world.powerOnAll();
+  await world.until('everything runs', () => isWhole(world));
+  const { daemon } = world.host(2);
+  if (daemon === undefined) throw new Error('node2 is down');
+  const { observe, act } = daemon.core;
+  Object.assign(daemon.core, {
+    observe() {
+      const list = fault.local?.kind === 'wait' ? 'waits' : 'warnings';
+      return { ...observe(), ...(fault.local && { [list]: [fault.local] }) };
+    },
+    act: async (part, action, args) =>
+      action === 'findStrays' ? { strays: fault.strays ?? [], isComplete: true } : act(part, action, args),
+  } satisfies Partial<Core>);
+  daemon.restartParts();
+  await world.run(70_000);
+  const statuses = () => [1, 2].map((node) => statusOf(world, node));
+  const verdicts = () => statuses().map((status) => check(status).state);
+  return {
+    world,
+    daemon,
+    verdicts,
+    inspections: () => inspections,
+    readiness: () => statuses().map(({ readiness }) => readiness?.state),
+    codes: () => statusOf(world, 1).conditions?.map(({ code }) => code),
+    set(next: Fault) {
+      fault = next;
+    },
+    async errors(node = 1) {
+      const client = { doctor: world.host(node).daemon?.doctor, status: async () => statusOf(world, node) };
+      const { report } = await asked(world, examine(client as never, statusOf(world, node), 0));
+      return report.findings.flatMap(({ severity, code }) => (severity === 'error' ? code : []));
+    },
+  };
+}
+
+test.each(Object.entries(FAULTS))(
+  '%s is in every status when doctor returns, and clears without doctor',
+  async (code, fault) => {
+    const pair = await startPair();
+    for (const node of [1, 2]) {
+      pair.set(fault);
+      expect(await pair.errors(node)).toEqual([fault.printedAs ?? code]);
+      expect(pair.verdicts()).toEqual(['WARNING', 'WARNING']);
+      expect(pair.codes()?.filter((one) => one !== 'failover.unknown')).toEqual([code]);
+      expect(pair.readiness()).toEqual(Array(2).fill(fault.staysReady ? 'ready' : 'unknown'));
+      pair.set({});
+      await pair.world.run(20_000);
+      expect(pair.verdicts()).toEqual(['OK', 'OK']);
+    }
+  },
+);
+
+test('faults are detected without doctor, and clear in about a minute', async () => {
+  const pair = await startPair();
+  const codes = [
+    'daemon.not-enabled',
+    'disk.read-only',
+    'drbd.sector-size',
+    'volume.size-differs',
+    'drbd.disconnected',
+    'host.check-failed',
+    'key.unusable',
+  ] as const;
+  const faults = codes.map((code) => FAULTS[code]);
+  pair.set(Object.assign({}, ...faults, { host: Object.assign({}, ...faults.map(({ host }) => host)) }));
+  await pair.world.run(31 * MINUTE);
+  expect(pair.codes()).toEqual(expect.arrayContaining([...codes]));
+  pair.set({});
+  await pair.world.run(70_000);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+  const before = pair.inspections();
+  pair.set(FAULTS['node.has-errors']);
+  await pair.world.run(90_000);
+  expect(pair.codes()).toEqual(['node.has-errors']);
+  expect(pair.inspections()).toBe(before);
+});
+
+test('neither a timeout nor a restart of the reporter clears a fault, but doctor does after the repair', async () => {
+  const pair = await startPair();
+  pair.set(FAULTS['host.check-failed']);
+  await pair.errors();
+  pair.set({ problems: [{ ...NO_FENCING, severity: 'warning', message: 'timed out', timedOut: true }] });
+  pair.daemon.restartParts();
+  await pair.world.run(MINUTE);
+  expect(pair.codes()).toContain('host.check-failed');
+  pair.set({});
+  expect(await pair.errors()).toEqual([]);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
+test.each<[string, Fault]>([
+  ['a busy host', FAULTS['check.unavailable']],
+  [
+    'a resync',
+    {
+      drbd: [
+        {
+          ...R0,
+          disks: ['Inconsistent'],
+          connections: [{ ...PEER, resyncs: [{ state: 'SyncTarget', done: 5 }] }],
+        },
+      ],
+    },
+  ],
+  [
+    'an unused DRBD resource',
+    { drbd: [{ ...R0, connections: [{ ...PEER, state: 'Connecting', peerRole: 'Unknown' }] }] },
+  ],
+])('%s raises no condition', async (_, fault) => {
+  const pair = await startPair();
+  pair.set(fault);
+  pair.daemon.restartParts();
+  await pair.world.run(2 * MINUTE);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
+test('a member whose reporter has failed is an error in every view', async () => {
+  const pair = await startPair();
+  pair.daemon.breakParts(['diagnostics']);
+  expect(await pair.errors()).not.toEqual([]);
+  expect(pair.verdicts()).not.toContain('OK');
+});
+
+test('no warning or wait of one member is an error in doctor while a status is OK', async () => {
+  const pair = await startPair();
+  const codes = Object.keys({ ...WARNINGS, ...WAITS }) as Code[];
+  const failing: Code[] = [];
+  for (const code of codes) {
+    // A condition only becomes more severe with age.
+    pair.set({ local: { ...classify(code), node: 'node2', text: code, steps: [], since: 0 } });
+    if ((await pair.errors()).length === 0) continue;
+    failing.push(code);
+    expect(pair.verdicts(), code).not.toContain('OK');
+  }
+  expect(failing.length).toBeGreaterThan(codes.length / 2);
+});
+
+test('a long migration is no error', async () => {
+  const pair = await startPair();
+  const since = statusOf(pair.world, 2).at - 30 * MINUTE;
+  pair.set({ local: { ...classify('migration.running'), text: 'migrating', steps: [], since } });
+  expect(await pair.errors()).toEqual([]);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
