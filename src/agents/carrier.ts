@@ -2,11 +2,9 @@
  * Carrier detection for the guests' networks, `<health carrier="..."/>` and service addresses. A bridge has carrier if any
  * of its ports does, and a guest's tap device always does. For a bridge, only the uplink ports are therefore considered.
  */
-import { type Files, readText, readTextOrEmpty } from '#src/host/ports.ts';
+import { type Files, GUEST_PORT, readText, readTextOrEmpty } from '#src/host/ports.ts';
 
 const NET_DIRECTORY = '/sys/class/net';
-/** The ports of Xen guests and of containers, which come and go with them. */
-const GUEST_PORT = /^(?:vif\d+\.\d+|veth|vb-)/;
 const LOWER = 'lower_';
 
 /** With `none`, the interface does not exist or is a bridge without an uplink port. */

@@ -9,6 +9,7 @@ import { REPAIR_WATCHDOG } from './drill.ts';
 import { allowPort, type BlockedPort, cannotConnect } from './firewall.ts';
 import { by, firstOf } from './format.ts';
 import { HOST_FAULTS } from './host-faults.ts';
+import { type NetworkFault, networkFault, repairNetwork, skipProbes } from './networks.ts';
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
@@ -30,7 +31,7 @@ type Link = Named<'link' | 'description'>;
 type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
-type DeadNetwork = Named<'node' | 'network' | 'cause'> & { readonly since: Millis };
+type DeadNetwork = Named<'node'> & NetworkFault & { readonly since: Millis };
 type DeadStorage = Named<'node' | 'resource' | 'cause'> & { readonly since: Millis };
 /** See RaidFault. */
 type RaidArray = Named<'node' | 'name' | 'cause'> & {
@@ -165,6 +166,8 @@ export const WARNINGS = {
         hasView: boolean;
         /** The node sends no heartbeats. */
         isSilent?: boolean;
+        /** Every node from which the check fails has lost a network at about the same time. */
+        isCutOff?: boolean;
         configFile: string | undefined;
         fence?: FenceDevices | undefined;
       },
@@ -176,7 +179,9 @@ export const WARNINGS = {
       const correct = hasView ? correctFile('the fence device') : correctFileAndRestart(facts.configFile);
       return {
         summary: `fence device ${device} of ${node} does not work from ${from}: ${cause}`,
-        remedies: [...(canTest ? [test] : ifOffline), ...correctPassword(facts.fence ?? []), correct],
+        remedies: facts.isCutOff
+          ? [advise`restore the network of ${from} first, because its failure is the likely cause`]
+          : [...(canTest ? [test] : ifOffline), ...correctPassword(facts.fence ?? []), correct],
       };
     },
   },
@@ -922,20 +927,35 @@ export const WARNINGS = {
   },
   'network.down': {
     area: 'guests',
-    meaning: 'A network that guests use has no uplink on a node that runs none of them.',
+    meaning:
+      'A network that guests use has no uplink, or passes no traffic, on a node that runs none of them.',
     title: ({ node }) => `A guest network is down on ${node}`,
     impact: ({ node }) => `its guests cannot migrate to ${node}, and would be unreachable after a failover`,
-    render: (facts: DeadNetwork) => ({ cause: noUplink(facts), remedies: [repairUplink(facts)] }),
+    render: (facts: DeadNetwork) => ({
+      cause: networkFault(facts),
+      remedies: [repairNetwork(facts.node, facts), ...skipProbes(facts)],
+    }),
+  },
+  'network.doubtful': {
+    area: 'guests',
+    meaning: 'Probes do not pass through a network that guests use, but no node is proven to be cut off.',
+    title: ({ node }) => `A guest network may be down on ${node}`,
+    impact: ({ node }) =>
+      `guests may be unreachable on ${node}, and migrate there only if you name it as the target`,
+    render: (facts: DeadNetwork) => ({
+      cause: networkFault(facts),
+      remedies: [repairNetwork(facts.node, facts), ...skipProbes(facts)],
+    }),
   },
   'guest.cut-off': {
     severity: 'critical',
     area: 'guests',
-    meaning: 'A network of running guests has no uplink.',
+    meaning: 'A network of running guests has no uplink, or passes no traffic.',
     title: ({ node }) => `Guests on ${node} are cut off from their network`,
     render: (facts: DeadNetwork & { guests: readonly string[]; migrates: boolean }) => ({
-      cause: `${noUplink(facts)}, which affects ${firstOf(facts.guests, 3)}`,
+      cause: `${networkFault(facts)}, which affects ${firstOf(facts.guests, 3)}`,
       remedies: [
-        repairUplink(facts),
+        repairNetwork(facts.node, facts),
         facts.migrates
           ? advise`wait for the live migration, which requires a node whose uplink is stable: ${picket('explain', facts.guests[0] ?? '')}`
           : advise`move the guests with: ${picket('standby', facts.node)}`,
@@ -944,6 +964,7 @@ export const WARNINGS = {
           : [
               advise`to migrate guests automatically, set <rm on_network_loss="migrate"> in cluster.xml, ${APPLY_CHANGE}`,
             ]),
+        ...skipProbes(facts),
       ],
     }),
   },
@@ -1214,12 +1235,4 @@ function pingLink({ description, node, from, to }: Route, part: string, options:
     summary: description,
     remedies: [advise`check ${part}, then test the link on ${node}: ${ping}`],
   };
-}
-
-function noUplink({ network, cause }: DeadNetwork): string {
-  return `${network} has no uplink (${cause})`;
-}
-
-function repairUplink({ node }: DeadNetwork): Advice {
-  return advise`check the cable, the switch port and the interfaces of ${node}: ${run(node, 'ip', 'link')}`;
 }

@@ -9,7 +9,7 @@ import type { Actions, Core, Methods, Notice, PartName, Remote } from '#src/clus
 import type { Condition } from '#src/conditions/types.ts';
 import type { KeyProblem } from '#src/config/key-file.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
-import type { Drbd, Host, Log } from '#src/host/ports.ts';
+import type { Drbd, Host, Log, Taps } from '#src/host/ports.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { HostFacts, NeededPort } from '#src/preflight/host-facts.ts';
@@ -30,6 +30,8 @@ export interface ReportingHost {
   readonly verifyPath?: string;
   /** The resource type of the guests, for the records of their backups. Defaults to `vm`. */
   readonly guestType?: string;
+  /** `provenPath` is the file that records which paths through the guests' networks have worked. */
+  readonly networkProbes?: { readonly taps: Taps; readonly provenPath: string };
   readonly drbd?: Drbd;
   /** Inspects this host for `picket doctor`. Never rejects or hangs. */
   readonly inspectHost?: (services: readonly ServiceConfig[]) => Promise<HostFacts>;

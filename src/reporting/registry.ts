@@ -7,6 +7,7 @@ import { createBackupTracker } from './backups/tracker.ts';
 import { createDiagnostics } from './diagnostics/part.ts';
 import { createIoWatch } from './io/part.ts';
 import { renderMetrics } from './metrics/render.ts';
+import { createNetworkProbes } from './networks/part.ts';
 import type { Part, PartContext } from './part.ts';
 import { createReadinessWatch } from './readiness/watch.ts';
 import { createStatus } from './status/part.ts';
@@ -28,6 +29,7 @@ export const REGISTRY: { readonly [Name in PartName]: (context: PartContext) => 
   trials: createTrials,
   io: createIoWatch,
   verify: createVerification,
+  networks: createNetworkProbes,
   readiness: createReadinessWatch,
   alerts: createAlertMonitor,
   diagnostics: createDiagnostics,

@@ -5,16 +5,20 @@
 import type { GuestNetworks, NetworkedGuest } from '#src/cluster/base/node-deps.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { Millis } from '#src/host/ports.ts';
+import type { Millis, Taps } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
+import type { Life } from './life.ts';
 import type { Network } from './network.ts';
 import type { Program } from './processes.ts';
+import { simulateTaps } from './taps.ts';
 
 export interface BridgeParts {
   readonly config: ClusterConfig;
   readonly timeline: Timeline;
   readonly network: Network;
   readonly bridgeOf: (service: ServiceConfig) => string | undefined;
+  /** Whether the witness or another device on the switch responds to the node. */
+  readonly reachesNeighbor: (node: number, ip: string) => boolean;
   readonly isActive: (service: string, node: number) => boolean;
 }
 
@@ -25,6 +29,9 @@ export interface Bridges {
   restart(node: number, ms: Millis): boolean;
   /** Must be called when a service starts or stops on a node, which replaces its port. */
   activeChanged(service: string, node: number): void;
+  /** Makes the node's firewall drop or pass bridged packets. The setting survives a reboot. */
+  setFiltering(node: number, drops: boolean): void;
+  taps(node: number, life: Life): Taps;
   guestsOn(node: number): GuestNetworks;
   /** The node's files in /sys/class/net, by path. */
   sysfs(node: number): ReadonlyMap<string, string>;
@@ -39,7 +46,14 @@ export function configuredBridge(service: ServiceConfig): string | undefined {
   return startOrder(service).flatMap(({ attributes }) => attributes['bridge'] ?? [])[0];
 }
 
-export function createBridges({ config, timeline, network, bridgeOf, isActive }: BridgeParts): Bridges {
+export function createBridges({
+  config,
+  timeline,
+  network,
+  bridgeOf,
+  reachesNeighbor,
+  isActive,
+}: BridgeParts): Bridges {
   const guests = config.services.flatMap((service, index) => {
     const bridge = bridgeOf(service);
     return bridge === undefined ? [] : [{ service: service.id, bridge, port: `vnet${index}` }];
@@ -47,6 +61,8 @@ export function createBridges({ config, timeline, network, bridgeOf, isActive }:
   const bridges = [...new Set(guests.map(({ bridge }) => bridge))];
   const detached = new Set<string>();
   const restarting = new Set<number>();
+  const filtering = new Set<number>();
+  const generations = new Map<number, number>();
   const linkOf = (bridge: string): number => Number(bridge.slice('br'.length));
 
   function hasCarrier(node: number, bridge: string): boolean {
@@ -75,11 +91,17 @@ export function createBridges({ config, timeline, network, bridgeOf, isActive }:
     reaches(service, node) {
       const bridge = guests.find((guest) => guest.service === service)?.bridge;
       if (bridge === undefined || !isActive(service, node)) return isActive(service, node);
-      return hasCarrier(node, bridge) && !restarting.has(node) && !detached.has(`${service}@${node}`);
+      return (
+        hasCarrier(node, bridge) &&
+        !restarting.has(node) &&
+        !filtering.has(node) &&
+        !detached.has(`${service}@${node}`)
+      );
     },
     restart(node, ms) {
       if (bridges.length === 0 || restarting.has(node)) return false;
       restarting.add(node);
+      generations.set(node, (generations.get(node) ?? 0) + 1);
       setAddresses(node, 'up', 'no-address');
       timeline.after(ms, () => {
         restarting.delete(node);
@@ -89,6 +111,13 @@ export function createBridges({ config, timeline, network, bridgeOf, isActive }:
       return true;
     },
     activeChanged: (service, node) => void detached.delete(`${service}@${node}`),
+    setFiltering: (node, drops) => void (drops ? filtering.add(node) : filtering.delete(node)),
+    taps: simulateTaps({
+      generation: (node) => generations.get(node) ?? 0,
+      filters: (node) => filtering.has(node),
+      passes: (from, to, bridge) => network.passes(from, to, linkOf(bridge)),
+      repliesToArp: (node, bridge, ip) => hasCarrier(node, bridge) && reachesNeighbor(node, ip),
+    }),
     guestsOn: (node) => ({
       known: () => networked(node),
       current: async (name) => networked(node).find((guest) => guest.name === name)?.interfaces ?? [],

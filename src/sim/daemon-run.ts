@@ -150,6 +150,7 @@ export async function runDaemon(
       }),
     guestType: 'simguest',
     guestNetworks: parts.bridges.guestsOn(self.id),
+    networkProbes: { taps: parts.bridges.taps(self.id, life), provenPath: `${STATE}/networks` },
     measureMemory: (config) => parts.memory.measure(self.id, config),
     events,
     runDirectory: '/run/picket',

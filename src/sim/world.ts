@@ -156,6 +156,7 @@ export function createWorldFrom(
     timeline,
     network,
     bridgeOf,
+    reachesNeighbor: (node, ip) => (ip === config.quorum.witness?.host ? witness : pings).isReachable(node),
     isActive: (service, node) => invariants.where(service).includes(node),
   });
   const initialKeys = createKeyFiles(config.name);

@@ -24,6 +24,8 @@ const EVENTS: Readonly<Record<string, readonly string[]>> = {
   'all cords of a host are pulled, and an operator confirms it': [],
   'the replication cable fails': ['cut link cable'],
   "a host's LAN cable fails": ['cut link lan of node1'],
+  "a host's LAN card passes nothing, but has carrier": [],
+  "a host's firewall drops bridged packets": [],
   'the switch restarts': SWITCH,
   'the switch restarts, and there is no direct cable': SWITCH,
   'a BMC restarts': ['fence of node1 fails', 'fence of node1 works at 40s'],

@@ -36,6 +36,7 @@ import type { Epoch, Member } from '#src/membership/types.ts';
 import { AlertReport } from './alert-report.ts';
 import { BackupRun, BackupUpdate } from './backup-update.ts';
 import * as schemas from './call-schemas.ts';
+import { ProbeReport } from './probe-report.ts';
 import { strict } from './validation.ts';
 
 /** Timeout of a forwarded command, slightly longer than the timeout of the command itself. */
@@ -252,6 +253,9 @@ export const CALLS = {
   ),
   /** The timeout is long because a stop waits for the kernel to finish its current recovery. */
   lockspaces: member(schemas.LockspaceOrder, schemas.LockspaceAnswer, 30_000),
+
+  /** Exchanges the observations of two nodes whose probes do not pass through a guests' network. */
+  'network-probes': member(ProbeReport, ProbeReport),
 
   /** Passes on the sender's problems, and what the alert targets have received. */
   alerts: member(AlertReport, none),

@@ -65,7 +65,9 @@ function targetObjection(
   { type, target }: Extract<OperatorEvent, { type: 'enable' | 'relocate' | 'migrate' }>,
 ): Refused | undefined {
   if (target === 0) return undefined;
-  const rank = services.ranks(id, { withGroup: type !== 'enable' }).find((one) => one.node === target);
+  const rank = services
+    .ranks(id, { withGroup: type !== 'enable', isNamed: true })
+    .find((one) => one.node === target);
   if (rank === undefined) return { code: 'NODE', message: `node ${target} cannot run ${id}` };
   // A move begins immediately, so it cannot wait for memory that is about to be released.
   const isFull = services.entry(id)?.owner !== 0 && rank.objections.some(({ kind }) => kind === 'memory');

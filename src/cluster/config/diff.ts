@@ -102,6 +102,10 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
   if (before.onNetworkLoss !== after.onNetworkLoss)
     lines.push(`on_network_loss becomes ${after.onNetworkLoss ?? 'warn'}`);
+  if (before.skipNetworkProbes?.join() !== after.skipNetworkProbes?.join())
+    lines.push(
+      `skip_network_probes ${after.skipNetworkProbes === undefined ? 'is removed' : `becomes ${after.skipNetworkProbes.join()}`}`,
+    );
   if (before.trialInterval !== after.trialInterval)
     lines.push(
       `trial_interval ${after.trialInterval === undefined ? 'is removed' : `becomes ${duration(after.trialInterval)}`}`,

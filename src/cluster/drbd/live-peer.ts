@@ -76,7 +76,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const sign = await deps.cutOff();
     const { agreement } = deps.membership();
     const facts = { config: config(), ledger: committedLedger(agreement), view: agreement.activeView };
-    const why = whyUnhealthy(facts, self) ?? sign;
+    const why = whyUnhealthy(facts, self, undefined, lacksCarrier) ?? sign;
     if (why === undefined || !deps.mayYield() || !canTakeOver(facts, peer.id, self)) return undefined;
     const reply = await deps.ask(peer, 'cut-off', {});
     // An earlier release cannot report a sign, so only the ledger counts for it.

@@ -4,7 +4,7 @@
  */
 
 import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
-import { networksOf } from '#src/cluster/ledger/network-records.ts';
+import { lacksCarrier, networksOf } from '#src/cluster/ledger/network-records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -21,7 +21,9 @@ export function servesNothing(
     if (local.localState(id) === 'stopped') return true;
     const used = networks.filter(({ services }) => services.includes(id));
     return (
-      config.onNetworkLoss === 'migrate' && used.length > 0 && used.every(({ state }) => state === 'lost')
+      config.onNetworkLoss === 'migrate' &&
+      used.length > 0 &&
+      used.every((one) => one.state === 'lost' && lacksCarrier(one))
     );
   });
 }

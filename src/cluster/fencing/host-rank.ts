@@ -2,7 +2,7 @@
 
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { directive, inMaintenance, LOCK, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
-import { healthFinding, healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { healthFinding, healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { cutOffFromClients } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -26,8 +26,9 @@ export function whyUnhealthy(
   { config, ledger, view }: RankFacts,
   node: NodeId,
   services: readonly ServiceConfig[] = servicesOn(node, config, ledger),
+  isFault?: (network: NetworkState) => boolean,
 ): string | undefined {
-  const [network] = services.flatMap(({ id }) => cutOffFromClients(ledger, node, id) ?? []);
+  const [network] = services.flatMap(({ id }) => cutOffFromClients(ledger, node, id, isFault) ?? []);
   const boot = view?.members.find(({ id }) => id === node)?.incarnation.boot;
   const findings = services.flatMap((service) =>
     withInherited(config.services, service).needs.map((check) =>

@@ -1,14 +1,15 @@
 /**
- * Probes the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The results
- * become part of the node's health record (watch.ts).
+ * Probes the uplinks of all guests' networks on this node, including those of guests that run elsewhere. The carrier
+ * and the findings of reporting/networks become part of the node's health record (watch.ts).
  */
 
 import { probeUplink } from '#src/agents/carrier.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
+import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
-import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
+import { faultText, isDown, skipsProbes } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -20,6 +21,8 @@ import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-his
 export interface UplinkWatch extends Loop {
   /** The networks that have had an uplink since this daemon started, sorted by name. */
   networks(): readonly NetworkState[];
+  /** Replaces the findings of the probes. A fault expires unless it is repeated, because the reporter may have failed. */
+  probed(findings: readonly ProbeFinding[]): void;
   /** Covers all members. The warnings are derived from the ledger, so that they change together with a guest's owner. */
   warnings(): readonly Condition[];
 }
@@ -27,6 +30,7 @@ export interface UplinkWatch extends Loop {
 const INTERVAL_MS: Millis = 1_000;
 /** A loss is confirmed by a second probe, because the files of an interface are not read atomically. */
 const CONFIRM_MS: Millis = 250;
+const FINDING_MS: Millis = 60_000;
 
 export function createUplinkWatch(
   deps: NodeContext,
@@ -36,6 +40,8 @@ export function createUplinkWatch(
   const { clock, files } = deps.ports;
   const histories = new Map<string, UplinkHistory>();
   let networks: readonly NetworkState[] = [];
+  let findings: readonly ProbeFinding[] = [];
+  let probedAt: Millis = 0;
   const loop = createLoop(clock, round);
 
   function servicesByNetwork(): ReadonlyMap<string, readonly string[]> {
@@ -47,27 +53,36 @@ export function createUplinkWatch(
   }
 
   /** Returns the fault, or '' if there is none. Undefined for a host-only network, which needs no uplink. */
-  async function probe(name: string): Promise<string | undefined> {
+  async function readCarrier(name: string): Promise<string | undefined> {
     const why = await probeUplink(files, name);
     if (why.kind !== 'none') return why.kind === 'up' ? '' : why.reason;
     return histories.has(name) ? why.reason : undefined;
   }
 
+  function probeResult(name: string): Partial<Pick<NetworkState, 'why' | 'probe' | 'unchecked'>> {
+    const found = findings.find((one) => one.name === name);
+    if (skipsProbes(deps.config(), name)) return { unchecked: 'skip_network_probes is set' };
+    if (found === undefined) return {};
+    if (found.kind === 'unchecked') return { unchecked: found.why };
+    return clock.now() - probedAt < FINDING_MS ? { probe: found.kind, why: found.why } : {};
+  }
+
   async function check(name: string, services: readonly string[]): Promise<readonly NetworkState[]> {
     const history = histories.get(name) ?? ALWAYS_UP;
-    let why = await probe(name);
+    let why = await readCarrier(name);
     if (why && history.works) {
       await pause(clock, CONFIRM_MS);
-      why = await probe(name);
+      why = await readCarrier(name);
     }
     if (why === undefined || loop.stopped.aborted) return [];
-    const next = afterProbe(history, why === '', clock.now());
+    const result = why === '' ? probeResult(name) : {};
+    const next = afterProbe(history, why === '' && result.probe === undefined, clock.now());
     histories.set(name, next);
     const before = networks.find((one) => one.name === name);
     const since = next === history && before !== undefined ? before.since : clock.wall();
-    const state = stateOf(next, clock.now());
-    const network = { name, state, why, since, services: [...new Set(services)].toSorted() };
-    if (next !== history) announce(network);
+    const state = result.probe === 'doubtful' ? 'down' : stateOf(next, clock.now());
+    const network = { name, state, why, since, services: [...new Set(services)].toSorted(), ...result };
+    if (next !== history || network.probe !== before?.probe) announce(network);
     return [network];
   }
 
@@ -90,8 +105,12 @@ export function createUplinkWatch(
     return INTERVAL_MS;
   }
 
-  function warning(node: NodeId, { name: network, why: cause, since, services }: NetworkState): Condition {
-    const facts = { node: deps.nodeName(node), network, cause, since };
+  function warning(
+    node: NodeId,
+    { name: network, why: cause, since, services, probe }: NetworkState,
+  ): Condition {
+    const facts = { node: deps.nodeName(node), network, cause, since, probe };
+    if (probe === 'doubtful') return condition('network.doubtful', facts);
     const affected = services.filter((id) => serviceEntry(deps.ledger(), id)?.owner === node);
     if (affected.length === 0) return condition('network.down', facts);
     return condition('guest.cut-off', {
@@ -113,6 +132,10 @@ export function createUplinkWatch(
   return {
     ...loop,
     networks: () => networks,
+    probed(found) {
+      findings = found;
+      probedAt = clock.now();
+    },
     warnings: () => [...networks.filter(isDown).map((one) => warning(deps.self, one)), ...peerWarnings()],
   };
 }

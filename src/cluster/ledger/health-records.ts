@@ -38,6 +38,10 @@ const NetworkState = object({
   /** When the uplink last failed or came back, wall-clock ms. */
   since: number(),
   services: list(text()),
+  /** The uplink has carrier, but probes do not pass. See ProbeFinding. A `doubtful` network is never `lost`. */
+  probe: optional(oneOf(['filtered', 'silent', 'doubtful'])),
+  /** Why only the carrier is monitored. */
+  unchecked: optional(text()),
 });
 
 /** A file system or device with guests' disks that hangs or fails. See storage-records.ts. */

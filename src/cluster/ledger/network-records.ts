@@ -1,6 +1,8 @@
 /** The state of the guests' networks on each node, which is part of the node's health record. */
 import { hasCode } from '#src/conditions/catalog.ts';
+import { networkFault } from '#src/conditions/networks.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -23,20 +25,41 @@ export function isDown({ state }: Pick<NetworkState, 'state'>): boolean {
   return state === 'down' || state === 'lost';
 }
 
-export function faultText({ name, why }: NetworkState): string {
-  return `${name} has no uplink (${why})`;
+/** A lost probe justifies a live migration, but only a missing carrier justifies a decision that restarts a guest. */
+export function lacksCarrier(network: NetworkState): boolean {
+  return isDown(network) && network.probe === undefined;
+}
+
+function isCutOff(network: NetworkState): boolean {
+  return isDown(network) && network.probe !== 'doubtful';
+}
+
+export function skipsProbes(
+  { skipNetworkProbes = [], onNetworkLoss }: ClusterConfig,
+  network: string,
+): boolean {
+  return onNetworkLoss === 'ignore' || skipNetworkProbes.some((name) => name === 'all' || name === network);
+}
+
+export function faultText({ name, why, probe }: NetworkState): string {
+  return networkFault({ network: name, cause: why, probe });
 }
 
 /**
  * Returns why clients cannot reach the service on that node, whether or not it runs there. Without `service`, this
  * covers the services that the node owns.
  */
-export function cutOffFromClients(ledger: Ledger, node: NodeId, service?: string): string | undefined {
+export function cutOffFromClients(
+  ledger: Ledger,
+  node: NodeId,
+  service?: string,
+  isFault = isCutOff,
+): string | undefined {
   const record = healthRecord(ledger, node);
   if (record === undefined || record.boot !== nodeRecord(ledger, node).incarnation?.boot) return undefined;
   const isMeant = (id: string): boolean =>
     service === undefined ? serviceEntry(ledger, id)?.owner === node : id === service;
-  const found = record.networks?.find((one) => isDown(one) && one.services.some(isMeant));
+  const found = record.networks?.find((one) => isFault(one) && one.services.some(isMeant));
   return found && faultText(found);
 }
 
@@ -45,12 +68,14 @@ export function hasMovedAway(warning: Condition, ledger: Ledger, node: NodeId): 
   return hasCode(warning, 'guest.detached') && serviceEntry(ledger, warning.service ?? '')?.owner !== node;
 }
 
-/** Returns a network that a guest would lose by moving from one node to another. */
+/** Returns a network that a guest might lose by moving from one node to another. */
 export function lostByMove(
   from: readonly NetworkState[],
   to: readonly NetworkState[],
 ): NetworkState | undefined {
-  return to.find((there) => isDown(there) && !from.some((here) => here.name === there.name && isDown(here)));
+  return to.find(
+    (there) => isDown(there) && !from.some((here) => here.name === there.name && isCutOff(here)),
+  );
 }
 
 /** Returns a network whose outage justifies moving a guest from one node to another. */

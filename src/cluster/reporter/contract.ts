@@ -12,6 +12,7 @@ import type { CallError } from '#src/cluster/base/call-error.ts';
 import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers, CallName, CallTo } from '#src/cluster/base/calls.ts';
 import type { EventLog } from '#src/cluster/base/event-log.ts';
+import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
 import { CLUSTER_ID, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
@@ -47,6 +48,7 @@ export const PARTS = {
   trials: { feature: 'the guest check (trial starts)', calls: [] },
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
   verify: { feature: 'the periodic verification of DRBD copies', calls: [] },
+  networks: { feature: "the check of the guests' networks", calls: ['network-probes'] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
@@ -102,6 +104,7 @@ interface OwnMethods {
   };
   readonly io: object;
   readonly verify: object;
+  readonly networks: object;
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &
     HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'> };
@@ -159,6 +162,8 @@ export interface Actions {
   standbyInputs(guests: readonly string[]): Promise<readonly StandbyInput[]>;
   resourcesInUse(): ResourcesInUse;
   publishStandby(report: StandbyReport): void;
+  /** See UplinkWatch.probed. */
+  publishProbes(findings: readonly ProbeFinding[]): void;
   findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
   refreshConnections(): Promise<void>;

@@ -91,6 +91,8 @@ export interface RankOptions {
   readonly live?: boolean;
   /** Accept a node on which the service loses its network, because the service would otherwise be stopped. */
   readonly anyNetwork?: boolean;
+  /** An operator has named the target, so a network that is only doubtful there is accepted. */
+  readonly isNamed?: boolean;
 }
 
 type Attempt = RankOptions & YieldAttempt;
@@ -215,11 +217,16 @@ export function createPlacement(deps: PlacingDeps): Placement {
   }
 
   /** A running guest does not move to a node on which it would lose a network. A guest that is down may start there. */
-  function networkObjections(services: readonly ServiceConfig[], node: NodeId): readonly Objection[] {
+  function networkObjections(
+    services: readonly ServiceConfig[],
+    node: NodeId,
+    { isNamed }: RankOptions,
+  ): readonly Objection[] {
     const [lost] = services.flatMap((service) => {
       const entry = index().entry(service.id);
       if (entry?.state !== 'started') return [];
-      return lostByMove(networks(entry.owner, service), networks(node, service)) ?? [];
+      const there = networks(node, service).filter(({ probe }) => !isNamed || probe !== 'doubtful');
+      return lostByMove(networks(entry.owner, service), there) ?? [];
     });
     return lost === undefined ? [] : [{ kind: 'network', message: faultText(lost), passing: false }];
   }
@@ -329,7 +336,9 @@ export function createPlacement(deps: PlacingDeps): Placement {
       if (together !== undefined) found.push(together);
       found.push(...yielding.objections, ...memoryOn(at));
       if (options.anyNetwork !== true)
-        found.push(...networkObjections([service, ...(withGroup ? index().together(service) : [])], at));
+        found.push(
+          ...networkObjections([service, ...(withGroup ? index().together(service) : [])], at, options),
+        );
       const fault = networks(at, service).find(isDown);
       const failing = needs.map((check) => deps.unhealthy(at, check)).find((one) => one?.known);
       const strands = waiting.filter(

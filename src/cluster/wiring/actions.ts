@@ -1,6 +1,8 @@
 /** Implements the requests of a reporting part, and confines the part to its own calls and records. */
 import type { CallName } from '#src/cluster/base/calls.ts';
+import { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { conforms } from '#src/cluster/base/validation.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import { type Actions, PARTS, type PartName, type PartRules } from '#src/cluster/reporter/contract.ts';
 import { sameEpoch } from '#src/membership/epoch.ts';
@@ -82,6 +84,11 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     publishStandby(report) {
       if (part !== 'trials') throw new Error(`${part} must not publish the results of the standby checks`);
       standbyResults.accept(report);
+    },
+    publishProbes(findings) {
+      if (part !== 'networks' || !findings.every((one) => conforms(ProbeFinding, one)))
+        throw new Error(`${part} must not publish these results of the network probes`);
+      parts.watches.probed(findings);
     },
     findStrays: parts.findStrays,
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),

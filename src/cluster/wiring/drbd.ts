@@ -10,7 +10,7 @@ import {
 } from '#src/cluster/drbd/controller.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { markingLatePeers } from '#src/cluster/fence-devices/late-peers.ts';
-import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
+import { faultText, lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
@@ -55,7 +55,7 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
       const { sign } = await parts.quorum().cutOff();
       const isLocal = (id: string): boolean => serviceEntry(ledger(), id)?.owner === node.self.id;
       const networks = parts.watches().networks();
-      const down = networks.find((network) => isDown(network) && network.services.some(isLocal));
+      const down = networks.find((network) => lacksCarrier(network) && network.services.some(isLocal));
       return down === undefined ? sign : faultText(down);
     },
     power: () => parts.watches().powerUp,

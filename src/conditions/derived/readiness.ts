@@ -32,7 +32,7 @@ export function addsDetail({ causes }: State): boolean {
 const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
   witness: ['witness.unreachable', 'witness.cannot-store'],
   data: ['drbd.copy-unusable', 'drbd.split-brain'],
-  network: ['network.down', 'guest.cut-off'],
+  network: ['network.down', 'network.doubtful', 'guest.cut-off'],
   storage: ['storage.unavailable', 'guest.stalled'],
   host: ['service.requirement-missing', 'guest.host-unfit'],
 };

@@ -258,7 +258,11 @@ const CATALOG = {
     up: nodeEvent('info', 'heartbeats pass on the link in both directions', 'node', 'link'),
   },
   network: {
-    down: nodeEvent('warning', 'a network that guests use has lost its uplink on this node', 'node'),
+    down: nodeEvent(
+      'warning',
+      'a network that guests use has lost its uplink on this node, or no longer passes probes',
+      'node',
+    ),
     up: nodeEvent('info', 'a network that guests use has an uplink again on this node', 'node'),
   },
   node: {

@@ -31,6 +31,7 @@ export type RmConfig = Pick<
   | 'maxParallel'
   | 'overcommit'
   | 'onNetworkLoss'
+  | 'skipNetworkProbes'
   | 'trialInterval'
   | 'verifyInterval'
 >;
@@ -65,6 +66,7 @@ export function readRm(
       '1.0 allows no overcommit, and 1.2 allows 20%',
     );
   const onNetworkLoss = attributes.choice('on_network_loss', NETWORK_LOSSES, 'warn');
+  const skipped = attributes.text('skip_network_probes')?.match(/[^\s,]+/g);
   const trialInterval = attributes.duration('trial_interval', 0);
   const verifyInterval = attributes.duration('verify_interval', 0);
   if (attributes.flag('disabled', false)) {
@@ -94,7 +96,10 @@ export function readRm(
   const domains = [...entries.values()].map(({ domain }) => domain);
   const services = expandInstances(asRead(read, reading), nodes ?? [], domains);
   const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
-  const network = onNetworkLoss === 'warn' ? {} : { onNetworkLoss };
+  const network = {
+    ...(onNetworkLoss !== 'warn' && { onNetworkLoss }),
+    ...(skipped && { skipNetworkProbes: skipped }),
+  };
   const trials = trialInterval === 0 ? {} : { trialInterval };
   return {
     domains,

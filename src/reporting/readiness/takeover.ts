@@ -6,8 +6,8 @@ import { createMemoryBudget } from '#src/cluster/services/memory-budget.ts';
 import { createPlacement, type Placement, type PlacingDeps } from '#src/cluster/services/placer.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { memoryText } from '#src/conditions/format.ts';
+import { repairNetwork } from '#src/conditions/networks.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { run } from '#src/conditions/step.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -166,9 +166,7 @@ function networkCauses(survey: Survey, service: ServiceConfig, id: NodeId): read
       node,
       text: `on ${node}, ${faultText(network)}`,
       startsAnyway: true,
-      ...fixedBy(
-        advise`check the cable, the switch port and the interfaces of ${node}: ${run(node, 'ip', 'link')}`,
-      ),
+      ...fixedBy(repairNetwork(node, { network: network.name, probe: network.probe })),
     }));
 }
 

@@ -3,7 +3,9 @@
 import type { NodeFencing } from '#src/api/types/fencing-status.ts';
 import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
+import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import { type FenceRecord, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
 import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
@@ -13,8 +15,12 @@ import type { Condition } from '#src/conditions/types.ts';
 import { powerLossOf } from '#src/config/fencing/power-loss.ts';
 import type { ClusterConfig, FenceMethod, NodeConfig } from '#src/config/model.ts';
 import { fenceDevices, sameDevice } from '#src/fencing/agents/device-list.ts';
+import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
+
+/** The probes may detect the loss of a network this long after a device check has failed. */
+const NETWORK_DETECTION_MS: Millis = 90_000;
 
 /** This node's own device checks, which are more recent than its record in the ledger. */
 export interface OwnDevices {
@@ -119,6 +125,7 @@ export function deviceWarnings(input: FencingInput, heard: readonly NodeId[]): r
         from,
         since,
         canTest: isMember,
+        isCutOff: isMember && reports.every((one) => followsNetworkLoss(one, input)),
         hasView: view !== undefined,
         isSilent: !heard.some((id) => id === target?.id),
         configFile,
@@ -126,6 +133,17 @@ export function deviceWarnings(input: FencingInput, heard: readonly NodeId[]): r
       }),
     ];
   });
+}
+
+/** A firewall that drops bridged packets does not affect the host's own connections. */
+function followsNetworkLoss(
+  { by, since, saysOff }: ReportedFault,
+  { config, ledger }: FencingInput,
+): boolean {
+  const networks =
+    healthRecord(ledger, config.nodes.find(({ name }) => name === by)?.id ?? 0)?.networks ?? [];
+  const lost = networks.filter((one) => lacksCarrier(one) || one.probe === 'silent');
+  return !saysOff && lost.some((one) => since > one.since - NETWORK_DETECTION_MS);
 }
 
 /** The members of the view, or only this node if there is no view. */

@@ -1,6 +1,8 @@
 /** The results of the trial starts, for the status of a service. */
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
+import { healthRecord } from '#src/cluster/ledger/health-records.ts';
+import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { clusterTrials } from '#src/cluster/ledger/trial-records.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
@@ -16,17 +18,22 @@ export function trialsField(
   const guests = guestsOf(config);
   const all = [...clusterTrials(ledger, view)].flatMap(([id, trials]) => {
     const node = nameOfNode(config.nodes, id);
-    const findings = fitnessOf(ledger, id, view?.members.find((one) => one.id === id)?.incarnation.boot);
-    return trials.map(({ guest, state, at, omitted, why: given }) => {
+    const boot = view?.members.find((one) => one.id === id)?.incarnation.boot;
+    const findings = fitnessOf(ledger, id, boot);
+    return trials.map(({ guest, state, at, omitted: parts = [], why: given }) => {
       const service = guests.get(guest)?.service ?? '';
       const why = state === 'failed' || state === 'unknown' ? findings[service]?.[0]?.cause : given;
+      const networks = networksOf(healthRecord(ledger, id), boot, service).flatMap(({ name, unchecked }) =>
+        unchecked === undefined ? [] : `the traffic through ${name} (${unchecked})`,
+      );
+      const omitted = [...parts, ...networks];
       const trial = {
         node,
         guest,
         state,
         ...(at !== undefined && { at }),
         ...(why !== undefined && { why }),
-        ...(omitted !== undefined && { omitted }),
+        ...(omitted.length > 0 && { omitted }),
       };
       return { service, trial };
     });

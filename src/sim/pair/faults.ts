@@ -168,6 +168,21 @@ export const FAULTS: readonly Trial[] = [
     others: UNAFFECTED,
   },
   {
+    name: "a host's LAN card passes nothing, but has carrier",
+    needs: { cable: true },
+    inject: ({ lan }, node) => lan.set(`host${node}`, 'blocking'),
+    undo: ({ lan }, node) => lan.set(`host${node}`, 'forwarding'),
+    own: { gap: 45_000 + COPY_MS, moves: true },
+    others: UNAFFECTED,
+  },
+  {
+    name: "a host's firewall drops bridged packets",
+    inject: ({ world }, node) => world.bridges.setFiltering(node, true),
+    undo: ({ world }, node) => world.bridges.setFiltering(node, false),
+    own: { gap: 45_000 + COPY_MS, moves: true },
+    others: UNAFFECTED,
+  },
+  {
     name: 'the switch restarts',
     needs: { cable: true },
     inject: restartSwitch,

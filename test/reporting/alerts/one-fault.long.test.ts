@@ -23,6 +23,8 @@ const CAUSES: Readonly<Record<string, RegExp | undefined>> = {
   'all cords of a host are pulled, and an operator confirms it': FAILOVER,
   'the replication cable fails': /^link cable: down .*no carrier/,
   "a host's LAN cable fails": /^link lan: down .*\(NODE: no carrier\)/,
+  "a host's LAN card passes nothing, but has carrier": /^link lan: down|on NODE.* passes no traffic/,
+  "a host's firewall drops bridged packets": /on NODE.* firewall drops bridged packets/,
   'the switch restarts': /^resolved: .*(no carrier|uplink)/,
   'the switch restarts, and there is no direct cable': /^resolved: .*(carrier|uplink)/,
   'a BMC restarts': BMC,

@@ -1,0 +1,162 @@
+/** Implements the Taps port. The devices are not persistent, so the kernel removes them when this process exits. */
+import * as fs from 'node:fs';
+import { getSystemErrorName } from 'node:util';
+import { koffiFile } from './installation.ts';
+import { type Commands, GUEST_PORT, type Millis, type Tap, type Taps } from './ports.ts';
+import { USUAL_PATH } from './usual-path.ts';
+
+type Ioctl = (fd: number, request: number, argument: Buffer) => void;
+
+interface Koffi {
+  load(library: string): { func(prototype: string): (...args: Parameters<Ioctl>) => number };
+  errno(): number;
+}
+
+const NET = '/sys/class/net';
+/** A bridge adopts the lowest address and the lowest MTU of its ports, so the port has the highest possible ones. */
+const PORT_ADDRESS = 'fe:ff:ff:ff:ff:ff';
+const PORT_MTU = '65521';
+/** The numbers and layouts are those of x86-64 and arm64. */
+const [TUNSETIFF, TUNSETTXFILTER, SIOCSIFHWADDR] = [0x400454ca, 0x400454d1, 0x8924];
+const [IFF_TAP, IFF_NO_PI, ARPHRD_ETHER, IFNAMSIZ, IFREQ_BYTES] = [0x2, 0x1000, 1, 16, 40];
+const BR_STATE_FORWARDING = '3';
+const FDB_ENTRY_BYTES = 16;
+const QUEUE_FRAMES = 1_000;
+const FRAME_BYTES = 128;
+const TIMEOUT_MS: Millis = 10_000;
+
+export function createTaps(commands: Pick<Commands, 'run'>): Taps {
+  let ioctl: Ioctl | undefined;
+
+  async function setLink(name: string, ...settings: readonly string[]): Promise<void> {
+    const args = ['link', 'set', 'dev', name, ...settings];
+    const env = { PATH: USUAL_PATH, LC_ALL: 'C' };
+    const outcome = await commands.run({ file: 'ip', args, env, timeout: TIMEOUT_MS, childless: true });
+    if (outcome.kind === 'exited' && outcome.code === 0) return;
+    throw new Error(
+      outcome.kind === 'not-started' ? outcome.reason : outcome.stderr.trim() || 'ip did not finish',
+    );
+  }
+
+  async function attach(name: string, bridge: string): Promise<void> {
+    // The port would otherwise get a link-local address. The file is missing on a host without IPv6.
+    attempt(() => fs.writeFileSync(`/proc/sys/net/ipv6/conf/${name}/disable_ipv6`, '1'));
+    // The address is set again in case udev has replaced it. The kernel applies `master` last.
+    await setLink(name, 'address', PORT_ADDRESS, 'mtu', PORT_MTU, 'master', bridge);
+    await setLink(name, 'type', 'bridge_slave', 'hairpin', 'on', 'flood', 'off', 'mcast_flood', 'off');
+    // Older versions of ip lack this setting. Without it, the filter counts every broadcast as a dropped frame.
+    attempt(() => fs.writeFileSync(`${NET}/${name}/brport/broadcast_flood`, '0'));
+    await setLink(name, 'up');
+  }
+
+  return {
+    async open(bridge, mac) {
+      const obstacle = obstacleOf(bridge);
+      if (obstacle !== undefined) return obstacle;
+      let fd: number | undefined;
+      try {
+        ioctl ??= loadIoctl();
+        fd = fs.openSync('/dev/net/tun', fs.constants.O_RDWR | fs.constants.O_NONBLOCK);
+        const name = createDevice(ioctl, fd, mac);
+        await attach(name, bridge);
+        return tapOf(fd, name, bridge);
+      } catch (error) {
+        if (fd !== undefined) fs.closeSync(fd);
+        return `cannot add a port: ${error instanceof Error ? error.message : error}`;
+      }
+    },
+  };
+}
+
+function obstacleOf(bridge: string): string | undefined {
+  if (!fs.existsSync(`${NET}/${bridge}/brif`)) return 'it is not a Linux bridge';
+  // The port would be in the default VLAN, which proves nothing about the VLANs of the guests.
+  if (read(`${bridge}/bridge/vlan_filtering`) === '1') return 'it filters VLANs';
+  // The only port of a bridge would determine its address and MTU.
+  return portsOf(bridge).some(isUplink) ? undefined : 'it has no uplink';
+}
+
+function loadIoctl(): Ioctl {
+  if (!['x64', 'arm64'].includes(process.arch) || !fs.existsSync(koffiFile()))
+    throw new Error(`this installation of Picket lacks the addon koffi.node for ${process.arch}`);
+  const addon = { exports: {} as Koffi };
+  process.dlopen(addon, koffiFile());
+  const call = addon.exports.load('libc.so.6').func('int ioctl(int, unsigned long, void *)');
+  return (...args) => {
+    if (call(...args) < 0)
+      throw new Error(`/dev/net/tun returned ${getSystemErrorName(-addon.exports.errno())}`);
+  };
+}
+
+/** Returns the name that the kernel has assigned. */
+function createDevice(ioctl: Ioctl, fd: number, mac: string): string {
+  const request = Buffer.alloc(IFREQ_BYTES);
+  request.write('picket%d');
+  request.writeUInt16LE(IFF_TAP | IFF_NO_PI, IFNAMSIZ);
+  ioctl(fd, TUNSETIFF, request);
+  // udev replaces a random address, but not one that a program has set.
+  request.writeUInt16LE(ARPHRD_ETHER, IFNAMSIZ);
+  request.write(PORT_ADDRESS.replaceAll(':', ''), IFNAMSIZ + 2, 'hex');
+  ioctl(fd, SIOCSIFHWADDR, request);
+  // This is a tun_filter with no flags and one address. Other traffic could fill the queue between two reads.
+  ioctl(fd, TUNSETTXFILTER, Buffer.from(`00000100${mac}`, 'hex'));
+  return request.toString('latin1', 0, request.indexOf(0));
+}
+
+function tapOf(fd: number, name: string, bridge: string): Tap {
+  return {
+    state() {
+      const state = read(`${bridge}/brif/${name}/state`);
+      if (state === undefined || obstacleOf(bridge) !== undefined) return 'gone';
+      return state === BR_STATE_FORWARDING ? 'forwarding' : 'blocked';
+    },
+    send: (frame) => void attempt(() => fs.writeSync(fd, frame)),
+    receive() {
+      const frames: Uint8Array[] = [];
+      while (frames.length < QUEUE_FRAMES) {
+        const frame = Buffer.alloc(FRAME_BYTES);
+        const length = attempt(() => fs.readSync(fd, frame));
+        if (!length) break;
+        frames.push(frame.subarray(0, length));
+      }
+      return frames;
+    },
+    isExternal(mac) {
+      const learned = learnedPort(bridge, mac);
+      return portsOf(bridge).some(
+        (port) => isUplink(port) && Number(read(`${port}/brport/port_no`)) === learned,
+      );
+    },
+    close: () => fs.closeSync(fd),
+  };
+}
+
+/** An entry of brforward has the address at 0, the port number at 6 and 12, and the flag `is_local` at 7. */
+function learnedPort(bridge: string, mac: string): number | undefined {
+  const table = attempt(() => fs.readFileSync(`${NET}/${bridge}/brforward`)) ?? Buffer.alloc(0);
+  for (let at = 0; at + FDB_ENTRY_BYTES <= table.length; at += FDB_ENTRY_BYTES)
+    if (table.toString('hex', at, at + 6) === mac && table[at + 7] === 0)
+      return table.readUInt8(at + 6) + 256 * table.readUInt8(at + 12);
+  return undefined;
+}
+
+function portsOf(bridge: string): readonly string[] {
+  return attempt(() => fs.readdirSync(`${NET}/${bridge}/brif`)) ?? [];
+}
+
+function isUplink(port: string): boolean {
+  return !GUEST_PORT.test(port) && !fs.existsSync(`${NET}/${port}/tun_flags`);
+}
+
+function read(path: string): string | undefined {
+  return attempt(() => fs.readFileSync(`${NET}/${path}`, 'latin1').trim());
+}
+
+/** An interface can disappear at any time, which `state` then reports. */
+function attempt<T>(work: () => T): T | undefined {
+  try {
+    return work();
+  } catch {
+    return undefined;
+  }
+}

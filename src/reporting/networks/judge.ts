@@ -1,0 +1,44 @@
+/** Decides whether this host is the reason why probes do not pass through a network. Every node judges only itself. */
+import type { PortReport, ProbeFinding } from '#src/cluster/base/probe-report.ts';
+
+type Evidence = Pick<PortReport, 'forwards' | 'reaches'>;
+
+export interface PeerEvidence extends Evidence {
+  readonly node: string;
+  /** The path has worked before, and both nodes are known to send probes, but these do not pass in both directions. */
+  readonly isBroken: boolean;
+}
+
+export type Verdict = Omit<ProbeFinding, 'name'>;
+
+const STRENGTH = { nothing: 0, neighbor: 1, node: 2 } as const;
+const FILTERED = "the host's firewall drops bridged packets";
+
+/** Returns undefined if there is no fault, and `previous` while the evidence is incomplete. */
+export function judge(
+  own: Evidence & { readonly hasWorked: boolean },
+  peers: readonly PeerEvidence[],
+  previous: Verdict | undefined,
+): Verdict | undefined {
+  if (own.forwards === undefined) return previous;
+  if (!own.forwards) {
+    if (own.hasWorked) return { kind: 'filtered', why: FILTERED };
+    // A filter that has always been on every host is probably deliberate, and may well pass the guests' packets.
+    const open = peers.find(({ forwards }) => forwards);
+    if (open === undefined) return { kind: 'unchecked', why: "the host's firewall drops the probes" };
+    return { kind: 'doubtful', why: `${FILTERED}, unlike that of ${open.node}` };
+  }
+  if (!own.hasWorked) return { kind: 'unchecked', why: 'no probe has been exchanged with another node yet' };
+  const suspects = peers.filter(({ isBroken, forwards }) => isBroken && forwards);
+  const strength = STRENGTH[own.reaches ?? 'nothing'];
+  // A card does not recover because the peer has left.
+  if (suspects.length === 0) return previous?.kind === 'silent' && strength === 0 ? previous : undefined;
+  if ([own, ...suspects].some(({ reaches }) => reaches === undefined)) return previous;
+  const rivals = suspects.filter(({ reaches = 'nothing' }) => STRENGTH[reaches] >= strength);
+  if (rivals.length === 0) return undefined;
+  const connected = rivals.find(({ reaches }) => reaches !== 'nothing');
+  if (strength === 0 && connected !== undefined)
+    return { kind: 'silent', why: `it has carrier, but reaches no other host, while ${connected.node} does` };
+  const names = rivals.map(({ node }) => node).join(', ');
+  return { kind: 'doubtful', why: `probes to or from ${names} are lost, and either host may be the cause` };
+}

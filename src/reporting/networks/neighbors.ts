@@ -1,0 +1,29 @@
+/** Lists the addresses that may respond on a guests' network, and thereby show which host is still connected to it. */
+import type { ClusterConfig } from '#src/config/model.ts';
+import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+
+/** Each address costs one broadcast per round, and a switch may limit the rate of ARP. */
+const MAX_NEIGHBORS = 4;
+
+export async function neighborsOf(
+  files: Pick<Files, 'read'>,
+  { heartbeat, quorum, health, nodes }: ClusterConfig,
+  self: NodeId,
+  bridge: string,
+): Promise<readonly string[]> {
+  const gateways = (await readTextOrEmpty(files, '/proc/net/route')).split('\n').flatMap((line) => {
+    const [device, , gateway = ''] = line.split('\t');
+    return device === bridge ? Buffer.from(gateway, 'hex').toReversed().join('.') : [];
+  });
+  // A BMC that shares the host's network card could respond without the switch.
+  const devices = nodes.flatMap(({ id, fence }) => (id === self ? [] : fence.flatMap((one) => one.devices)));
+  const addresses = [
+    ...gateways,
+    ...heartbeat.ping,
+    quorum.witness?.host ?? '',
+    ...health.flatMap(({ kind, target }) => (kind === 'ping' ? target : [])),
+    ...devices.map(({ attributes }) => attributes['ip'] ?? attributes['ipaddr'] ?? ''),
+  ];
+  return [...new Set(addresses)].filter((ip) => /^[1-9]\d*(\.\d+){3}$/.test(ip)).slice(0, MAX_NEIGHBORS);
+}

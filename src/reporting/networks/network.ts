@@ -1,0 +1,91 @@
+/** Keeps a port on one guests' bridge, and confirms each verdict about it over several rounds. */
+import type { ProbeReport } from '#src/cluster/base/probe-report.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import type { Millis, Tap, Taps } from '#src/host/ports.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { judge, type Verdict } from './judge.ts';
+import { createProber, type Prober, type ProberDeps } from './prober.ts';
+
+export interface NetworkDeps extends Omit<ProberDeps, 'tap'> {
+  readonly taps: Taps;
+  readonly stopped: AbortSignal;
+  readonly neighbors: () => Promise<readonly string[]>;
+  /** Called when a port has begun to forward. */
+  readonly connected: () => void;
+}
+
+export interface ProbedNetwork {
+  probe(round: number, reports: ReadonlyMap<NodeId, ProbeReport>): Promise<void>;
+  /** Undefined unless the port is forwarding. */
+  prober(): Prober | undefined;
+  verdict(): Verdict | undefined;
+  /** Removes the port until the next call of `probe`. */
+  close(): void;
+}
+
+const RETRY_MS: Millis = 60_000;
+/** The nodes detect a fault or a repair up to two rounds apart, and their evidence is inconclusive in the meantime. */
+const CONFIRMATIONS: Readonly<Record<Verdict['kind'], number>> = {
+  filtered: 2,
+  silent: 2,
+  doubtful: 4,
+  unchecked: 10,
+};
+
+export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | undefined): ProbedNetwork {
+  const { name, clock, proven } = deps;
+  let tap: Tap | undefined;
+  let prober: Prober | undefined;
+  let retryAt = -Infinity;
+  let verdict = remembered;
+  let pending: { readonly kind: Verdict['kind']; readonly rounds: number } | undefined;
+
+  function close(): void {
+    tap?.close();
+    tap = undefined;
+    prober = undefined;
+  }
+
+  async function open(): Promise<void> {
+    const opened = await deps.taps.open(name, deps.mac);
+    if (typeof opened === 'string') {
+      verdict = { kind: 'unchecked', why: oneLine(opened) };
+      retryAt = clock.now() + RETRY_MS;
+    } else if (deps.stopped.aborted) opened.close();
+    else tap = opened;
+  }
+
+  function confirm(found: Verdict | undefined): void {
+    pending = found && { kind: found.kind, rounds: pending?.kind === found.kind ? pending.rounds + 1 : 1 };
+    if (pending === undefined || pending.rounds >= CONFIRMATIONS[pending.kind]) verdict = found;
+  }
+
+  return {
+    async probe(round, reports) {
+      if (tap === undefined && clock.now() >= retryAt) await open();
+      const state = tap?.state();
+      if (state === 'gone') close();
+      if (state === 'blocked') confirm({ kind: 'unchecked', why: "the bridge blocks Picket's port" });
+      if (tap === undefined || state !== 'forwarding') {
+        prober = undefined;
+        return;
+      }
+      if (prober === undefined) deps.connected();
+      prober ??= createProber({ ...deps, tap });
+      prober.exchange(round, reports);
+      confirm(
+        judge(
+          { ...prober.report(), hasWorked: proven.of(name).some((node) => node !== deps.self) },
+          prober.peers(),
+          verdict,
+        ),
+      );
+      if (!prober.isLosing() && verdict?.kind !== 'silent') return;
+      const neighbors = await deps.neighbors();
+      if (!deps.stopped.aborted) prober.solicit(neighbors);
+    },
+    prober: () => prober,
+    verdict: () => verdict,
+    close,
+  };
+}

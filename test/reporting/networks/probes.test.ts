@@ -1,0 +1,97 @@
+/** Faults of the guests' network that leave the carrier intact. src/sim/pair/faults.ts has the time limits. */
+import { expect, onTestFinished, test } from 'vitest';
+import { AS_IN_THE_GUIDE, LAN, NODES, pairXml } from '#src/sim/pair/config.ts';
+import { createPair, type Pair } from '#src/sim/pair/pair.ts';
+import { asked, statusOf } from '#test/cluster/support/cluster.ts';
+import { places } from '#test/cluster/support/guests.ts';
+
+function newPair(attributes = ''): Pair {
+  const generate: typeof pairXml = (wiring) => pairXml(wiring).replace('<rm', `<rm ${attributes}`);
+  const pair = createPair(AS_IN_THE_GUIDE, 1, { generate });
+  onTestFinished(() => pair.world.end());
+  return pair;
+}
+
+async function startedPair(attributes?: string): Promise<Pair> {
+  const pair = newPair(attributes);
+  await pair.start();
+  await pair.run(10_000);
+  return pair;
+}
+
+function faults({ world }: Pair): readonly string[] {
+  const all = statusOf(world, 1).conditions?.map(({ code, node }) => `${code} ${node}`) ?? [];
+  return all.filter((one) => /^network\.|^guest\.cut-off/.test(one));
+}
+
+function migrate({ world }: Pair, service: string, node: string) {
+  return asked(world, world.host(1).daemon?.service({ verb: 'migrate', service, node }));
+}
+
+test("a silent card is blamed instead of the peer's BMC, and gets no guest until it is repaired", async () => {
+  const pair = await startedPair();
+  pair.lan.set('host1', 'blocking');
+  await pair.run(90_000);
+  expect(faults(pair)).toEqual(['network.down node1']);
+  const device = statusOf(pair.world, 2).conditions?.find(({ code }) => code === 'fence.device-failed');
+  expect(device?.ends?.map(({ text }) => text)).toEqual([expect.stringContaining('network of node1')]);
+  expect((await migrate(pair, 'guest2', 'node1'))?.message).toContain('br0 passes no traffic');
+  pair.world.host(1).daemon?.restartParts();
+  await pair.run(20_000);
+  expect(faults(pair)).toEqual(['network.down node1']);
+  pair.lan.set('host1', 'forwarding');
+  await pair.until('the repair', () => faults(pair).length === 0, 15_000);
+  expect(places(pair.world)).toBe('2 2');
+});
+
+test('without evidence, only a named target or a failover moves a guest', async () => {
+  const pair = await startedPair();
+  const { world } = pair;
+  world.network.cut(1, 2, { link: LAN, oneWay: true });
+  await pair.run(75_000);
+  expect(faults(pair)).toEqual(['network.doubtful node1', 'network.doubtful node2']);
+  await asked(world, world.host(1).daemon?.service({ verb: 'migrate', service: 'guest1' }));
+  expect(places(world)).toBe('1 2');
+  await migrate(pair, 'guest1', 'node2');
+  expect(places(world)).toBe('2 2');
+  world.host(2).powerOff();
+  await pair.until('the failover', () => places(world) === '1 1', 20_000);
+});
+
+test('a firewall that starts at boot is reported', async () => {
+  const pair = await startedPair();
+  pair.setBootTime(2, 20_000);
+  pair.world.host(2).powerOff();
+  pair.world.bridges.setFiltering(2, true);
+  await pair.run(15_000);
+  pair.world.apply({ kind: 'power-on', node: 2 });
+  await pair.until('the warning', () => faults(pair).length > 0, 40_000);
+  expect(faults(pair)).toEqual(['network.down node2']);
+});
+
+test.each([
+  [NODES, []],
+  [[2], ['network.doubtful node2']],
+])('a filter that nodes %j have always had causes %j', async (nodes, expected) => {
+  const pair = newPair();
+  for (const node of nodes) pair.world.bridges.setFiltering(node, true);
+  pair.world.powerOnAll();
+  await pair.run(60_000);
+  expect(faults(pair)).toEqual(expected);
+});
+
+test('a skipped network causes no warning', async () => {
+  const pair = await startedPair('skip_network_probes="br7, br0"');
+  pair.world.bridges.setFiltering(2, true);
+  await pair.run(40_000);
+  expect(faults(pair)).toEqual([]);
+});
+
+test('a peer without a reporter is no fault, and its finding expires', async () => {
+  const pair = await startedPair();
+  pair.world.bridges.setFiltering(2, true);
+  await pair.until('the warning', () => faults(pair).length > 0, 30_000);
+  pair.world.host(2).daemon?.breakParts(['networks']);
+  await pair.run(70_000);
+  expect(faults(pair)).toEqual([]);
+});
