@@ -1,5 +1,6 @@
 /** Finds the host interfaces to which a guest is connected (https://libvirt.org/formatdomain.html#network-interfaces). */
 import { find, memoized, readTree, type XmlNode } from '../config/xml/tree.ts';
+import type { Virsh } from './virsh.ts';
 
 export interface GuestInterface {
   /** The host's bridge or, for macvtap, its interface. */
@@ -40,6 +41,18 @@ export function interfaceOfNetwork(xml: string): string | undefined {
   if (root === undefined || isOpenVswitch(root)) return undefined;
   const [only, ...more] = find(root, 'forward', 'interface');
   return attributeOf(root, 'bridge', 'name') ?? (more.length === 0 ? only?.attributes['dev'] : undefined);
+}
+
+/** The networks whose carrier and traffic Picket cannot check: Open vSwitch, and pools of interfaces. */
+export async function unmonitoredNetworks(xml: string, virsh: Virsh): Promise<readonly string[]> {
+  const names = find(readTree(xml), 'devices', 'interface')
+    .filter(isOpenVswitch)
+    .flatMap((nic) => attributeOf(nic, 'source', 'network') ?? attributeOf(nic, 'source', 'bridge') ?? []);
+  for (const network of domainInterfaces(xml).networks) {
+    const answer = await virsh(['net-dumpxml', '--network', network]);
+    if (answer.kind === 'done' && interfaceOfNetwork(answer.stdout) === undefined) names.push(network);
+  }
+  return [...new Set(names)];
 }
 
 function interfaceOf(nic: XmlNode): readonly GuestInterface[] {

@@ -65,7 +65,7 @@ export interface WorldParts {
   readonly readTimer: ReadTimer;
   readonly locks: LockWorld;
   readonly memory: MemoryWorld;
-  readonly bridges: Pick<Bridges, 'guestsOn' | 'sysfs'>;
+  readonly bridges: Pick<Bridges, 'taps' | 'guestsOn' | 'sysfs'>;
   /** The resource agents. Defaults to those in agents.ts. A function is called for each daemon. */
   readonly agents?: AgentRegistry | (() => AgentRegistry) | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;

@@ -1,6 +1,6 @@
 /** The host interfaces of a guest, in the XML that libvirt writes. */
 import { expect, test } from 'vitest';
-import { domainInterfaces, interfaceOfNetwork } from '#src/libvirt/guest-interfaces.ts';
+import { domainInterfaces, interfaceOfNetwork, unmonitoredNetworks } from '#src/libvirt/guest-interfaces.ts';
 
 const BRIDGE = "<source bridge='br0'/>";
 const RUNNING = `${BRIDGE}<target dev='vnet3'/>`;
@@ -30,4 +30,15 @@ test.each([
   ["<bridge name='ovs0'/><virtualport type='openvswitch'/>", undefined],
 ])('a libvirt network with %s', (content, name) => {
   expect(interfaceOfNetwork(`<network>${content}</network>`)).toBe(name);
+});
+
+test('Open vSwitch is named as unmonitored, also behind a libvirt network', async () => {
+  const ovs = "<virtualport type='openvswitch'/>";
+  const cards = [BRIDGE, `<source bridge='ovs0'/>${ovs}`, "<source network='a'/>", "<source network='b'/>"];
+  const xml = `<domain><devices><interface>${cards.join('</interface><interface>')}</interface></devices></domain>`;
+  const found = await unmonitoredNetworks(xml, async (args) => ({
+    kind: 'done',
+    stdout: `<network><bridge name='br1'/>${args.includes('b') ? ovs : ''}</network>`,
+  }));
+  expect(found).toEqual(['ovs0', 'b']);
 });

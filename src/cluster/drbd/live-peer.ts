@@ -5,6 +5,7 @@
 import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
+import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';

@@ -3,6 +3,7 @@
 import type { ClusterConfig } from '#src/config/model.ts';
 import { readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { unmonitoredNetworks } from '#src/libvirt/guest-interfaces.ts';
 import { hostUri, isXenHost } from '#src/libvirt/host-uri.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { QUERY_MS, type Virsh } from '#src/libvirt/virsh.ts';
@@ -159,7 +160,11 @@ export async function fitOf(
     ),
   ];
   const paths = [...backing.paths, ...resources.paths];
-  const omitted = [...skippedParts(parseDomain(definition) ?? domain, provided), ...backing.omitted];
+  const omitted = [
+    ...skippedParts(parseDomain(definition) ?? domain, provided),
+    ...(await unmonitoredNetworks(definition, virsh)).map((name) => `the traffic through ${name}`),
+    ...backing.omitted,
+  ];
   const images = [...disks.map(({ source }) => source), ...backing.paths];
   const explained = await withMissingMounts(ports, withoutProvided(domain, provided), images, all);
   return { findings: explained, disks, writable, written: use.written, paths, omitted };
