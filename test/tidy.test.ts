@@ -51,6 +51,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'config/',
     'preflight/drbd/resync-rate.ts',
     'preflight/host-facts.ts',
+    'preflight/host-problems.ts',
+    'preflight/storage-problems.ts',
     'preflight/guests/guest-types.ts',
   ],
   'views/web/': [

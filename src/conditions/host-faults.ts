@@ -12,7 +12,7 @@ function render({ node, cause, steps }: Named<'node' | 'cause'> & { steps: reado
     ' && ',
   );
   return {
-    summary: cause.startsWith(`${node}: `) ? cause : `${node}: ${cause}`,
+    summary: `${node}: ${cause}`,
     remedies:
       steps.length === 0 ? [] : [advise`${when}run${on === undefined ? '' : ` on ${on}`}: ${commands}`],
   };

@@ -129,7 +129,5 @@ export function strayCopy(
 }
 
 export function silentMember(node: string, problem: string): HostProblem {
-  return hostProblem('check.unavailable', node, `${node}: ${problem}`, [
-    run(node, 'systemctl', 'status', 'picket'),
-  ]);
+  return hostProblem('check.unavailable', node, problem, [run(node, 'systemctl', 'status', 'picket')]);
 }

@@ -64,7 +64,8 @@ function withoutReport({
   absence = legacy.absenceOf(problem),
 }: DoctorNode): readonly Finding[] {
   if (absence === 'not-member') return [];
-  if (absence !== 'too-old') return [problemFinding(silentMember(node, problem))];
+  if (absence !== 'too-old')
+    return [{ ...problemFinding(silentMember(node, problem)), text: `${node}: ${problem}` }];
   const text = `cannot check the host of ${node}: its picketd is too old`;
   const steps = [asStep('picket --version', node)];
   return [{ code: 'check.unavailable', area: 'daemon', severity: 'warning', nodes: [node], text, steps }];
