@@ -3,5 +3,5 @@ import { type Advice, advise } from './advise.ts';
 
 /** After a kernel update, the usual causes are a missing package of extra modules and a failed DKMS build. */
 export function loadModule(name: string, host = 'this host'): Advice {
-  return advise`install the kernel module ${name} for the running kernel, or boot the previous kernel. Then run on ${host}: ${{ command: ['modprobe', name] }}`;
+  return advise`run on ${host}: ${{ command: ['modprobe', name] }}. If that fails, install the kernel module for the running kernel, or boot the previous kernel`;
 }

@@ -47,6 +47,7 @@ describe('attributes', () => {
       snapshot: '/s',
       statusProgram: undefined,
       noKill: true,
+      announces: true,
       staysOff: false,
       shutdownTimeout: 120_000,
       memoryMiB: undefined,

@@ -157,7 +157,7 @@ test('a guest with the reserved name is not destroyed, and keeps its log and NVR
 test.each([
   ['Maximum CPUs greater than specified machine type limit 255', /limit 255 reduce the guest's CPU count/],
   ['cannot set CPU affinity on process 337: Invalid argument', /affinity: Invalid argument pin the guest/],
-  ['unsupported configuration: unable to open vhost-vsock device', /load the kernel module/],
+  ['unsupported configuration: unable to open vhost-vsock device', /modprobe vhost_vsock/],
 ])('%s has a stable text and its own remedy', (stderr, expected) => {
   const verdict = explainRefusal({ stderr }, undefined);
   const [finding] = verdict.kind === 'failed' ? verdict.findings : [];
