@@ -1,7 +1,7 @@
 /** Attribute helpers for agents. Parsing is lenient because the configuration has already been validated. */
 
 import { parseDuration } from '#src/config/duration.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import type { Millis } from '#src/host/ports.ts';
 
 export type Attributes = Readonly<Record<string, string>>;

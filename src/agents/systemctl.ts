@@ -1,5 +1,5 @@
 /** Runs systemctl and describes its failures. */
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import type { CommandOutcome, Millis } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';

@@ -1,5 +1,5 @@
 /** Quotes the journal of a failed unit, because systemd's own messages rarely name the cause. */
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
 import type { Operation } from './agent.ts';
 import { runProgram } from './environment.ts';

@@ -3,7 +3,8 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import { type LoadResult, loadConfig } from './load.ts';
 import { sortProblems } from './reading/problems.ts';
 import { unmask } from './secrets/masked.ts';
-import { MASK, secretAttributes } from './secrets/secrets.ts';
+import { MASK } from './secrets/secret-parts.ts';
+import { secretAttributes } from './secrets/secrets.ts';
 
 export interface ShownResult extends LoadResult {
   /** The text with the secrets restored from the active version. */

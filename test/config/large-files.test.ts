@@ -6,7 +6,8 @@ import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { loadConfig } from '#src/config/load.ts';
 import { unmask } from '#src/config/secrets/masked.ts';
-import { MASK, maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import { MASK } from '#src/config/secrets/secret-parts.ts';
+import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 
 const MANY = 6_000;
 const secret = secretAttributes(agents);

@@ -4,7 +4,7 @@ import { type ChildProcess, type StdioOptions, spawn } from 'node:child_process'
 import { addAbortListener } from 'node:events';
 import { createInterface } from 'node:readline';
 import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';

@@ -3,7 +3,7 @@
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import type { BackupClaim, BackupReport } from '#src/api/types/backups.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { readProcess } from '#src/host/process-table.ts';

@@ -4,8 +4,8 @@
  */
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { isSecretName, type Part, replaceParts } from '#src/config/secrets/secret-parts.ts';
-import { MASK, maskSecrets } from '#src/config/secrets/secrets.ts';
+import { isSecretName, MASK, type Part, replaceParts } from '#src/config/secrets/secret-parts.ts';
+import { maskSecrets } from '#src/config/secrets/secrets.ts';
 
 export interface Cleaner {
   /** Redacts program output or a log. */

@@ -5,7 +5,8 @@ import { listed } from '#src/conditions/format.ts';
 import { installCommand, OS_RELEASE, parseDistribution } from '#src/conditions/packages.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput, createRedactor } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
+import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Clock, errorMessage, HostError, type Millis, type Random } from '#src/host/ports.ts';
 import {
   CHUNK_BYTES,

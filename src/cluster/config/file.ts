@@ -14,7 +14,7 @@ import {
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { MASK } from '#src/config/secrets/secrets.ts';
+import { MASK } from '#src/config/secrets/secret-parts.ts';
 import { HostError } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { nodeChanges, restartObjections } from './restart-parts.ts';

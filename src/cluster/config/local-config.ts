@@ -16,7 +16,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type ConfigRecord, configRecord } from '#src/cluster/ledger/config-record.ts';
 import { hasSpareWitness } from '#src/config/membership/quorum.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { MASK } from '#src/config/secrets/secrets.ts';
+import { MASK } from '#src/config/secrets/secret-parts.ts';
 import { HostError, type Millis, pause } from '#src/host/ports.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { checksum } from '#src/wire/checksum.ts';

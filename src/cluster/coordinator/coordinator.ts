@@ -3,6 +3,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
+import { createRepairCheck } from '#src/cluster/coordinator/repairs.ts';
 import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
 import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
@@ -29,7 +30,6 @@ import type { ShutdownDeadline } from '#src/cluster/operations/shutdown/deadline
 import { createServiceController } from '#src/cluster/services/controller.ts';
 import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
-import { createRepairCheck } from '#src/cluster/services/repairs.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
 import { strandedGuest } from '#src/cluster/services/stranded-guests.ts';

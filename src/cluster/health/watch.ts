@@ -20,7 +20,7 @@ import {
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import type { HealthCheck } from '#src/config/model.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { pingOnce } from '#src/fencing/isolation.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Commands, type Millis, pause } from '#src/host/ports.ts';

@@ -8,8 +8,8 @@ import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { createLocator } from '#src/config/xml/positions.ts';
 import { type RawValue, type ScannedText, type StartTag, scanStartTags } from '#src/config/xml/start-tags.ts';
-import { type Part, replaceParts } from './secret-parts.ts';
-import { MASK, maskComment, partsOfAttribute } from './secrets.ts';
+import { MASK, type Part, replaceParts } from './secret-parts.ts';
+import { maskComment, partsOfAttribute } from './secrets.ts';
 
 export interface Unmasked {
   /** The text with every secret that was found. */

@@ -8,9 +8,9 @@
  */
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ConfigProblem } from '../model.ts';
-import { abridged, CUT } from '../safe-text.ts';
-import { type Part, partsText, replaceParts } from './secret-parts.ts';
-import { MASK, partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
+import { CUT } from '../safe-text.ts';
+import { MASK, type Part, partsText, replaceParts } from './secret-parts.ts';
+import { partsOfAttribute, secretAttributes, secretParts } from './secrets.ts';
 
 export interface Redactor {
   secrets(): readonly string[];
@@ -107,11 +107,6 @@ function longestEndAt(text: string, index: number, secrets: readonly string[]): 
     [...secret.matchAll(/\s/g)].map((space) => secret.slice(space.index)),
   );
   return Math.max(0, ...ends.filter((end) => text.startsWith(end, index)).map((end) => end.length));
-}
-
-/** Abridges output that is redacted only later, when a secret may have lost the name that identifies it. */
-export function abridgedOutput(text: string, longest: number): string {
-  return text.length <= longest ? text : abridged(replaceParts(text, partsText(text), MASK), longest);
 }
 
 function isWord(text: string, index: number, length: number): boolean {

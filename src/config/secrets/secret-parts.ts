@@ -4,6 +4,9 @@
  * file.
  */
 
+/** The text that replaces a secret. */
+export const MASK = '***';
+
 /** Part of a text. */
 export interface Part {
   readonly index: number;

@@ -1,6 +1,6 @@
 /** Masks the secrets in the text of a cluster.xml so that it can be shown. `masked.ts` restores them. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import { isSecretName, type Part, partsOfComment, partsOfValue, replaceParts } from './secret-parts.ts';
+import { isSecretName, MASK, type Part, partsOfComment, partsOfValue, replaceParts } from './secret-parts.ts';
 
 /** An attribute and its value, also in comments. Matches only at a word start, because a word may be very long. */
 const ATTRIBUTE = /(?<![\w.:-])([\w.:-]+)(\s*=\s*)("[^"]*"|'[^']*')/g;
@@ -8,9 +8,6 @@ const ATTRIBUTE = /(?<![\w.:-])([\w.:-]+)(\s*=\s*)("[^"]*"|'[^']*')/g;
 const WAIT = /^\d{1,7}$/;
 const COMMENT = '<!--';
 const COMMENT_END = '-->';
-
-/** The text that replaces a secret. */
-export const MASK = '***';
 
 /** Masks the attributes that `secret` selects, and secrets inside other values and comments. */
 export function maskSecrets(text: string, secret: (attribute: string) => boolean): string {

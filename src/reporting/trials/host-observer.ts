@@ -2,8 +2,8 @@
 
 import type { Millis } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
+import { mountsOf, pathStates } from '#src/preflight/guests/path-states.ts';
 import type { ReportingHost } from '../part.ts';
-import { mountsOf, pathStates } from './path-states.ts';
 
 export interface HostObserver {
   /** The state of each path (see pathStates), or the first whose storage did not respond. `others` are inspected too. */

@@ -3,7 +3,7 @@
 import type { StdioOptions } from 'node:child_process';
 import { fail } from '#src/apps/storage/node.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { NOT_FOUND } from '#src/host/remote-port.ts';

@@ -3,7 +3,7 @@
 import { INSTALL_SENDMAIL, SENDMAIL } from '#src/config/alerts.ts';
 import type { AlertTarget } from '#src/config/model.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import { abridgedOutput } from '#src/config/secrets/redactor.ts';
+import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import type { Alert } from '#src/reporting/alerts/alert.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { bodyOf, encodedWords, isPlainHeader, subjectOf } from './text.ts';

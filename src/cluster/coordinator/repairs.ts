@@ -11,7 +11,7 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId, View } from '#src/membership/types.ts';
 import { awaitsRetryOn, FAILURE_TIMEOUT } from '#src/resources/rules/failed-starts.ts';
-import type { ServiceController } from './controller.ts';
+import type { ServiceController } from '../services/controller.ts';
 
 export interface RepairDeps extends Pick<NodeContext, 'clock' | 'log' | 'config' | 'ledger'> {
   readonly view: View;

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
-import { pathStates } from '#src/reporting/trials/path-states.ts';
+import { pathStates } from '#src/preflight/guests/path-states.ts';
 
 test('the state follows the modes of an image and its directory, but not its growth', async () => {
   const directory = await mkdtemp(`${tmpdir()}/picket paths-`);
