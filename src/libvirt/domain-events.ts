@@ -2,12 +2,11 @@
 import type { Cancel } from '#src/host/ports.ts';
 import { type DaemonPorts, SOCKETS } from './daemon-socket.ts';
 import { readDomain } from './requests.ts';
-import { openRpc, type Rpc } from './rpc.ts';
-import { createXdrReader, joined, word, type XdrReader } from './xdr.ts';
+import { openRpc, QEMU_PROGRAM, type Rpc } from './rpc.ts';
+import { createXdrReader, joined, text, word, type XdrReader } from './xdr.ts';
 
 interface EventKind<Event> {
-  /** The virDomainEventID. */
-  readonly id: number;
+  readonly register: (rpc: Rpc) => Promise<unknown>;
   readonly procedure: number;
   read(guest: string, reader: XdrReader): Event;
 }
@@ -28,8 +27,7 @@ const SHUTDOWN_GUEST = 1;
 const REGISTER_CALLBACK = 316;
 /** The optional domain to filter by is absent. */
 const ALL_GUESTS = word(0);
-/** VIR_DOMAIN_EVENT_IO_ERROR_PAUSE. */
-const PAUSE = 1;
+const REGISTER_MONITOR_EVENT = 4;
 /** virDomainEventType. */
 const EVENTS = [
   'Defined',
@@ -45,7 +43,7 @@ const EVENTS = [
 
 /** `what` and `detail` are the texts that virsh prints. `detail` is empty unless it is `BY_GUEST`. */
 export const LIFECYCLE: EventKind<Readonly<Record<'guest' | 'what' | 'detail', string>>> = {
-  id: 0,
+  register: (rpc) => rpc.call(REGISTER_CALLBACK, joined(word(0), ALL_GUESTS)),
   procedure: 318,
   read(guest, reader) {
     const what = EVENTS[reader.word()] ?? '';
@@ -53,18 +51,31 @@ export const LIFECYCLE: EventKind<Readonly<Record<'guest' | 'what' | 'detail', s
   },
 };
 
-/** QEMU sends this event with every error policy, but not for an empty drive or an unsupported discard. */
+/**
+ * QEMU sends this event with every error policy, and a subscription taints no domain. libvirt 9.0 fails to encode its own
+ * `io-error` event for a disk without a path, such as an unnamed NBD export.
+ * `index` is that of the disk's `<source>`. It is empty if a filter hides the disk, as during a backup.
+ */
 export const IO_ERRORS: EventKind<{
   readonly guest: string;
-  readonly alias: string;
+  readonly index: string;
   readonly isPaused: boolean;
 }> = {
-  id: 4,
-  procedure: 322,
+  register: (rpc) =>
+    rpc.call(
+      REGISTER_MONITOR_EVENT,
+      joined(ALL_GUESTS, word(1), text('BLOCK_IO_ERROR'), word(0)),
+      QEMU_PROGRAM,
+    ),
+  procedure: 6,
   read(guest, reader) {
-    // Skip the path of the disk.
+    // Skip the name and the time of the event.
     reader.text();
-    return { guest, alias: reader.text(), isPaused: reader.word() === PAUSE };
+    reader.hyper();
+    reader.word();
+    const details = reader.optional() ?? '';
+    const index = /"node-name": ?"libvirt-(\d+)-/.exec(details)?.[1] ?? '';
+    return { guest, index, isPaused: /"action": ?"stop"/.test(details) };
   },
 };
 
@@ -94,9 +105,7 @@ export function subscribe<Event>(
       if (isSubscribed && !isCanceled) subscriber.ended(how);
     };
     rpc = openRpc(commands.dial, clock, path, { event, lost });
-    const reply =
-      (await rpc.greet(uri)) &&
-      (await rpc.call(REGISTER_CALLBACK, joined(word(kind.id), ALL_GUESTS)).catch(() => false));
+    const reply = (await rpc.greet(uri)) && (await kind.register(rpc).catch(() => false));
     isSubscribed = reply !== false && lostBy === undefined;
     if (!isSubscribed) rpc.close();
     return isSubscribed;

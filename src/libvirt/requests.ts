@@ -3,6 +3,7 @@
  * replies into the text or values that virsh would print.
  */
 import type { Reading } from './readings.ts';
+import { QEMU_PROGRAM } from './rpc.ts';
 import { createXdrReader, joined, sizeParameter, text, textParameter, word, type XdrReader } from './xdr.ts';
 
 export interface Request {
@@ -181,7 +182,7 @@ function monitorCommand([guest, command, ...more]: readonly string[]): Request |
   if (command?.startsWith('{') !== true || more.length > 0) return undefined;
   return {
     guest,
-    program: 0x2000_8087,
+    program: QEMU_PROGRAM,
     procedure: 1,
     content: (domain) => joined(domain, text(command), word(0)),
     answer: (reply) => createXdrReader(reply).text(),

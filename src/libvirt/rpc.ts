@@ -33,6 +33,8 @@ export class RpcRefused extends Error {
 }
 
 const PROGRAM = 0x2000_8086;
+/** See src/remote/qemu_protocol.x. */
+export const QEMU_PROGRAM = 0x2000_8087;
 const VERSION = 1;
 const [CALL, REPLY, MESSAGE] = [0, 1, 2];
 /** The header has seven words: length, program, version, procedure, type, serial and status. */
@@ -111,7 +113,8 @@ export function openRpc(
     const reader = createXdrReader(message);
     const [, program, , procedure = 0, type, number, status] = Array.from({ length: 7 }, () => reader.word());
     const content = message.subarray(HEADER);
-    if (type === MESSAGE && program === PROGRAM) listener?.event(procedure, content);
+    if (type === MESSAGE && (program === PROGRAM || program === QEMU_PROGRAM))
+      listener?.event(procedure, content);
     if (type !== REPLY || number !== serial) return;
     if (status === 0) awaited?.resolve(content);
     else awaited?.reject(refusal(content));

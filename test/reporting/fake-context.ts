@@ -59,7 +59,6 @@ export function fakeContext(names: readonly string[], run: (line: string) => str
     config: () => config,
     ledger: () => ledger,
     nodeName: (id: number) => `n${id}`,
-    observe: () => ({ warnings: [] }),
     use: () => undefined,
     memo: (key: string) => ({ get: () => memos.get(key), set: (value: unknown) => memos.set(key, value) }),
   } as unknown as PartContext;

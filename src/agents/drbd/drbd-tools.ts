@@ -16,7 +16,6 @@ import type {
 import { connectionState, isResync } from './condition.ts';
 import { DISK_BUSY, describeHolders } from './holders.ts';
 import { parseStatusText } from './status-text.ts';
-import { type BlockRange, SECTOR } from './verify.ts';
 
 const USUAL_PATH = '/usr/sbin:/usr/bin:/sbin:/bin';
 /** `drbdsetup` reads from kernel memory, so a slower response means that the kernel is stuck. */
@@ -42,8 +41,6 @@ export interface DrbdTools extends Drbd {
   down(resource: string): Promise<DrbdFailure | undefined>;
   /** Allows or forbids two Primaries until the next `adjust`. A connected peer adopts the option. */
   allowTwoPrimaries(resource: string, allowed: boolean): Promise<DrbdFailure | undefined>;
-  /** Starts an online verification of a range of the device. */
-  verify(minor: number, version: 8 | 9, range: BlockRange): Promise<DrbdFailure | undefined>;
   /** Whether DRBD calls its fence-peer handler for a missing peer; undefined if unknown. */
   asksHandler(resource: string): Promise<boolean | undefined>;
   /** Minor numbers of the resource's devices, such as 0 for /dev/drbd0. Empty if unknown. */
@@ -126,13 +123,6 @@ export function createDrbd(
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),
-    verify(minor, version, { offset, length }) {
-      const range = [`--start=${offset / SECTOR}s`, `--stop=${(offset + length) / SECTOR}s`];
-      // drbdadm 8.4 lacks these options.
-      return version === 8
-        ? act(['verify', String(minor), ...range], ACT_LIMIT, 'drbdsetup')
-        : act(['verify', `minor-${minor}`, ...range]);
-    },
     async asksHandler(resource) {
       const shown = await query('drbdsetup', ['show', resource]);
       return shown === undefined ? undefined : /\bfencing\s+resource-/.test(shown);

@@ -1,7 +1,8 @@
 /** `picket disk verify`: compares the copies of DRBD resources block by block, while they are in use. */
-import { parseVerifyLog } from '#src/agents/drbd/verify.ts';
+
 import { firstOf } from '#src/conditions/format.ts';
 import { pause } from '#src/host/ports.ts';
+import { parseVerifyLog } from '#src/preflight/drbd/verify-log.ts';
 import {
   type Copy,
   minorsOf,

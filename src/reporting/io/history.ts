@@ -32,7 +32,7 @@ export interface Sample {
   readonly pending: readonly Pending[] | undefined;
   /** The disks that have a new or an earlier error. */
   readonly failed: readonly {
-    readonly disk: LiveDisk;
+    readonly disk: Pick<LiveDisk, 'target' | 'isReadOnly'>;
     readonly isNew: boolean;
     readonly writes: number | undefined;
   }[];
@@ -63,10 +63,12 @@ export function advance(
   return waits.length + errors.length === 0 ? undefined : { pid, waits, errors };
 }
 
+const diskName = (target = ''): string => (target === '' ? 'a disk' : `disk ${target}`);
+
 /** Describes the fault of the guest, if it has one. */
 export function faultOf(guest: string, { waits, errors }: History): string | undefined {
   const failed = errors.find(({ hiddenFor }) => hiddenFor === 0);
-  if (failed !== undefined) return `disk ${failed.target} of ${guest} returned I/O errors`;
+  if (failed !== undefined) return `${diskName(failed.target)} of ${guest} returned I/O errors`;
   const stalled = waits.find(({ age, disk }) => age >= STALL_MS + (disk?.delay ?? 0));
-  return stalled && `${stalled.disk ? `disk ${stalled.disk.target}` : 'a disk'} of ${guest} does not respond`;
+  return stalled && `${diskName(stalled.disk?.target)} of ${guest} does not respond`;
 }

@@ -11,6 +11,7 @@ import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { type Virsh, virshAt } from '#src/libvirt/virsh.ts';
 import { lostAmong } from '#src/membership/ledger.ts';
 import type { Part, PartContext } from '../part.ts';
+import { hasStalledCopy } from '../stalled-copies.ts';
 import { advance, faultOf, type History, ROUND_MS, type Sample } from './history.ts';
 import {
   busyDevices,
@@ -25,6 +26,8 @@ import {
 /** Guests without a sign of trouble are sampled in turn, so the idle cost does not depend on their number. */
 const PER_ROUND = 3;
 const QUERY_MS: Millis = 3_000;
+/** For an empty target, libvirt adds up the statistics of all disks. */
+const UNIDENTIFIED = { index: '', target: '', isReadOnly: false };
 
 export function createIoWatch(
   context: PartContext,
@@ -35,14 +38,13 @@ export function createIoWatch(
   const { self, config, ledger, ports, clock } = context;
   const memo = context.memo<readonly (readonly [string, History])[]>('histories');
   const histories = new Map(memo.get());
-  /** The aliases of the disks that have failed since each guest's last sample. */
+  /** The indexes of the disks that have failed since each guest's last sample. */
   const newErrors = new Map<string, Set<string>>();
   /** An unanswered query occupies a worker of libvirt, which a stop may need. These guests get no further one until then. */
   const silentUntil = new Map<string, Millis>();
   const devicePaths = new Map<string, string>();
   let busy: ReadonlyMap<string, string> = new Map();
   let stuck: ReadonlyMap<string, string> = new Map();
-  let isDiskHung = false;
   let turn = 0;
   let unsubscribe: Cancel | undefined;
   const loop = createLoop(clock, round);
@@ -55,7 +57,7 @@ export function createIoWatch(
   /** Storage may be suspended until a lost node has been fenced. */
   function isExplained(guest: string): boolean {
     return (
-      (isDiskHung && guestsOf(config()).get(guest)?.drbd.length !== 0) ||
+      hasStalledCopy(context, serviceOf(guest)) ||
       lostAmong(config().nodes, ledger()).length > 0 ||
       storageFaultOf(healthRecord(ledger(), self), context.boot, serviceOf(guest)) !== undefined
     );
@@ -68,9 +70,9 @@ export function createIoWatch(
     return listen(ports, QEMU_URI, IO_ERRORS, {
       ended,
       unavailable: ended,
-      event({ guest, alias, isPaused }) {
+      event({ guest, index, isPaused }) {
         // The guest's agent reports a pause.
-        if (!isPaused) newErrors.set(guest, (newErrors.get(guest) ?? new Set<string>()).add(alias));
+        if (!isPaused) newErrors.set(guest, (newErrors.get(guest) ?? new Set<string>()).add(index));
       },
     });
   }
@@ -113,11 +115,11 @@ export function createIoWatch(
   }
 
   async function failedOf(guest: string, disks: readonly LiveDisk[]): Promise<Sample['failed']> {
-    const aliases = newErrors.get(guest);
+    const indexes = newErrors.get(guest);
     newErrors.delete(guest);
     const failed = [];
-    for (const disk of disks) {
-      const isNew = aliases?.has(disk.alias) === true;
+    for (const disk of [...disks, UNIDENTIFIED]) {
+      const isNew = indexes?.has(disk.index) === true;
       if (!isNew && !histories.get(guest)?.errors.some(({ target }) => target === disk.target)) continue;
       const answer = await monitorOf(guest)(['domblkstat', guest, '--device', disk.target]);
       const writes = answer.kind === 'done' ? /wr_req (\d+)/.exec(answer.stdout)?.[1] : undefined;
@@ -147,9 +149,6 @@ export function createIoWatch(
     for (const known of [histories, newErrors, silentUntil])
       for (const guest of known.keys()) if (!isHere(guest)) known.delete(guest);
     const guests = all.filter(isStarted);
-    isDiskHung =
-      (isDiskHung || histories.size > 0) &&
-      context.observe().warnings.some(({ code }) => code === 'drbd.disk-hung');
     const before = busy;
     busy = guests.length === 0 ? new Map() : await busyDevices(ports.files);
     stuck = new Map([...busy].filter(([path, mark]) => before.get(path) === mark));

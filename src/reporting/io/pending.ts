@@ -10,8 +10,8 @@ import type { Virsh } from '#src/libvirt/virsh.ts';
 export interface LiveDisk {
   /** Such as `vda`. */
   readonly target: string;
-  /** The name of the device in QEMU and in libvirt's events. */
-  readonly alias: string;
+  /** Identifies the disk in QEMU's events. */
+  readonly index: string;
   readonly isReadOnly: boolean;
   readonly blockDevice: string | undefined;
   /** The virtio device of a network disk, and its first queue for disk requests. */
@@ -50,7 +50,7 @@ function liveDisk(disk: XmlNode): LiveDisk {
     .map(({ text }) => Number(text));
   return {
     target: value('target', 'dev') ?? alias,
-    alias,
+    index: value('source', 'index') ?? alias,
     isReadOnly: find(disk, 'readonly').length > 0,
     blockDevice: value('source', 'dev'),
     queues: disk.attributes['type'] === 'network' ? byBus[value('target', 'bus') ?? ''] : undefined,

@@ -1,10 +1,12 @@
 /** Lists the DRBD devices that this node verifies, and has the kernel compare one slice of a device. */
-import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
-import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/agents/drbd/verify.ts';
+
 import { isSameHost } from '#src/config/node-names.ts';
-import { type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { abridged, oneLine } from '#src/config/safe-text.ts';
+import { createRedactor } from '#src/config/secrets/redactor.ts';
+import { type CommandOutcome, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { hasCopy, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
+import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/preflight/drbd/verify-log.ts';
 import type { PartContext } from '../part.ts';
 import type { SliceResult } from './progress.ts';
 
@@ -21,8 +23,12 @@ const POLL_MS: Millis = 5_000;
 /** DRBD ends at the reply for the stop sector, and may not log a difference whose reply arrives after that. */
 const OVERLAP = 4 * 2 ** 20;
 
-async function output({ commands }: Ports, file: string, ...args: string[]): Promise<string> {
-  const outcome = await commands.run({ file, args, env: { PATH: USUAL_PATH, LC_ALL: 'C' }, timeout: 15_000 });
+function run({ commands }: Ports, file: string, ...args: string[]): Promise<CommandOutcome> {
+  return commands.run({ file, args, env: { PATH: USUAL_PATH, LC_ALL: 'C' }, timeout: 15_000 });
+}
+
+async function output(...command: Parameters<typeof run>): Promise<string> {
+  const outcome = await run(...command);
   return outcome.kind === 'exited' && outcome.code === 0 ? outcome.stdout : '';
 }
 
@@ -59,19 +65,32 @@ export async function isAnyVerifying(ports: Ports, { version }: Device): Promise
   );
 }
 
+/** Returns the reason for a failure. */
+async function begin(
+  ports: Ports,
+  { minor, version }: Device,
+  { offset, length }: BlockRange,
+): Promise<string | undefined> {
+  const range = [`--start=${offset / SECTOR}s`, `--stop=${(offset + length + OVERLAP) / SECTOR}s`];
+  // drbdadm 8.4 lacks these options.
+  const [file, target] = version === 8 ? ['drbdsetup', String(minor)] : ['drbdadm', `minor-${minor}`];
+  const outcome = await run(ports, file, 'verify', target, ...range);
+  if (outcome.kind !== 'exited') return `${file} verify did not complete`;
+  if (outcome.code === 0) return undefined;
+  // drbdadm quotes the lines that it cannot parse, which may contain the shared secret.
+  return `${file} verify failed: ${abridged(oneLine(createRedactor().redact(outcome.stderr)).trim(), 300)}`;
+}
+
 export async function verifySlice(
   ports: Ports,
   device: Device,
   slice: BlockRange,
   cancel: AbortSignal,
 ): Promise<SliceResult> {
-  const { minor, version, peers } = device;
-  const { offset, length } = slice;
-  const refusal = await createDrbd(ports.commands).verify(minor, version, {
-    offset,
-    length: length + OVERLAP,
-  });
-  if (refusal !== undefined) return { failure: refusal.reason };
+  const { minor, peers } = device;
+  const { offset } = slice;
+  const failure = await begin(ports, device, slice);
+  if (failure !== undefined) return { failure };
   do await pause(ports.clock, POLL_MS, cancel);
   while (!cancel.aborted && (await isAnyVerifying(ports, device)));
   const { start, completed, ranges } = parseVerifyLog((await output(ports, 'dmesg')).split('\n'), minor);

@@ -12,6 +12,7 @@ import type { Condition } from '#src/conditions/types.ts';
 import { drbdResourcesOf } from '#src/config/guests.ts';
 import { type DrbdResource, errorMessage, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import type { Part, PartContext } from '../part.ts';
+import { hasStalledCopy } from '../stalled-copies.ts';
 import { type Device, isAnyVerifying, ownDevices, sizeOf, verifySlice } from './devices.ts';
 import { afterSlice, differsAt, isDue, isOverdue, nextSlice, Progress } from './progress.ts';
 
@@ -70,6 +71,8 @@ export function createVerification(context: PartContext): Part<'verify'> {
   function isClusterBusy(): boolean {
     if (!state.mayAct || state.operations.length > 0 || state.leavers.length > 0 || inMaintenance(ledger()))
       return true;
+    // A request that waits for a hung disk can block every other DRBD command.
+    if (config().services.some(({ id }) => hasStalledCopy(context, id, ['hung', 'slow']))) return true;
     const backups = context.use('backups', (part) => part.shown().backups);
     if (backups?.guests.some(({ running }) => running !== null)) return true;
     return config().services.some(({ id }) =>

@@ -1,7 +1,8 @@
 /** The progress of the periodic verification of one DRBD device: the next slice, and the meaning of its result. */
-import type { BlockRange } from '#src/agents/drbd/verify.ts';
+
 import { type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
 import type { Millis } from '#src/host/ports.ts';
+import type { BlockRange } from '#src/preflight/drbd/verify-log.ts';
 
 /** Times are wall-clock ms, because a pass outlasts reboots. */
 export type Progress = Infer<typeof Progress>;

@@ -13,7 +13,7 @@ function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {})
   for (const name of names) fake.texts.set(`/run/libvirt/qemu/${name}.pid`, '7');
   const qemu = { inUse: 0, completed: 0, step: 0, writes: 5, state: 'running', isSilent: false };
   const calls: string[] = [];
-  const xml = `<domain><devices><disk type='${type}' device='${device}'><target dev='vda' bus='virtio'/><alias name='d0'/>${extra}</disk></devices></domain>`;
+  const xml = `<domain><devices><disk type='${type}' device='${device}'><target dev='vda' bus='virtio'/><alias name='d0'/>${extra}<source index='1'/></disk></devices></domain>`;
   const virsh: Virsh = async ([verb = '', , command = '']) => {
     calls.push(verb);
     if (qemu.isSilent && command !== '') return { kind: 'silent', message: '', missing: false, late: true };
@@ -36,7 +36,7 @@ function host({ type = 'network', device = 'disk', extra = '', count = 1 } = {})
     ...fake,
     qemu,
     calls,
-    fail: (isPaused = false) => emit({ guest: 'g0', alias: 'd0', isPaused } as never),
+    fail: (isPaused = false, index = '1') => emit({ guest: 'g0', index, isPaused } as never),
     restart() {
       part.stop?.();
       part = start();
@@ -128,6 +128,12 @@ test.each([
   const { fail, after } = host({ device });
   fail(isPaused);
   expect(await after(40)).toEqual([]);
+});
+
+test('an error is reported even if its disk cannot be identified', async () => {
+  const { fail, after } = host();
+  fail(false, '');
+  expect(await after(30)).toEqual(['a disk of g0 returned I/O errors']);
 });
 
 test('a fault that the test reads report causes no second condition, even while it ends', async () => {
