@@ -195,6 +195,8 @@ export interface MigrationTarget {
   readonly addresses: readonly string[];
   /** Called before each attempt that sends the memory unencrypted. Never rejects. */
   readonly beforeUnencrypted?: (service: string, stream: PlainStream) => Promise<void>;
+  /** Tests the ports at the destination of the memory stream, and describes a blocked one. Never rejects. */
+  readonly blockedPort?: (data: string) => Promise<string | undefined>;
 }
 
 /** The unencrypted memory stream of a migration. */

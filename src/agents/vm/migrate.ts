@@ -9,7 +9,7 @@
 
 import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import { LONGEST_MIGRATION_MS } from '#src/config/services/migration-limits.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
@@ -30,6 +30,7 @@ import { watchSwitchover } from './switchover.ts';
 
 /** Time for libvirt on both hosts to clean up after a failed attempt. */
 const CLEANUP_MS: Millis = 20_000;
+const PORT_TEST_MS: Millis = 8_000;
 const POLL_MS: Millis = 500;
 
 export function migrationTimeout(attributes: Readonly<Record<string, string>>): Millis {
@@ -96,9 +97,27 @@ async function transfer(
       return resultOf(await runMigration(guest, route, settings, context));
     const next = routes[index + 1];
     if (next === undefined || !(await isUnreachable(guest, route, end)) || !(await mayRetry(guest, next)))
-      return resultOf(end);
+      return withBlockedPort(guest, target, route, end);
   }
   return failed(`${target.nodeName} has no address`);
+}
+
+/** libvirt may report a blocked port of the memory stream only as a lost connection. */
+async function withBlockedPort(
+  guest: Guest,
+  { blockedPort }: MigrationTarget,
+  { data }: Route,
+  end: JobEnd,
+): Promise<OperationResult> {
+  const result = resultOf(end);
+  if (result.ok || end.hasSent || guest.cancelled() || data === undefined || blockedPort === undefined)
+    return result;
+  const blocked = await waitAtMost(
+    guest.operation.ports.clock,
+    Math.min(PORT_TEST_MS, guest.left() / 2),
+    blockedPort(data),
+  );
+  return blocked === undefined ? result : { ...result, reason: `${result.reason}; ${blocked}` };
 }
 
 /** Whether the attempt failed because the target was unreachable, so that another route may work. */

@@ -139,6 +139,8 @@ export const MemberPreview = object({
   devices: list(object({ node: text(), tests: list(deviceTest) })),
   /** Whether the witness responds. Absent unless it has changed. */
   witness: optional(flag()),
+  /** Why the migrations from the member whose routes have changed would fail. */
+  migration: optional(texts),
 });
 
 const hostGuest = object({
@@ -329,6 +331,8 @@ export const MigrationFault = object({
   fix: object({ text: text(), steps }),
   /** The connection works, so the fault does not affect other guests. */
   isConnected: optional(flag()),
+  /** The cause is a device of the target. */
+  isDevice: optional(flag()),
 });
 
 /** See preflight/disks/fingerprint.ts. */

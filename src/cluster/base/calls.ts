@@ -223,6 +223,12 @@ export const CALLS = {
     }),
     45_000,
   ),
+  /** See guests/stream-ports.ts. `port` is set if the member listens. `diagnose` closes, and detects the firewall. */
+  'migration-port': member(
+    object({ host: text(), end: oneOf(['first', 'last']), step: oneOf(['listen', 'close', 'diagnose']) }),
+    object({ range: text(), port: optional(number()), firewall: v.optional(text()) }),
+    5_000,
+  ),
   /** Returns why the member cannot abort its migration of the service, if it cannot. libvirt may take 15 s. */
   'check-cancel': member(object({ service: text() }), object({ objection: v.optional(text()) }), 20_000),
   /** Stops the member's incoming copy of the guest. `since` is that of the service's entry, and identifies the migration. */

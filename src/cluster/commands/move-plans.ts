@@ -28,7 +28,7 @@ export interface PlanContext
   readonly coordinator: Coordinator;
   readonly hasGuest: (service: ServiceConfig) => boolean;
   /** A fault of the node that placement ignores, because the finding can be wrong. */
-  readonly hostFault: (service: string, node: NodeId) => string | undefined;
+  readonly hostFault: (service: string, node: NodeId, isLive: boolean) => string | undefined;
   /** Warns about the guests that could not return after these moves. */
   readonly oneWay: (moves: readonly PlannedMove[]) => readonly string[];
 }
@@ -154,6 +154,17 @@ function dryRunOf(context: PlanContext, standby: DryRunDeps['standby']): DryRun 
   });
 }
 
+export function hostWarnings(
+  { config, hostFault }: PlanContext,
+  moves: readonly PlannedMove[],
+): readonly string[] {
+  return moves.flatMap(({ service, to, action }) => {
+    const node = config().nodes.find(({ name }) => name === to);
+    const fault = node && hostFault(service, node.id, action === 'migrate');
+    return fault === undefined ? [] : `${service} will probably fail on ${to}: ${fault}`;
+  });
+}
+
 function planOf(
   context: PlanContext,
   dryRun: DryRun,
@@ -167,10 +178,6 @@ function planOf(
     const ranks = services.ranks(move.service).filter(({ keptByStandby }) => !keptByStandby);
     return { ...move, why: `no node can run it${ranks.length === 0 ? '' : ` (${explainTogether(ranks)})`}` };
   });
-  const faults = moves.flatMap(({ service, to }) => {
-    const fault = context.hostFault(service, ownerOf(service));
-    return fault === undefined ? [] : `${service} will probably fail on ${to}: ${fault}`;
-  });
   const starts = dryRun
     .started()
     .map((id) => `${id} is not running, and would start on ${context.nodeName(ownerOf(id))}`);
@@ -179,6 +186,6 @@ function planOf(
     ...result('SUCCESS', moves.length === 0 ? 'No running service would move' : `Would affect ${count}`),
     moves,
     stays,
-    warnings: [...faults, ...context.oneWay(moves), ...starts],
+    warnings: [...hostWarnings(context, moves), ...context.oneWay(moves), ...starts],
   };
 }

@@ -28,7 +28,7 @@ import type { Millis } from '#src/host/ports.ts';
 import { mapInSlices } from '#src/host/time-slices.ts';
 import { nodesWithout } from '#src/membership/peer-view.ts';
 import { canMoveExternally } from '#src/resources/migratable.ts';
-import { type PlanContext, planMove, planStandby } from './move-plans.ts';
+import { hostWarnings, type PlanContext, planMove, planStandby } from './move-plans.ts';
 import { beginRebalance, guestCount, type Rebalance } from './rebalance.ts';
 
 export interface PlannedMovesDeps extends NodeContext {
@@ -78,9 +78,11 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
             );
             return moved.length === 0 ? [] : oneWayText(moved, node, fault);
           }),
-      hostFault(service, node) {
+      hostFault(service, node, isLive) {
         const boot = members.find(({ id }) => id === node)?.incarnation.boot;
-        return fitnessOf(deps.ledger(), node, boot)[service]?.find(({ unknown }) => !unknown)?.cause;
+        return fitnessOf(deps.ledger(), node, boot)[service]?.find(
+          ({ unknown, prevents }) => !unknown && (isLive || prevents === 'start'),
+        )?.cause;
       },
     };
   }
@@ -137,7 +139,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
       ...result('SUCCESS', message),
       moves,
       stays,
-      warnings: [...warnings, ...causes, ...oneWay(moves)],
+      warnings: [...warnings, ...causes, ...hostWarnings(context, moves), ...oneWay(moves)],
     };
     if (!isPrevented) return plan;
     return { ...plan, prevented: `Cannot migrate ${firstOf(blocked, SHOWN)}: ${causes.join('. ')}` };

@@ -1,9 +1,10 @@
 /**
- * Tests the connections through which this node would migrate guests. Each test may be an SSH login, so the guests share
+ * Tests the connections and ports through which this node would migrate guests. Each test may be an SSH login, so the guests share
  * it, and it is rare while it succeeds.
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
+import type { Route } from '#src/agents/vm/migrate-command.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
@@ -12,14 +13,16 @@ import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { guestsOf } from '#src/config/guests.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
+import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type ConnectionTest, connectionRemedy, createRouteTest } from '#src/preflight/guests/connection.ts';
 import { migratable } from '#src/resources/migratable.ts';
+import type { BlockedStream, StreamPorts } from './stream-ports.ts';
 
 export interface MigrationWatchDeps
   extends GuardDeps,
@@ -27,8 +30,13 @@ export interface MigrationWatchDeps
   readonly agents: AgentRegistry;
   /** The members of the active view. */
   readonly members: () => readonly NodeId[];
-  /** The libvirt URIs that a migration of the guest to that node tries in turn. Never rejects. */
-  readonly routes: (guest: ResourceConfig, to: NodeConfig) => Promise<readonly string[]>;
+  /** The routes that a migration of the guest to that node tries in turn. Never rejects. */
+  readonly routes: (
+    guest: ResourceConfig,
+    to: NodeConfig,
+    config: ClusterConfig,
+  ) => Promise<readonly Route[]>;
+  readonly streams: Pick<StreamPorts, 'test'> | undefined;
   /** Never rejects. */
   readonly connect: (uri: string) => Promise<ConnectionTest>;
   readonly redact: (text: string) => string;
@@ -38,6 +46,8 @@ export interface MigrationWatch
   extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>> {
   /** Tests the connections to all members now. Never rejects. */
   refresh(): Promise<readonly MigrationFault[]>;
+  /** Tests the routes that are new in that configuration, without changing the warnings. Never rejects. */
+  predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
   /** The guests that may migrate to each member. */
   candidates(): readonly Candidate[];
 }
@@ -54,6 +64,8 @@ interface Peer {
   dueAt: Millis;
   failures: number;
   faults: readonly MigrationFault[];
+  /** The next test must use the port that a migration would use. */
+  isThorough?: boolean;
   testing?: Promise<void> | undefined;
 }
 
@@ -63,6 +75,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   /** The nodes that had a warning when they left. It must return before the alerts treat it as resolved. */
   const suspects = new Set<NodeId>();
   const failedUris = new Set<string>();
+  const blockedStreams = new Map<string, BlockedStream>();
   let migrating: readonly string[] = [];
   let reloads = 0;
   const loop = createLoop(
@@ -77,40 +90,84 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     return [...guestsOf(active).values()].filter(({ service }) => services.some(({ id }) => id === service));
   }
 
-  async function findFaults(to: NodeConfig): Promise<readonly MigrationFault[]> {
+  /** The last port is enough for a routine test, but a firewall may allow only the start of the range. */
+  async function testStream(
+    to: NodeId,
+    data: string,
+    isThorough: boolean,
+  ): Promise<BlockedStream | undefined> {
+    const isOpen =
+      !isThorough && !blockedStreams.has(data) && (await deps.streams?.test(to, data, 'last')) === 'open';
+    const result = isOpen ? 'open' : await deps.streams?.test(to, data, 'first');
+    if (result === 'open') blockedStreams.delete(data);
+    else if (typeof result === 'object') blockedStreams.set(data, result);
+    return blockedStreams.get(data);
+  }
+
+  async function findFaults(
+    to: NodeConfig,
+    isThorough: boolean,
+    active = config(),
+    guests: readonly KeptGuest[] = migrants(active, to.id),
+  ): Promise<readonly MigrationFault[]> {
     const failureOf = createRouteTest(async (uri) => {
       const result = await deps.connect(uri);
       if (result.why === '') failedUris.delete(uri);
       else failedUris.add(uri);
       return result;
     });
+    const streams = new Map<string, Promise<BlockedStream | undefined>>();
+    async function faultOf(resource: ResourceConfig): Promise<ConnectionTest | BlockedStream | undefined> {
+      const routes = await deps.routes(resource, to, active);
+      const failure = await failureOf(routes.map(({ uri }) => uri));
+      const { data } = routes.find(({ uri }) => !failedUris.has(uri)) ?? {};
+      if (failure !== undefined || data === undefined) return failure;
+      if (!streams.has(data)) streams.set(data, testStream(to.id, data, isThorough));
+      return streams.get(data);
+    }
     const results = await Promise.all(
-      migrants(config(), to.id).map(async ({ service, resource }) => ({
-        service,
-        failure: await failureOf(await deps.routes(resource, to)),
-      })),
+      guests.map(async ({ service, resource }) => ({ service, failure: await faultOf(resource) })),
     );
     const from = deps.nodeName(self);
     return [...Map.groupBy(results, ({ failure }) => failure)].flatMap(([failure, same]) => {
       if (failure === undefined) return [];
-      const cause = `${from} cannot connect to libvirt on ${to.name} (${failure.uri}): ${failure.why}`;
-      const services = same.map(({ service }) => service);
-      return mapTexts({ to: to.id, services, cause, fix: connectionRemedy(from, failure) }, deps.redact);
+      const fault =
+        'cause' in failure
+          ? failure
+          : {
+              cause: `${from} cannot connect to libvirt on ${to.name} (${failure.uri}): ${failure.why}`,
+              fix: connectionRemedy(from, failure),
+            };
+      return mapTexts({ to: to.id, services: same.map(({ service }) => service), ...fault }, deps.redact);
     });
   }
 
+  async function predictTo(to: NodeConfig, next: ClusterConfig): Promise<readonly MigrationFault[]> {
+    const before = config().nodes.find(({ id }) => id === to.id);
+    if (to.id === self || before === undefined || !deps.members().includes(to.id)) return [];
+    const known = new Map(migrants(config(), to.id).map(({ resource }) => [resource.name, resource]));
+    const changed: KeptGuest[] = [];
+    for (const guest of migrants(next, to.id)) {
+      const old = known.get(guest.resource.name);
+      const routes = old && (await deps.routes(old, before, config()));
+      if (!sameJson(routes, await deps.routes(guest.resource, to, next))) changed.push(guest);
+    }
+    return findFaults(to, true, next, changed);
+  }
+
   /** A login to a wrong address ends with a timeout, so the address may have been corrected by then. */
-  async function findCurrentFaults(id: NodeId): Promise<readonly MigrationFault[]> {
+  async function findCurrentFaults(id: NodeId, isThorough: boolean): Promise<readonly MigrationFault[]> {
     const before = reloads;
     const node = config().nodes.find((one) => one.id === id);
-    const faults = node === undefined ? [] : await findFaults(node);
-    return reloads === before ? faults : findCurrentFaults(id);
+    const faults = node === undefined ? [] : await findFaults(node, isThorough);
+    return reloads === before ? faults : findCurrentFaults(id, isThorough);
   }
 
   function test(node: NodeConfig, peer: Peer): Promise<void> {
-    peer.testing ??= findCurrentFaults(node.id).then(
+    peer.testing ??= findCurrentFaults(node.id, peer.isThorough === true).then(
       (faults) => {
         peer.testing = undefined;
+        peer.isThorough = false;
         peer.faults = faults;
         peer.failures = faults.length === 0 ? 0 : peer.failures + 1;
         const retry = Math.min(RETRY_MS * 2 ** (peer.failures - 1), LONGEST_RETRY_MS);
@@ -148,7 +205,11 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   function testSoon(isWanted: (peer: Peer) => boolean): void {
-    for (const peer of peers.values()) if (isWanted(peer)) peer.dueAt = Math.min(peer.dueAt, clock.now());
+    for (const peer of peers.values()) {
+      if (!isWanted(peer)) continue;
+      peer.dueAt = Math.min(peer.dueAt, clock.now());
+      peer.isThorough = true;
+    }
   }
 
   return {
@@ -170,12 +231,14 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     },
     async refresh() {
       const all = current();
+      testSoon(() => true);
       await Promise.all(all.map(([node, peer]) => test(node, peer)));
       // The operator has just seen this result, so the status must agree with it.
       for (const [, peer] of all)
         if (peer.failures > 0) peer.failures = Math.max(peer.failures, FAILURES_TO_WARN);
       return all.flatMap(([, { faults }]) => faults);
     },
+    predict: async (next) => (await Promise.all(next.nodes.map((to) => predictTo(to, next)))).flat(),
     candidates: () =>
       config()
         .nodes.filter(({ id }) => id !== self && deps.members().includes(id))

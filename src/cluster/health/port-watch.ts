@@ -31,6 +31,8 @@ export interface PortWatchDeps extends GuardDeps, Pick<NodeContext, 'clock' | 'n
 }
 
 export interface PortWatch extends Loop {
+  /** Probes every path now, as often as a fault requires. */
+  refresh(): Promise<void>;
   warnings(): readonly Condition[];
   /** This host's firewall. It is known only while there is a network fault. */
   firewall(): string | undefined;
@@ -51,6 +53,8 @@ const CHECK_INTERVAL_MS: Millis = 2_000;
 const HEALTHY_INTERVAL_MS: Millis = 15_000;
 /** This allows for two retransmissions of the SYN. */
 const TIMEOUT_MS: Millis = 3_500;
+/** `picket doctor` waits for all attempts. */
+const REQUESTED_TIMEOUT_MS: Millis = 2_000;
 /** The number of consecutive failures that make a fault. */
 const FAILURES = 3;
 /** ICMP errors are rate-limited, so a rejection is remembered for this long. */
@@ -66,11 +70,11 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
   let firewall: string | undefined;
   const trouble = { key: '', checks: 0 };
 
-  async function probe(path: Path): Promise<void> {
+  async function probe(path: Path, timeout = TIMEOUT_MS): Promise<void> {
     const [local, remote] = [self, path.node].map((node) => deps.address(node, path.link));
     if (local === undefined || remote === undefined) return;
     path.probedAt = Infinity;
-    const result = await deps.connect(local.ip, { host: remote.ip, port: remote.port }, TIMEOUT_MS);
+    const result = await deps.connect(local.ip, { host: remote.ip, port: remote.port }, timeout);
     path.probedAt = clock.now();
     path.failures = isBlocked(result) ? path.failures + 1 : 0;
     if (!isBlocked(result)) path.result = undefined;
@@ -186,6 +190,16 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
       clock,
       guard(check, () => CHECK_INTERVAL_MS),
     ),
+    async refresh() {
+      const tests = [...paths.values()].map(async (path) => {
+        for (let attempt = 0; attempt < FAILURES; attempt++) {
+          await probe(path, REQUESTED_TIMEOUT_MS);
+          if (path.failures === 0 || path.failures >= FAILURES) break;
+        }
+      });
+      await Promise.all(tests);
+      if (tests.length > 0) check();
+    },
     warnings: () => [...warnings.values()].map(({ warning }) => warning),
     firewall: () => firewall,
   };

@@ -92,7 +92,8 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     },
     findStrays: parts.findStrays,
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),
-    refreshConnections: async () => void (await parts.connections?.refresh()),
+    refreshConnections: async () =>
+      void (await Promise.all([parts.connections?.refresh(), parts.watches.sessionPorts?.refresh()])),
     predictUnencrypted: parts.unencrypted.predict,
   };
 }

@@ -50,6 +50,11 @@ export function callHandlers(control: ClusterControl, parts: NodeParts): CallHan
       }),
       refuse,
     ),
+    'migration-port': guard(
+      async (...call: Parameters<CallHandlers['migration-port']>) =>
+        parts.connections?.streams?.answer(...call) ?? { range: '' },
+      refuse,
+    ),
     async 'check-cancel'({ service }) {
       const checked = await parts.local.control(service, 'check-cancel');
       return { objection: checked.ok ? undefined : checked.reason };

@@ -11,6 +11,7 @@ import {
   type MigrationWatch,
   type MigrationWatchDeps,
 } from '#src/cluster/guests/migration-watch.ts';
+import { createStreamPorts, type StreamPorts } from '#src/cluster/guests/stream-ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';
@@ -21,11 +22,15 @@ import {
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
-import { migrationRoutes, migrationUris, testConnection } from '#src/preflight/guests/connection.ts';
+import { configuredRoutes, migrationRoutes, testConnection } from '#src/preflight/guests/connection.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 
 /** A slow comparison must not cost a plan the results of the connection tests. */
 const COMPARE_MS: Millis = 15_000;
+
+export interface Connections extends MigrationWatch, Pick<CpuWatch, 'oneWay'> {
+  readonly streams: StreamPorts | undefined;
+}
 
 /** Undefined on a node without libvirt. */
 export function wireMigrationWatch(
@@ -33,16 +38,18 @@ export function wireMigrationWatch(
   { agents, ports, guestsDirectory, runDirectory }: NodeDeps,
   redact: (text: string) => string,
   guard: Guard,
-): (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined {
+): Connections | undefined {
   if (guestsDirectory === undefined) return undefined;
+  const streams = ports.probes && createStreamPorts({ ...context, ports, probes: ports.probes });
   const deps: MigrationWatchDeps = {
     ...context,
     agents,
     redact,
+    streams,
     guard,
     members: () => context.membership().agreement.activeView?.members.map(({ id }) => id) ?? [],
-    routes: async ({ attributes }, to) =>
-      migrationUris(context.config(), await hostUri(ports.files), attributes, to),
+    routes: async ({ attributes }, to, config) =>
+      configuredRoutes(config, await hostUri(ports.files), attributes, to),
     connect: (uri) => testConnection(ports, uri),
   };
   const connections = createMigrationWatch(deps);
@@ -64,11 +71,14 @@ export function wireMigrationWatch(
       cause: `on ${context.nodeName(to)}, ${cause}`,
       fix: { text: fix, steps: [] },
       isConnected: true,
+      isDevice: true,
     }));
   }
   return {
     ...combined([connections, cpus]),
     candidates: connections.candidates,
+    streams,
+    predict: async (next) => guard(connections.predict, () => [])(next),
     oneWay: cpus.oneWay,
     async refresh() {
       const [faults, devices] = await Promise.all([connections.refresh(), deviceFaults()]);

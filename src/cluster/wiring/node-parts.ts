@@ -216,7 +216,14 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     target(nodeId) {
       const target = migrationTarget(config(), nodeId, membership.peer(nodeId));
       return target && node.sharedNetwork
-        ? { ...target, beforeUnencrypted: unencrypted.announcer(nodeId) }
+        ? {
+            ...target,
+            beforeUnencrypted: unencrypted.announcer(nodeId),
+            async blockedPort(data): Promise<string | undefined> {
+              const found = await connections?.streams?.test(nodeId, data, 'last');
+              return typeof found === 'object' ? `${found.cause}. To fix this, ${found.fix.text}` : undefined;
+            },
+          }
         : target;
     },
     confirmed: () => membership.stallCheck.confirmed(),
@@ -251,6 +258,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager,
     watches: () => watches,
     guestErrors: (next) => guests.errorsOfAdded(next),
+    migrationFaults: async (next) => (await connections?.predict(next)) ?? [],
   });
   const rolling = createRollingChanges({
     preview,
@@ -292,7 +300,12 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     warn: hooks.warn,
     checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
-  const connections = wireMigrationWatch(context, node, configManager.redact, reports.guard('checks'));
+  const connections: NodeParts['connections'] = wireMigrationWatch(
+    context,
+    node,
+    configManager.redact,
+    reports.guard('checks'),
+  );
   const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);
   const replication = createReplication(shared, node.drbd);

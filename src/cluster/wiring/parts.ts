@@ -1,8 +1,6 @@
 /** The long-lived parts of a node. node-parts.ts constructs them, and node.ts drives them. */
 
 import type { PlannedMoves } from '#src/cluster/commands/planned-moves.ts';
-import type { CpuWatch } from '#src/cluster/guests/cpu-watch.ts';
-import type { MigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import type { Preview } from '#src/cluster/operations/rolling/preview.ts';
 import type { ShutdownCommands } from '#src/cluster/operations/shutdown/commands.ts';
 import type { ShutdownExecutor } from '#src/cluster/operations/shutdown/executor.ts';
@@ -35,6 +33,7 @@ import type { OperationTracker } from '../operations/tracker.ts';
 import type { QuorumController } from '../quorum/controller.ts';
 import type { OrderExecutor } from '../services/order-executor.ts';
 import type { RunningMigrations } from '../services/running-migrations.ts';
+import type { Connections } from './migration.ts';
 import type { Watches } from './monitors.ts';
 
 export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
@@ -64,7 +63,7 @@ export interface NodeParts extends Omit<NodeContext, 'membership' | 'rpc'> {
   readonly disks: DiskManager;
   readonly guests: GuestManager;
   /** Absent on a node without libvirt. */
-  readonly connections: (MigrationWatch & Pick<CpuWatch, 'oneWay'>) | undefined;
+  readonly connections: Connections | undefined;
   readonly unencrypted: UnencryptedMigrations;
   readonly findStrays: Actions['findStrays'];
   readonly replication: Replication;

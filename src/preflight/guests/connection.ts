@@ -1,7 +1,7 @@
 /** Tests the connection that a migration opens to the target's libvirt, and suggests how to repair it. */
 import type { MigrationTarget, PlainStream } from '#src/agents/agent.ts';
 import { driverOf } from '#src/agents/vm/driver.ts';
-import { routesTo } from '#src/agents/vm/migrate-command.ts';
+import { type Route, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { plainStream } from '#src/agents/vm/plain-stream.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
@@ -20,8 +20,19 @@ export function migrationUris(
   attributes: Readonly<Record<string, string>>,
   to: NodeConfig,
 ): readonly string[] {
+  return configuredRoutes(config, here, attributes, to).map(({ uri }) => uri);
+}
+
+/** Like `migrationUris`, with the destination of the memory stream. */
+export function configuredRoutes(
+  config: ClusterConfig,
+  here: string,
+  attributes: Readonly<Record<string, string>>,
+  to: NodeConfig,
+): readonly Route[] {
+  const driver = driverOf(hypervisorUri(attributes) ?? here);
   const target = { nodeName: to.name, addresses: migrationAddresses(config, to) };
-  return migrationRoutes(here, attributes, target).map(({ uri }) => uri);
+  return routesTo(target, migrationSettings(attributes, driver), driver);
 }
 
 /** Like `migrationUris`, with the memory stream of each route if it is unencrypted. */
@@ -72,6 +83,8 @@ export function createRouteTest(
 
 export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {
   const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
+  if (/^[a-z]+\+tls:/.test(uri) && timedOut !== true)
+    return advise`install libvirt's certificates and enable its TLS socket on every node, or use another migrate_transport; on ${from}, ${works}`;
   const host = /^[a-z]+\+ssh:\/\/(?:[^@/]*@)?([^/]+)/.exec(uri)?.[1];
   if (host === undefined || timedOut === true) return advise`on ${from}: ${works}`;
   if (why.includes('ssh: connect to host '))

@@ -33,7 +33,7 @@ function watching(here: string, there: string, cpu = PASSTHROUGH) {
     notes: scriptLibvirt({}).operation,
     candidates: () =>
       guests.map((resource) => ({ ...host, service: `service:${resource.name}`, resource, to: 2 })),
-    routes: async () => ['there'],
+    routes: async () => [{ uri: 'there', data: undefined }],
     localUri: async () => 'here',
     virshAt:
       (uri) =>

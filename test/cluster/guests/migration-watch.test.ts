@@ -1,13 +1,16 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
+import { createStreamPorts } from '#src/cluster/guests/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
+import type { Address } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
 import { entry } from '#test/resources/service-samples.ts';
 
 const [FIRST, SECOND] = ['qemu+ssh://10.0.0.2/system', 'qemu+ssh://10.0.1.2/system'];
+const TLS = 'qemu+tls://10.0.0.2/system';
 const AGENT = { migration: { timeout: () => 0 }, timing: { startTimeout: 0 } };
 
 function watching(attributes: Readonly<Record<string, string>> = {}) {
@@ -23,16 +26,57 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     members: [1, 2],
     state: 'started',
     routes: [FIRST, SECOND],
+    isAllowed: (_port: number): boolean => true,
+    qemuConf: '#migration_port_min = 1',
+    listening: new Set<number>(),
+    probed: [] as number[],
   };
+  const clock = createClock(timeline, () => 0, { over: false });
+  const ledger = () => {
+    const migration = host.state === 'migrating' && { migration: { to: 2, by: 'picket', since: 0, why: '' } };
+    return ledgerOf(record('service:a', { ...entry('stopped'), owner: 1, state: host.state, ...migration }));
+  };
+  const streamsOf = (self: number): ReturnType<typeof createStreamPorts> =>
+    createStreamPorts({
+      self,
+      clock,
+      ledger,
+      config: () => config,
+      nodeName: (id: number) => `node${id}`,
+      rpc: () => ({
+        ask: (_to: number, _name: string, ...call: Parameters<typeof target.answer>) =>
+          target.answer(...call),
+      }),
+      ports: {
+        files: { read: async () => Buffer.from(host.qemuConf) },
+        commands: { run: async () => ({ kind: 'exited', stdout: 'table inet firewalld {' }) },
+      },
+      probes: {
+        async listen({ port }: Address) {
+          host.listening.add(port);
+          return () => host.listening.delete(port);
+        },
+        async connect(_from: unknown, { port }: Address) {
+          host.probed.push(port);
+          return host.listening.has(port) && host.isAllowed(port) ? 'open' : 'refused';
+        },
+      },
+    } as never);
+  const target = streamsOf(2);
   const watch = createMigrationWatch({
     self: 1,
-    clock: createClock(timeline, () => 0, { over: false }),
+    clock,
     config: () => config,
-    ledger: () => ledgerOf(record('service:a', { ...entry('stopped'), owner: 1, state: host.state })),
+    ledger,
     nodeName: (id) => `node${id}`,
     agents: { types: ['vm'], find: () => AGENT as never },
     members: () => host.members,
-    routes: async () => host.routes,
+    routes: async (guest) =>
+      (guest.attributes['migrate_transport'] === 'tls' ? [TLS] : host.routes).map((uri) => ({
+        uri,
+        data: `tcp://${URL.parse(uri)?.host}`,
+      })),
+    streams: streamsOf(1),
     async connect(uri) {
       host.logins.push(uri);
       return host.broken.includes(uri) ? { uri, why: 'changed', changedKey: '10.0.0.2' } : { uri, why: '' };
@@ -40,7 +84,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     redact: (text) => text,
   });
   watch.start();
-  return { host, watch, run: (ms: number) => timeline.run(ms, () => {}) };
+  return { host, config, watch, run: (ms: number) => timeline.run(ms, () => {}) };
 }
 
 test('all guests share one login every five minutes', async () => {
@@ -121,4 +165,48 @@ test('a failed migration causes a test', async () => {
   }
   await run(5_000);
   expect(host.logins).toHaveLength(2);
+});
+
+test('blocked ports of the memory stream are found without a request, and so is their repair', async () => {
+  const { host, watch, run } = watching();
+  await run(600_000);
+  expect(new Set(host.probed)).toEqual(new Set([49215]));
+  host.isAllowed = () => false;
+  await run(360_000);
+  expect(watch.warnings()).toMatchObject([
+    { text: expect.stringMatching(/49152\/tcp.*--add-port=49152-49215/) },
+  ]);
+  host.isAllowed = (port) => port < 49160;
+  await run(125_000);
+  expect(watch.warnings()).toEqual([]);
+  await run(900_000);
+  expect(watch.warnings()).toEqual([]);
+  expect(host.listening.size).toBe(0);
+});
+
+test('the port of a running migration is not tested, and the last result stays', async () => {
+  const { host, watch } = watching();
+  host.isAllowed = () => false;
+  await watch.refresh();
+  Object.assign(host, { state: 'migrating', probed: [] });
+  expect(await watch.refresh()).toHaveLength(1);
+  expect(host.probed).toEqual([]);
+});
+
+test("the range in the target's qemu.conf applies", async () => {
+  const { host, watch } = watching();
+  host.qemuConf = 'migration_port_min = 50000\nmigration_port_max = 50010';
+  await watch.refresh();
+  expect(host.probed).toEqual([50000]);
+});
+
+test('a change of cluster.xml tests only the changed routes, and raises no warning', async () => {
+  const { host, config, watch } = watching();
+  host.broken = [TLS];
+  expect(await watch.predict(config)).toEqual([]);
+  expect(await watch.predict(watching({ migrate_transport: 'tls' }).config)).toMatchObject([
+    { to: 2, fix: { text: expect.stringContaining('certificates') } },
+  ]);
+  expect(host.logins).toEqual([TLS]);
+  expect(watch.warnings()).toEqual([]);
 });

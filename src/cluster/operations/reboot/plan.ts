@@ -4,6 +4,7 @@ import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
@@ -50,7 +51,7 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
 
 /** A guest that the plan moves at all may leave each tested node, as it does in a rolling reboot. */
 export function migrationRisks(
-  { unencrypted = [], oneWay = [], nodeName }: RebootContext,
+  { unencrypted = [], oneWay = [], nodeName, ledger, coordinator }: RebootContext,
   nodes: readonly NodePlan[],
 ): readonly string[] {
   const moved = nodes.flatMap(({ migrate }) => migrate);
@@ -60,7 +61,18 @@ export function migrationRisks(
     risks
       .map((one) => ({ ...one, services: one.services.filter((id) => moved.includes(id)) }))
       .filter(({ services }) => services.length > 0);
+  // Some host devices do support a migration, so these findings refuse nothing.
+  const devices = coordinator.view.members.flatMap(({ id, incarnation }) => {
+    const findings = fitnessOf(ledger(), id, incarnation.boot);
+    return moved.flatMap((service) => {
+      const found = findings[service]?.find(({ prevents }) => prevents === 'migration');
+      return found === undefined
+        ? []
+        : `${service} will probably fail to migrate to ${nodeName(id)}: ${found.cause}.`;
+    });
+  });
   return [
+    ...new Set(devices),
     ...affected(oneWay).map((one) => `${oneWayText(one.services, nodeName(one.to), one)}.`),
     ...affected(unencrypted).map((one) => `${unencryptedText(one)}.`),
   ];

@@ -1,7 +1,7 @@
 /** Predicts what status would report after a change of cluster.xml. Failed tests of devices never refuse a change. */
 
 import type { ConfigPreview } from '#src/api/types/rolling.ts';
-import type { MemberPreview } from '#src/cluster/base/call-schemas.ts';
+import type { MemberPreview, MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { Configuration } from '#src/cluster/base/configuration.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
@@ -13,6 +13,7 @@ import type { FenceTests } from '#src/cluster/fence-devices/fence-tests.ts';
 import type { FitnessWatch } from '#src/cluster/health/fitness-watch.ts';
 import { unknownReadiness } from '#src/cluster/reporter/summary.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
+import { firstOf } from '#src/conditions/format.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
@@ -28,6 +29,8 @@ export interface PreviewDeps extends NodeContext {
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll'>;
   /** See GuestCommands.errorsOfAdded. */
   readonly guestErrors: (next: ClusterConfig) => Promise<readonly string[]>;
+  /** See MigrationWatch.predict. */
+  readonly migrationFaults: (next: ClusterConfig) => Promise<readonly MigrationFault[]>;
   readonly watches: () => {
     readonly fitness: Pick<FitnessWatch, 'predict'>;
     readonly tests: Pick<FenceTests, 'identities'>;
@@ -82,6 +85,16 @@ export function createPreview(deps: PreviewDeps): Preview {
     return client.state.reachable;
   }
 
+  async function testMigrations(next: ClusterConfig): Promise<readonly string[]> {
+    const faults = await waitAtMost(clock, DEVICE_MS, deps.migrationFaults(next));
+    return (
+      faults?.map(
+        ({ services, cause, fix }) =>
+          `${firstOf(services, 3)} could not migrate live: ${cause} (${fix.text})`,
+      ) ?? [`the test of the migration connections from ${deps.nodeName(deps.self)} timed out`]
+    );
+  }
+
   return {
     async answer({ text }) {
       const { config, secrets } = (await node.configuration.parse(text, 'cluster.xml')).configuration ?? {};
@@ -92,13 +105,14 @@ export function createPreview(deps: PreviewDeps): Preview {
           node: target.name,
           tests: await Promise.all(devices.map((one) => test(one, target))),
         }));
-      const [fitness, witness, ...devices] = await Promise.all([
+      const [fitness, witness, migration, ...devices] = await Promise.all([
         deps.watches().fitness.predict(config),
         testWitness(config),
+        testMigrations(config),
         ...tests,
       ]);
       return mapTexts(
-        { fitness, devices, ...(witness !== undefined && { witness }) },
+        { fitness, devices, migration, ...(witness !== undefined && { witness }) },
         createRedactor(secrets).redactKnown,
       );
     },
@@ -152,7 +166,15 @@ export function createPreview(deps: PreviewDeps): Preview {
             );
       const change = { active: active(), next, ledger: deps.ledger(), agents: node.agents, members: ids };
       const outage = await outageReasons(change, async () => hosts);
-      return { hosts, warnings, fencing, witness, ...(after && { readiness: after }), outage };
+      const migration = answers.flatMap((one) => one.migration ?? []);
+      return {
+        hosts,
+        warnings: [...warnings, ...migration],
+        fencing,
+        witness,
+        ...(after && { readiness: after }),
+        outage,
+      };
     },
   };
 }

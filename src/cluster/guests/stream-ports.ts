@@ -1,0 +1,99 @@
+/**
+ * Tests the ports on which another node would receive the memory of a migrating guest. A firewall's refusal looks like a
+ * closed port, so the target listens briefly.
+ *
+ * libvirt selects the lowest free port some time before QEMU binds it, and QEMU treats any connection as the migration.
+ * A test therefore connects only to its own listener, and uses the first port only while no guest migrates to the target.
+ */
+import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { detectFirewall } from '#src/cluster/health/firewall.ts';
+import { createPortResponder } from '#src/cluster/health/port-tests.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import type { Advice } from '#src/conditions/advise.ts';
+import { allowPort, cannotConnect } from '#src/conditions/firewall.ts';
+import { canonicalIp } from '#src/config/addresses/address.ts';
+import { type Host, isBlocked, type Probes, readTextOrEmpty } from '#src/host/ports.ts';
+import { createQueue } from '#src/host/queue.ts';
+import type { NodeId } from '#src/membership/types.ts';
+import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
+
+export interface StreamPortsDeps
+  extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'rpc'> {
+  readonly probes: Probes;
+  readonly ports: Pick<Host, 'commands' | 'files'>;
+}
+
+export interface BlockedStream {
+  readonly cause: string;
+  readonly fix: Advice;
+}
+
+export interface StreamPorts {
+  readonly answer: CallHandlers<'migration-port'>['migration-port'];
+  /** Tests one end of the range. `data` is the destination of the stream, such as `tcp://10.0.0.2`. Never rejects. */
+  test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'>;
+}
+
+export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
+  const { self, ports, nodeName } = deps;
+  const sockets = createPortResponder(deps.probes, deps.clock, async () => ({}));
+  /** A port has room for only one listener. */
+  const inTurn = createQueue();
+
+  function arrivals(node: NodeId): number {
+    return deps.config().services.filter(({ id }) => serviceEntry(deps.ledger(), id)?.migration?.to === node)
+      .length;
+  }
+
+  async function range(): Promise<readonly [first: number, last: number]> {
+    const text = await readTextOrEmpty(ports.files, '/etc/libvirt/qemu.conf');
+    const setting = (name: string): number =>
+      Number(new RegExp(`^[ \\t]*migration_port_${name}\\s*=\\s*(\\d+)`, 'm').exec(text)?.[1]);
+    return [setting('min') || MIGRATION_PORTS[0], setting('max') || MIGRATION_PORTS[1]];
+  }
+
+  const test: StreamPorts['test'] = async (to, data, end) => {
+    // Picket never resolves host names.
+    const host = canonicalIp(URL.parse(data)?.hostname.replaceAll(/[[\]]/g, '') ?? '');
+    if (host === undefined) return 'untested';
+    const opened = await deps.rpc().ask(to, 'migration-port', { host, end, step: 'listen' });
+    if (opened instanceof Error || opened.port === undefined) return 'untested';
+    const { port } = opened;
+    const { result = 'untested' } = await sockets({ step: 'connect', at: { host, port }, from: undefined });
+    const closed = await deps
+      .rpc()
+      .ask(to, 'migration-port', { host, end, step: isBlocked(result) ? 'diagnose' : 'close' });
+    if (!isBlocked(result)) return result;
+    // The target may have stopped in the meantime.
+    if (closed instanceof Error) return 'untested';
+    const node = nodeName(to);
+    const blocked = cannotConnect({
+      from: nodeName(self),
+      to: node,
+      port,
+      attempts: [{ address: host, result }],
+    });
+    return {
+      cause: `${blocked}, which live migration needs (ports ${opened.range})`,
+      fix: allowPort({ node, port: opened.range, protocol: 'tcp', firewall: closed.firewall }),
+    };
+  };
+
+  return {
+    test: (...args) => inTurn(() => test(...args)),
+    async answer({ host, end, step }) {
+      const [first, last] = await range();
+      const at = { host, port: end === 'first' ? first : last };
+      const reply = { range: `${first}-${last}` };
+      if (step === 'listen') {
+        const isFree = at.port <= 65_535 && at.port >= first + arrivals(self);
+        return isFree && (await sockets({ step, at })).isListening === true
+          ? { ...reply, port: at.port }
+          : reply;
+      }
+      await sockets({ step: 'close', at });
+      return step === 'close' ? reply : { ...reply, firewall: await detectFirewall(ports.commands) };
+    },
+  };
+}
