@@ -10,6 +10,12 @@ export interface BlockedPort {
   readonly attempts: readonly { readonly address: string; readonly result: Blocked }[];
 }
 
+/** A blocked port of a migration's memory stream. */
+export interface BlockedStream {
+  readonly cause: string;
+  readonly fix: Advice;
+}
+
 /** For example, `n1 cannot connect to n2 on 694/tcp (10.0.0.2: timed out)`. */
 export function cannotConnect({ from, to, port, attempts }: BlockedPort): string {
   const results = attempts.map(({ address, result }) => `${address}: ${result.replace('-', ' ')}`);

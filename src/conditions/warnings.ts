@@ -906,7 +906,8 @@ export const WARNINGS = {
   'migration.unreachable': {
     severity: 'warning',
     area: 'guests',
-    meaning: 'A node cannot open the connection that a live migration requires. A failover does not use it.',
+    meaning:
+      'A node cannot reach libvirt or the migration ports on another node. A failover does not use them.',
     title: ({ node }) => `Live migration from ${node} would fail`,
     impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
     render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
@@ -1021,6 +1022,17 @@ export const WARNINGS = {
     meaning: "This node does not have the password of a guest's console.",
     render: ({ guest, node, source }: Guest & Named<'source'>) => ({
       summary: `${guest} would start on ${node} without its console password. Run on ${source}: virsh dumpxml --inactive --security-info ${guest} | ssh ${node} virsh define /dev/stdin`,
+    }),
+  },
+  'guest.autostart': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'libvirt is configured to start a managed guest when its host boots.',
+    title: ({ node }) => `libvirt on ${node} would start a managed guest at boot`,
+    impact: () => "only Picket's libvirt hook prevents a second copy after a failover",
+    render: ({ node, guests }: Named<'node'> & { guests: readonly string[] }) => ({
+      cause: `autostart is enabled for ${firstOf(guests, 3)}`,
+      remedies: [advise`run on ${node}: ${run(node, 'virsh', 'autostart', '--disable', guests[0] ?? '')}`],
     }),
   },
   'guest.managed-save': {

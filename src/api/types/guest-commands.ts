@@ -31,6 +31,7 @@ export const finding = schemaOf<GuestFinding>()(
     fix: text(),
     unsafe: optional(flag('The guest would destroy data, so `force` does not override the finding')),
     unknown: optional(flag('The check gave no result')),
+    takeoverOnly: optional(flag('The finding does not affect the host on which the guest runs')),
     steps: optional(steps),
   }),
 );

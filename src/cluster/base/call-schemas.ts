@@ -161,6 +161,9 @@ export const guestToFit = object({
   ignoredFeatures: optional(texts),
   drbd: texts,
   volumes: optional(texts),
+  planned: optional(
+    union(v.literal('anything'), object({ volumes: texts, directories: texts, addresses: optional(texts) })),
+  ),
   peers: list(object({ node: text(), uri: text(), fallbacks: optional(texts) })),
 });
 
@@ -176,6 +179,7 @@ export const guestFit = object({
       hasNfs3Locks: optional(flag()),
     }),
   ),
+  isPublished: optional(flag()),
   cpu: text(),
   features: optional(object({ host: text(), guest: text() })),
   trial: optional(text()),

@@ -223,7 +223,7 @@ export const CALLS = {
     }),
     45_000,
   ),
-  /** See guests/stream-ports.ts. `port` is set if the member listens. `diagnose` closes, and detects the firewall. */
+  /** See health/stream-ports.ts. `port` is set if the member listens. `diagnose` closes, and detects the firewall. */
   'migration-port': member(
     object({ host: text(), end: oneOf(['first', 'last']), step: oneOf(['listen', 'close', 'diagnose']) }),
     object({ range: text(), port: optional(number()), firewall: v.optional(text()) }),

@@ -24,6 +24,8 @@ export interface DiskWatchDeps extends AdmissionDeps {
 export interface DiskWatch {
   /** Call this when the ledger or the configuration has changed. */
   follow(): void;
+  /** Updates the warnings now. */
+  refresh(): Promise<void>;
   warnings(): readonly Condition[];
   stop(): void;
 }
@@ -97,6 +99,9 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
 
   return {
     follow,
+    async refresh() {
+      if (timer !== undefined) warnings = (await conflicts(0)).map(conflictWarning);
+    },
     warnings: () => warnings,
     stop() {
       isStopped = true;

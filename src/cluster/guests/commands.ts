@@ -12,6 +12,7 @@ import type { ClusterRpc } from '#src/cluster/base/cluster-rpc.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import type { DiskManager } from '#src/cluster/disks/manager.ts';
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { Supervisor } from '#src/cluster/reporter/supervisor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { readinessUnavailable } from '#src/conditions/readiness.ts';
@@ -20,7 +21,6 @@ import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import { mayRunOn } from '#src/config/services/may-run.ts';
 import { find, readTree } from '#src/config/xml/tree.ts';
 import type { Files, Host } from '#src/host/ports.ts';
 import { ignoredFeatures } from '#src/libvirt/cpu-features.ts';
@@ -41,18 +41,22 @@ import {
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
+import { managedVerdict } from '#src/preflight/guests/verdict.ts';
+import { providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
+import { changedGuests } from './changed-guests.ts';
 import type { DeviceCheck } from './device-check.ts';
+import { refreshFacts } from './managed-facts.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
-    Pick<NodeContext, 'config' | 'membership' | 'log' | 'nodeName'> {
+    Pick<NodeContext, 'config' | 'ledger' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
   readonly reports: Pick<Supervisor, 'query'>;
   readonly fitsHere: (question: FitQuestion) => Promise<HostFits>;
   readonly devices: Pick<DeviceCheck, 'amend'>;
-  readonly disks: Pick<DiskManager, 'checker'>;
+  readonly disks: Pick<DiskManager, 'checker' | 'refresh'>;
   readonly node: Pick<NodeDeps, 'checkHost'>;
   readonly storedDefinition: (guest: string) => Promise<string | undefined>;
   readonly rpc: () => Pick<ClusterRpc, 'ask'>;
@@ -65,8 +69,8 @@ export interface GuestCommands
     'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit' | 'acceptDevices'
   > {
   readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
-  /** The errors that `picket guest add` would report for the guests that `next` adds, one line each. */
-  errorsOfAdded(next: ClusterConfig): Promise<readonly string[]>;
+  /** The errors that `picket guest add` would report for the guests that `next` adds or changes, one line each. */
+  errorsOfChanged(next: ClusterConfig): Promise<readonly string[]>;
   waits(): readonly Condition[];
 }
 
@@ -121,22 +125,28 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     return { ...report, findings: [...report.findings, ...findings] };
   }
 
-  /** `added` describes guests that are not in cluster.xml yet. Without names, it applies to all of them. */
+  /** `added` describes guests that are not in cluster.xml yet. Without names, it applies to all of them. `next` is a planned cluster.xml. */
   async function inspect(
     names: readonly string[],
     added?: GuestAddCommand,
-    config = deps.config(),
+    next?: ClusterConfig,
   ): Promise<GuestsResult> {
+    const services = guestsOf(next ?? deps.config());
     const planned = plannedGuest(added);
     const empty: HostGuests = { problem: '', guests: [] };
-    const replies = await askMembers(deps, 'guests-here', {}, empty);
+    const [replies, facts] = await Promise.all([
+      askMembers(deps, 'guests-here', {}, empty),
+      (added ?? next) === undefined && services.size > 0 ? refreshFacts(deps) : undefined,
+    ]);
     // For `picket guest import`, the planned definition replaces one that libvirt already has.
     const isKept = ({ name }: HostGuest): boolean => name !== planned[0]?.name;
     const hosts = replies.map((host) => ({ ...host, guests: [...host.guests.filter(isKept), ...planned] }));
-    const services = guestsOf(config);
     // A guest can also be specified by its service name.
     const asked = names.map((name) => [...services].find(([, { service }]) => service === name)?.[0] ?? name);
-    const all = asked.length > 0 ? asked : hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
+    const defined = hosts.flatMap(({ guests }) => guests.map(({ name }) => name));
+    const recorded =
+      facts === undefined ? [] : [...services.keys()].filter((name) => guestRecord(deps.ledger(), name));
+    const all = asked.length > 0 ? asked : [...defined, ...recorded];
     const onlyUnmanaged = added !== undefined && asked.length === 0;
     const wanted = [...new Set(all)].filter((name) => !onlyUnmanaged || !services.has(name)).toSorted();
     // The only libvirt that has a guest may be that of a failed node.
@@ -145,6 +155,9 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const definition = await deps.storedDefinition(name);
       if (definition !== undefined) stored.set(name, stoppedGuest(name, definition));
     }
+    await Promise.all(
+      wanted.flatMap((name) => definedBy(name, hosts) ?? []).map(async (one) => facts?.recordEdit(one)),
+    );
     const peers = await findPeers(deps.ports, deps.config());
     const guests = wanted.flatMap((name) => {
       const { definition, runningCpu } = definedBy(name, hosts) ?? stored.get(name) ?? {};
@@ -154,7 +167,19 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const drbd = planned.length > 0 ? [] : (kept?.drbd ?? added?.drbd ?? []);
       const volumes = kept?.volumes ?? added?.volumes?.map((volume) => `/dev/${volume}`) ?? [];
       const cpu = { runningCpu: runningCpu ?? '', ignoredFeatures: ignoredFeatures(attributes) };
-      return [{ definition, ...cpu, drbd, volumes, peers: peers(attributes) }];
+      // migration-watch.ts tests the connections of the guests in cluster.xml, also for a plan.
+      const isTested = kept !== undefined && facts?.hasConnections !== false;
+      const routes = isTested || attributes['migrate'] === 'never' ? [] : peers(attributes);
+      return [
+        {
+          definition,
+          ...cpu,
+          drbd,
+          volumes,
+          peers: routes,
+          ...(next && { planned: providedFor(next, name) }),
+        },
+      ];
     });
     const fits: readonly NodeFits[] = await askMembers(deps, 'guests-fit-here', { guests }, {});
     const checkDisks = await deps.disks.checker();
@@ -169,13 +194,20 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       if (added !== undefined) earlier.set(name, definition);
     }
     async function reportOn(name: string): Promise<GuestReport> {
-      const definition = definedBy(name, hosts)?.definition ?? '';
-      const alone = judge(name, services.get(name)?.service ?? null, hosts, fits, stored.get(name));
+      const { definition = '', runningCpu = '' } = definedBy(name, hosts) ?? {};
+      const alone = judge(
+        name,
+        services.get(name)?.service ?? null,
+        hosts,
+        fits,
+        stored.get(name),
+        facts?.isMigrating(name),
+      );
       const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
       if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
       const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
       return {
-        ...report,
+        ...(facts && services.has(name) ? managedVerdict(report, facts.of(name, runningCpu)) : report),
         ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
         ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
         ...(onlyWarns && domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
@@ -212,31 +244,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
 
   return {
     look: (names) => tracked(undefined, inspect(names)),
-    async errorsOfAdded(next) {
-      const known = guestsOf(deps.config());
-      // A guest with its own definition file does not have to be defined in any libvirt yet.
-      const added = [...guestsOf(next)].filter(
-        ([
-          name,
-          {
-            resource: { attributes },
-          },
-        ]) => !known.has(name) && (attributes['xmlfile'] ?? attributes['path']) === undefined,
+    async errorsOfChanged(next) {
+      const changed = changedGuests(deps.config(), next);
+      if (changed.size === 0) return [];
+      const { guests } = await inspect([...changed.keys()], undefined, next);
+      return guests.flatMap((report) =>
+        errorsIn(report, changed.get(report.name) ?? []).map((error) => `guest ${report.name}: ${error}`),
       );
-      if (added.length === 0) return [];
-      const { guests } = await inspect(
-        added.map(([name]) => name),
-        undefined,
-        next,
-      );
-      return guests.flatMap((report) => {
-        const service = next.services.find(({ id }) => id === report.service);
-        const eligible = next.nodes.filter(({ id }) => service && mayRunOn(service, next, id));
-        return errorsIn(
-          report,
-          eligible.map(({ name }) => name),
-        ).map((error) => `guest ${report.name}: ${error}`);
-      });
     },
     devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
     add: (command) =>
@@ -259,7 +273,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
       async 'guests-fit-here'(question) {
-        const fits = await deps.fitsHere(question);
+        const [fits] = await Promise.all([deps.fitsHere(question), deps.disks.refresh()]);
         const definitions = new Map(
           question.guests.map(({ definition }) => [parseDomain(definition)?.name, definition]),
         );

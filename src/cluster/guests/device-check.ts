@@ -64,7 +64,7 @@ export interface DeviceCheck {
   obstacle(guest: string, definition: string): Promise<DeviceObstacle | undefined>;
   /** Why the paths of a stopped guest's disks do not lead to its data on this host. */
   otherData(guest: string, definition: string): Promise<string | undefined>;
-  /** Adds the findings to the result of `picket doctor`. */
+  /** Adds the findings to the result of `picket doctor`, unless it already has them. */
   amend(fit: GuestFit, definition: string): Promise<GuestFit>;
   /** The differences that an operator can accept, or has accepted. */
   replacements(guest: string, definition: string): Promise<readonly Replacement[]>;
@@ -296,7 +296,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       );
       return {
         ...fit,
-        findings: [...findingsOf(found), ...fit.findings],
+        findings: [...(fit.isPublished === true ? [] : findingsOf(found)), ...fit.findings],
         // The comparison between the hosts would repeat a finding, or contradict the operator's decision.
         disks: fit.disks.filter(({ target }) => !judged.some((one) => one.target === target)),
       };

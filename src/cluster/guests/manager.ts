@@ -56,19 +56,22 @@ import { createTextStore } from './text-store.ts';
 import { createGuestWarnings, type GuestWarningsDeps } from './warnings.ts';
 
 export interface GuestManagerDeps
-  extends Omit<GuestCommandsDeps, 'storedDefinition' | 'self' | 'agents' | 'ports' | 'fitsHere' | 'devices'>,
+  extends Omit<
+      GuestCommandsDeps,
+      'storedDefinition' | 'self' | 'agents' | 'ports' | 'fitsHere' | 'devices' | 'ledger'
+    >,
     Pick<EditCommitDeps, 'coordinator' | 'emit'>,
     Pick<GuestWarningsDeps, 'warn'>,
     Pick<StandbyResultsDeps, 'checked'> {
   readonly node: NodeDeps;
   readonly reports: Pick<Supervisor, 'part' | 'query'>;
-  readonly disks: Pick<DiskManager, 'checker' | 'claimForHook' | 'identities'>;
+  readonly disks: Pick<DiskManager, 'checker' | 'refresh' | 'claimForHook' | 'identities'>;
   readonly rpc: () => Pick<ClusterRpc, 'ask' | 'forward' | 'sendReport'>;
   readonly nodeName: (id: number) => string;
   readonly orderExecutor: () => Pick<OrderExecutor, 'doubts'>;
 }
 
-export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfAdded'> {
+export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 'waits' | 'errorsOfChanged'> {
   readonly handlers: GuestCommands['handlers'] &
     GuestEditor['handlers'] &
     CallHandlers<'guest-replacements' | 'guest-obstacle' | 'guest-other-data' | 'guest-accept-devices'> &
@@ -128,6 +131,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     ...deps,
     fitsHere: (question) => standbyResults.swept().then(() => deps.reports.part('trials').fits(question)),
     devices,
+    ledger,
     self: self.id,
     agents: node.agents,
     ports: node.ports,
@@ -231,7 +235,11 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       if (round?.result.silent === undefined) liveXml.set(guest, round?.result.local?.live);
       void networks.update(guest, liveXml.get(guest));
       warn(guest, round);
-      standbyInputs.polled(guest, round?.result);
+      standbyInputs.polled(
+        guest,
+        round?.result,
+        round?.context.hasFile ? undefined : round?.result.local?.definition,
+      );
     },
   });
   const lifecycle: NodeGuestLifecycle = createGuestLifecycle({
@@ -323,7 +331,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),
-    errorsOfAdded: async (next) => mapTexts(await commands.errorsOfAdded(next), deps.configManager().redact),
+    errorsOfChanged: async (next) =>
+      mapTexts(await commands.errorsOfChanged(next), deps.configManager().redact),
     waits: commands.waits,
     standbyInputs,
     standbyResults,

@@ -4,7 +4,6 @@
  */
 
 import type { AgentRegistry } from '#src/agents/agent.ts';
-import type { Route } from '#src/agents/vm/migrate-command.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
@@ -12,6 +11,7 @@ import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import type { BlockedStream } from '#src/conditions/firewall.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import type { ClusterConfig, NodeConfig, ResourceConfig } from '#src/config/model.ts';
@@ -20,9 +20,13 @@ import { mayRunOn } from '#src/config/services/may-run.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import { type ConnectionTest, connectionRemedy, createRouteTest } from '#src/preflight/guests/connection.ts';
+import {
+  type ConnectionTest,
+  type configuredRoutes,
+  connectionRemedy,
+  createRouteTest,
+} from '#src/preflight/guests/connection.ts';
 import { migratable } from '#src/resources/migratable.ts';
-import type { BlockedStream, StreamPorts } from './stream-ports.ts';
 
 export interface MigrationWatchDeps
   extends GuardDeps,
@@ -35,8 +39,11 @@ export interface MigrationWatchDeps
     guest: ResourceConfig,
     to: NodeConfig,
     config: ClusterConfig,
-  ) => Promise<readonly Route[]>;
-  readonly streams: Pick<StreamPorts, 'test'> | undefined;
+  ) => Promise<ReturnType<typeof configuredRoutes>>;
+  /** See health/stream-ports.ts. */
+  readonly streams:
+    | { test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'> }
+    | undefined;
   /** Never rejects. */
   readonly connect: (uri: string) => Promise<ConnectionTest>;
   readonly redact: (text: string) => string;

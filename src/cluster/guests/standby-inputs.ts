@@ -1,14 +1,16 @@
 /** Provides what the standby checks (reporting/trials) need from the core. They fetch it, so the core never waits for them. */
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import type { ResourcesInUse, StandbyInput, SyncRound } from '#src/cluster/reporter/standby.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { exclusiveResources } from '#src/libvirt/exclusive-resources.ts';
 import type { Ledger } from '#src/membership/types.ts';
+import { nameConflicts } from '#src/preflight/guests/guest-types.ts';
 import type { DeviceCheck } from './device-check.ts';
 import type { TextStore } from './text-store.ts';
 
 export interface StandbyInputs {
-  /** Records a round. Without a result, the guest is no longer managed. */
-  polled(guest: string, result?: { readonly silent?: string | undefined }): void;
+  /** Records a round. Without a result, the guest is no longer managed. `local` is its definition in libvirt. */
+  polled(guest: string, result?: { readonly silent?: string | undefined }, local?: string): void;
   /** The last round of each guest, if its number is higher than `after`. */
   rounds(after: number): readonly SyncRound[];
   of(guests: readonly string[]): Promise<readonly StandbyInput[]>;
@@ -26,9 +28,12 @@ export interface StandbyInputsDeps {
 
 export function createStandbyInputs({ ledger, store, devices, running }: StandbyInputsDeps): StandbyInputs {
   const rounds = new Map<string, SyncRound>();
+  const definitions = new Map<string, string>();
   let count = 0;
   return {
-    polled(guest, result) {
+    polled(guest, result, local) {
+      if (local === undefined) definitions.delete(guest);
+      else definitions.set(guest, local);
       if (result === undefined) rounds.delete(guest);
       else rounds.set(guest, { guest, number: ++count, isSilent: result.silent !== undefined });
     },
@@ -39,7 +44,12 @@ export function createStandbyInputs({ ledger, store, devices, running }: Standby
         const digest = guestRecord(ledger(), guest)?.digest ?? '';
         const definition = await store.read(digest);
         const found = definition === undefined ? [] : await devices.findings(guest, definition);
-        inputs.push({ guest, digest, definition, devices: found });
+        const local = definitions.get(guest) ?? definition;
+        const twin =
+          local === definition
+            ? []
+            : nameConflicts(parseDomain(local ?? '')?.uuid, parseDomain(definition ?? '')?.uuid);
+        inputs.push({ guest, digest, definition, devices: [...twin, ...found] });
       }
       return inputs;
     },

@@ -84,7 +84,7 @@ interface OwnMethods {
   readonly trials: {
     /** This node's results, as they are published. */
     results(): readonly GuestTrial[];
-    /** Checks the guests for doctor or `picket guest add`, and adopts the results. */
+    /** Checks the guests for doctor or `picket guest add`, and publishes the results of the managed ones. */
     fits(question: FitQuestion): Promise<HostFits>;
   };
   readonly readiness: {
@@ -107,7 +107,7 @@ interface OwnMethods {
   readonly networks: object;
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &
-    HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'> };
+    HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'>; refreshStrays(): Promise<void> };
   readonly backups: HandlersOf<'backups'> & {
     /** `backups` is undefined if the cluster has no record of any backup. */
     shown(): { readonly backups: BackupsStatus | undefined; readonly warnings: readonly Condition[] };

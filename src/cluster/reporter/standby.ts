@@ -19,7 +19,7 @@ export interface StandbyInput {
   readonly digest: string;
   /** Undefined until it has arrived from the other nodes. */
   readonly definition: string | undefined;
-  /** See DeviceCheck.findings. */
+  /** The differences from the cluster's records; see DeviceCheck.findings and nameConflicts. */
   readonly devices: readonly GuestFinding[];
 }
 

@@ -11,7 +11,7 @@ import {
   type MigrationWatch,
   type MigrationWatchDeps,
 } from '#src/cluster/guests/migration-watch.ts';
-import { createStreamPorts, type StreamPorts } from '#src/cluster/guests/stream-ports.ts';
+import { createStreamPorts, type StreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { deviceObstacles } from '#src/cluster/services/device-obstacles.ts';
 import { migrationTarget } from '#src/cluster/services/running-migrations.ts';

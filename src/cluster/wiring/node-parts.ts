@@ -257,7 +257,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     ...shared,
     configManager,
     watches: () => watches,
-    guestErrors: (next) => guests.errorsOfAdded(next),
+    guestErrors: (next) => guests.errorsOfChanged(next),
     migrationFaults: async (next) => (await connections?.predict(next)) ?? [],
   });
   const rolling = createRollingChanges({

@@ -138,7 +138,7 @@ async function fileDisk(ports: HostPorts, { target, source }: DomainDisk, size: 
   const text = `disk ${target}: ${source} is on a local file system (${type} at ${mounted})`;
   const fix =
     'move the disk to DRBD, a LUN or a shared file system, so that the path refers to the same disk on every node';
-  return [disk, [error(text, fix)]];
+  return [disk, [{ ...error(text, fix), takeoverOnly: true }]];
 }
 
 async function blockDisk(ports: HostPorts, disk: DomainDisk, devices: DrbdDevices): Promise<Inspection> {
@@ -209,11 +209,23 @@ function drbdFindings(
           `copy /etc/drbd.d/${name}.res to this host`,
         ),
       ];
-    if (disks.some(({ identity }) => identity.startsWith(`DRBD ${name} volume`))) return [];
     const minors = (devices.get(name)?.numbers ?? []).map((number) => `/dev/drbd${number.split(':')[1]}`);
-    const text = `none of the guest's disks is on DRBD resource ${name} (${minors.join(', ') || 'no device'})`;
-    return [error(text, 'specify the resource that the guest uses, or attach this device to the guest')];
+    return unusedDrbd(disks, [name]).map((one) => ({
+      ...one,
+      text: `${one.text} (${minors.join(', ') || 'no device'})`,
+    }));
   });
+}
+
+/** This prevents no start, and also matches a volume that is stacked on DRBD, so only a new guest is refused for it. */
+export function unusedDrbd(
+  disks: readonly HostDisk[],
+  resources: readonly string[],
+): readonly GuestFinding[] {
+  const fix = 'specify the resource that the guest uses, or attach this device to the guest';
+  return resources
+    .filter((name) => !disks.some(({ identity }) => identity.startsWith(`DRBD ${name} volume`)))
+    .map((name) => error(`none of the guest's disks is on DRBD resource ${name}`, fix));
 }
 
 async function readLine({ files }: HostPorts, path: string): Promise<string> {

@@ -21,7 +21,7 @@ import { type Inspected, inspectResources } from './host-resources.ts';
 import { withMissingMounts } from './mount-check.ts';
 import { HOW_TO_EDIT } from './trial-errors.ts';
 
-export interface StandbyFit extends Pick<DisksHere, 'writable'> {
+export interface StandbyFit extends Pick<DisksHere, 'disks' | 'writable'> {
   readonly findings: readonly GuestFinding[];
   /** Paths that must exist for the guest to start. */
   readonly required: readonly string[];
@@ -72,7 +72,7 @@ export async function standbyFit(
     ),
     ...domain.secrets.map((secret) => `/etc/libvirt/secrets/${secret}.xml`),
   ];
-  return { findings, required: required.filter(isPath), written, indicators, writable, omitted };
+  return { findings, disks, required: required.filter(isPath), written, indicators, writable, omitted };
 }
 
 /** Whether the path is valid on this host while the guest's service runs elsewhere. */

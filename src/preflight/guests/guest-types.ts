@@ -1,6 +1,7 @@
 /**
  * Members' replies about guests, and the report built from them. They are sent as JSON, so fields may only be added.
  */
+
 import type { Step } from '#src/conditions/step.ts';
 
 /** A guest in a host's libvirt. */
@@ -41,6 +42,8 @@ export interface FitQuestion {
     readonly drbd: readonly string[];
     /** See KeptGuest. Absent from older versions. */
     readonly volumes?: readonly string[];
+    /** What a planned cluster.xml provides (see Provided). The result is then not published. */
+    readonly planned?: 'anything' | (Record<'volumes' | 'directories', readonly string[]> & { addresses?: readonly string[] });
     /** The nodes and their libvirt URIs for migration. Older versions neither send nor test `fallbacks`. */
     readonly peers: readonly {
       readonly node: string;
@@ -64,6 +67,8 @@ export interface GuestFit {
   /** The CPU features of the host, and those that the guest gets there, separated by spaces. Absent if unknown. */
   readonly features?: { readonly host: string; readonly guest: string };
   readonly peers: readonly PeerReach[];
+  /** The node checks this guest continuously, and its errors are those in the status. Absent from older versions. */
+  readonly isPublished?: boolean;
   /** The result of the trial start, unless it is a finding. Absent where the guest runs, and from older daemons. */
   readonly trial?: string;
   /** The parts of the guest that neither the trial nor a direct check covers. They are not findings. */
@@ -106,6 +111,8 @@ export interface GuestFinding {
   readonly unsafe?: boolean;
   /** The check gave no result, so the guest is neither fit nor unfit. */
   readonly unknown?: boolean;
+  /** The finding does not affect the host on which the guest runs. */
+  readonly takeoverOnly?: boolean;
   /** The commands to show instead of `fix`, if any. Set on findings about the host, except by older daemons. */
   readonly steps?: readonly Step[];
 }
@@ -116,6 +123,17 @@ export function error(text: string, fix: string, stops: GuestFinding['stops'] = 
 
 export function warning(stops: GuestFinding['stops'], text: string, fix: string): GuestFinding {
   return { severity: 'warning', stops, text, fix };
+}
+
+export function asWarning(finding: GuestFinding): GuestFinding {
+  return { ...finding, severity: 'warning' };
+}
+
+/** Compares the UUID of a host's own guest with that of the guest that it would have to define. */
+export function nameConflicts(own: string | undefined, wanted: string | undefined): readonly GuestFinding[] {
+  if (!own || !wanted || own === wanted) return [];
+  const text = `a different guest on that node has the same name (UUID ${own} instead of ${wanted})`;
+  return [error(text, 'rename one of them with virsh domrename, or remove it with virsh undefine')];
 }
 
 export function unverified(what: string, why: string): GuestFinding {

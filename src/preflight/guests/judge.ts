@@ -1,10 +1,11 @@
-/** Combines the replies of all hosts to determine where a guest can start and migrate. */
+/** Combines the replies of all hosts to determine where a guest can start and migrate. See also verdict.ts. */
 import { commonCpuRemedy, lacksFeatures } from '#src/conditions/cpu-text.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { nearest } from '#src/config/suggest.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { connectionRemedy } from './connection.ts';
 import {
+  asWarning,
   error,
   type GuestFinding,
   type GuestFit,
@@ -14,8 +15,10 @@ import {
   type HostFits,
   type HostGuest,
   type HostGuests,
+  nameConflicts,
   warning,
 } from './guest-types.ts';
+import { cpuText } from './verdict.ts';
 
 /** The guests of one node, or `problem` if it did not respond. */
 export interface NodeGuests extends HostGuests, Pick<NodeFits, 'absence'> {
@@ -43,6 +46,7 @@ export function judge(
   hosts: readonly NodeGuests[],
   fits: readonly NodeFits[],
   stored?: HostGuest,
+  isMigrating = false,
 ): GuestReport {
   const known = hosts.flatMap(({ node, guests }) =>
     guests.filter((guest) => guest.name === name).map((guest) => ({ node, ...guest })),
@@ -52,7 +56,10 @@ export function judge(
   // If no node has the guest, only the nodes that did not respond can be reported.
   const reportable = fits.filter((fit) => definition !== undefined || problemOf(fit, hosts) !== '');
   const nodes = reportable.map((fit): GuestNode => {
-    const ofCpu = cpuFindings(name, fit.node, fits, known);
+    const ofCpu = asAdvice(
+      fit.guests?.find((one) => one.name === name),
+      cpuFindings(name, fit.node, fits, known),
+    );
     const findings = [...nodeFindings(name, reference?.node, definition, fit, hosts, fits), ...ofCpu];
     const errors = findings.filter(({ severity }) => severity === 'error');
     const starts = errors.every(({ stops }) => stops !== 'start');
@@ -72,7 +79,10 @@ export function judge(
     service,
     on: known.map(({ node, state, autostart }) => ({ node, state, autostart })),
     nodes,
-    findings: definition === undefined ? [unknownGuest(name, hosts)] : guestFindings(name, known, definition),
+    findings:
+      definition === undefined
+        ? [unknownGuest(name, hosts)]
+        : guestFindings(name, known, definition, isMigrating, fits),
     ...(isOnNfs4(name, fits) && { waitsForLease: true }),
   };
 }
@@ -117,23 +127,25 @@ function guestFindings(
   name: string,
   known: readonly Known[],
   definition: HostGuest,
+  isMigrating: boolean,
+  fits: readonly NodeFits[],
 ): readonly GuestFinding[] {
   const found: GuestFinding[] = [];
   const up = known.filter(({ state }) => state !== 'off').map(({ node }) => node);
-  if (up.length > 1)
+  if (up.length > 1 && !isMigrating)
     found.push(
       error(
         `the guest is running on ${up.join(' and ')} at the same time`,
         'stop all copies but one immediately, because they corrupt its disks. Then check its file systems',
       ),
     );
-  if (definition.transient)
-    found.push(
-      error(
-        'the guest is transient, so its definition is lost when it stops',
-        `virsh dumpxml ${name} > FILE; virsh define FILE`,
-      ),
-    );
+  if (definition.transient && !isMigrating) {
+    const text = 'the guest is transient, so its definition is lost when it stops';
+    const finding = error(text, `virsh dumpxml ${name} > FILE; virsh define FILE`);
+    // The cluster has its own copy of a definition that a node checks continuously.
+    const isStored = fits.some(({ guests }) => guests?.some((one) => one.name === name && one.isPublished));
+    found.push(isStored ? asWarning(finding) : finding);
+  }
   for (const { node, autostart } of known)
     if (autostart)
       found.push(
@@ -166,28 +178,27 @@ function nodeFindings(
   if (silent !== '') return [error(silent, isAbsent ? `see picket why ${node}` : START_LIBVIRT)];
   const own = fit.guests?.find((one) => one.name === name);
   const other = host?.guests.find((one) => one.name === name);
-  const twin =
-    other === undefined || definition === undefined || other.uuid === definition.uuid
-      ? []
-      : [
-          error(
-            `a different guest on that node has the same name (UUID ${other.uuid} instead of ${definition.uuid})`,
-            `rename one of them with virsh domrename, or remove it with virsh undefine`,
-          ),
-        ];
   const first = fits.find((one) => one.node === reference)?.guests?.find((one) => one.name === name);
   const compared =
     node === reference || first === undefined || own === undefined ? [] : compare(own, first, reference);
   return [
     ...(own?.findings ?? []),
     ...(own?.disks.filter((disk) => disk.hasNfs3Locks).map(nfs3Warning) ?? []),
-    ...twin,
-    ...compared,
+    ...asAdvice(own, [...nameConflicts(other?.uuid, definition?.uuid), ...compared]),
     ...(reference === undefined || node === reference
       ? []
       : openConsoles(definition, other, node, reference)),
     ...unreached(name, node, fits, node === reference ? undefined : reference),
   ];
+}
+
+/**
+ * A comparison of the replies is the only evidence about a new guest. A node that publishes its findings has already
+ * compared itself with the cluster's records, which also decide the start.
+ */
+function asAdvice(own: GuestFit | undefined, compared: readonly GuestFinding[]): readonly GuestFinding[] {
+  if (own?.isPublished !== true) return compared;
+  return compared.filter(({ text }) => !own.findings.some((one) => one.text === text)).map(asWarning);
 }
 
 /** Reports each node from which the guest could not migrate to `node`, even if the guest does not run there now. */
@@ -203,7 +214,7 @@ function cpuFindings(
   return [...all].flatMap(([from, features]) => {
     const lost = features?.guest.match(/\S+/g)?.filter((one) => !offered.includes(one)) ?? [];
     if (from === node || lost.length === 0) return [];
-    const text = `the guest cannot migrate live from ${from}, because ${lacksFeatures(node, lost)}`;
+    const text = cpuText(from, lacksFeatures(node, lost));
     // A guest without a fixed model boots on any host, so `picket guest add` accepts it.
     const hasModel = known.some((one) => one.node === from && one.runningCpu.includes('<model'));
     const fix = commonCpuRemedy(name).text;

@@ -20,6 +20,7 @@ export function createDiagnostics(context: PartContext): Part<'diagnostics'> {
     methods: {
       ...createNodeDoctor(context, watch),
       'host-summary': watch.summary,
+      refreshStrays: async () => void (await watch.strays.run(true)),
       ask,
       report,
       notifyTest,

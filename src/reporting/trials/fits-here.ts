@@ -15,9 +15,10 @@ import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Answer, memoizedVirsh, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import { createRouteTest, testConnection } from '#src/preflight/guests/connection.ts';
-import type { HostPorts } from '#src/preflight/guests/disk-check.ts';
+import { type HostPorts, unusedDrbd } from '#src/preflight/guests/disk-check.ts';
 import { fitOf } from '#src/preflight/guests/fit-check.ts';
 import {
+  asWarning,
   error,
   type FitQuestion,
   type GuestFinding,
@@ -27,6 +28,7 @@ import {
 } from '#src/preflight/guests/guest-types.ts';
 import { remedyFor } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';
+import type { Examination } from './direct-check.ts';
 import {
   mergeFindings,
   omittedField,
@@ -39,6 +41,12 @@ import {
 const TRIALS_OF_ALL: Millis = 35_000;
 const TRIAL_OF_ONE: Millis = 90_000;
 
+/** Refreshes the published result of a guest. Undefined unless this node checks the guest continuously. */
+export type Refresh = (
+  guest: string,
+  trial: (uri: string, definition: string) => Promise<TrialVerdict>,
+) => Promise<Examination | undefined>;
+
 /**
  * `node` is this node, which is excluded from the connection test. `providedTo` is undefined for a guest that is not
  * managed. Never rejects.
@@ -50,6 +58,7 @@ export async function fitsHere(
   providedTo: (guest: string) => Provided | undefined = () => undefined,
   trial: typeof trialStart = trialStart,
   notes?: CpuNotes,
+  refresh?: Refresh,
 ): Promise<HostFits> {
   const local = await hostUri(ports.files);
   const virsh = virshAt(ports, local);
@@ -72,16 +81,30 @@ export async function fitsHere(
         })),
     );
     const { name } = domain;
-    const provided = providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
-    const { findings, disks, omitted } = await fitOf(ports, virsh, domain, guest, provided, node);
+    const provided = guest.planned ?? providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
+    const attempt: Parameters<Refresh>[1] = (uri, definition) =>
+      trial(ports, uri, definition, provided, late.signal, trials);
     const capable = await virsh(capabilitiesQuery(domain));
     const isOff = capable.kind === 'done' && !(await isRunning(virsh, name));
-    const verdict = isOff
-      ? await trial(ports, local, guest.definition, provided, late.signal, trials)
-      : undefined;
+    const examine = async (): Promise<Examination> => {
+      const direct = await fitOf(ports, virsh, domain, guest, provided, node);
+      const tried = isOff ? await attempt(local, guest.definition) : undefined;
+      const found = tried === undefined ? direct.findings : mergeFindings(direct.findings, tried);
+      return { ...direct, verdict: tried, findings: [...machineFindings(capable), ...found] };
+    };
+    const published = guest.planned === undefined ? await refresh?.(name, attempt) : undefined;
+    const { findings, disks, omitted, verdict } = published ?? (await examine());
+    const advice =
+      published === undefined || verdict?.kind === 'failed'
+        ? []
+        : [
+            ...machineFindings(capable).map(asWarning),
+            ...(disks.length === domain.disks.length ? unusedDrbd(disks, guest.drbd).map(asWarning) : []),
+          ];
     fits.push({
       name,
-      findings: [...machineFindings(capable), ...withVerdict(name, findings, verdict)],
+      findings: [...findings, ...advice, ...unverifiedBy(name, verdict)],
+      ...(published && { isPublished: true }),
       disks,
       cpu: capable.kind === 'done' ? hostCpu(capable.stdout) : '',
       ...(capable.kind === 'done' &&
@@ -100,15 +123,10 @@ async function isRunning(virsh: Virsh, guest: string): Promise<boolean> {
   return listed.kind === 'done' && guestNames(listed.stdout).includes(guest);
 }
 
-function withVerdict(
-  guest: string,
-  direct: readonly GuestFinding[],
-  verdict: TrialVerdict | undefined,
-): readonly GuestFinding[] {
-  if (verdict?.kind !== 'inconclusive')
-    return verdict === undefined ? direct : mergeFindings(direct, verdict);
+function unverifiedBy(guest: string, verdict: TrialVerdict | undefined): readonly GuestFinding[] {
+  if (verdict?.kind !== 'inconclusive') return [];
   const text = `the guest was not verified with a trial start: ${verdict.why}`;
-  return [...direct, warning('start', text, `repeat the check with picket doctor ${guest}`)];
+  return [warning('start', text, `repeat the check with picket doctor ${guest}`)];
 }
 
 function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {

@@ -1,19 +1,22 @@
-/** The reporting part that checks a guest on its standby after each round of the core's synchronizer. */
-
+/** The reporting part that checks a guest on its standby and on its owner, after each round of the core's synchronizer. */
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import type { ResourcesInUse } from '#src/cluster/reporter/standby.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { Millis } from '#src/host/ports.ts';
+import { type Millis, pause } from '#src/host/ports.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import type { Virsh } from '#src/libvirt/virsh.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { sweepStandIn } from '#src/preflight/guests/stand-in-removal.ts';
 import { type Provided, providedFor } from '#src/preflight/provided.ts';
 import { awaitsRetryOn } from '#src/resources/rules/failed-starts.ts';
 import type { Part, PartContext } from '../part.ts';
-import { fitsHere } from './fits-here.ts';
+import { createAutostartCheck } from './autostart-check.ts';
+import type { CheckInput } from './direct-check.ts';
+import { fitsHere, type Refresh } from './fits-here.ts';
 import { libvirtDown } from './libvirt-down.ts';
-import { type CheckInput, createStandbyCheck } from './standby-check.ts';
+import { createOwnerCheck } from './owner-check.ts';
+import { createStandbyCheck } from './standby-check.ts';
 import { trialStart } from './trial-start.ts';
 
 /** This equals the interval of the other timers, so that one update of the core's state serves them all. */
@@ -33,13 +36,15 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     self,
     config,
     ports,
-    inputsOf,
     trialStart: trial,
     ledger: () => state.committed,
     view: () => state.view,
     leaving: () => state.leaving,
     send: (report) => void core.publishStandby(report),
   });
+
+  const owner = createOwnerCheck({ ...context, ledger: () => state.committed });
+  const autostart = createAutostartCheck(context);
 
   function virshOf(guest: string): Promise<Virsh> {
     return libvirtOf(ports, guestsOf(config()).get(guest)?.resource.attributes ?? {});
@@ -65,9 +70,14 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     const since = silentSince.get(guest) ?? clock.now();
     silentSince.set(guest, since);
     if (clock.now() - since < LIBVIRT_GRACE || loop.stopped.aborted) return;
+    await reportLibvirt(guest);
+  }
+
+  async function reportLibvirt(guest: string): Promise<void> {
     const answer = await (await virshOf(guest))(['domstate', '--domain', guest]);
     const isDown = answer.kind === 'silent' && !answer.late;
-    standby.unanswered(guest, isDown ? await libvirtDown(ports.files, answer.missing) : undefined);
+    const fault = isDown ? await libvirtDown(ports.files, answer.missing) : undefined;
+    for (const check of [standby, owner]) check.unanswered(guest, fault);
   }
 
   /** A guest that is down is checked at every tick, because its start is retried when the finding is gone. */
@@ -89,16 +99,56 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     const answered = due.flatMap(({ guest, isSilent }) => (isSilent ? [] : guest));
     for await (const input of inputsOf([...new Set([...answered, ...awaitingRepair()])]))
       await standby.check(input);
-    for (const { guest, isSilent } of due) if (isSilent) await checkLibvirt(guest);
+    const own = rounds.flatMap(({ guest, isSilent }) => (!isSilent && owner.isDue(guest) ? guest : []));
+    for await (const input of inputsOf(own)) await owner.check(input);
+    for (const { guest, isSilent } of rounds) if (isSilent && isChecked(guest)) await checkLibvirt(guest);
+    if (rounds.some(({ isSilent }) => !isSilent)) await autostart.check();
     return TICK;
   }
 
+  function isChecked(guest: string): boolean {
+    return context.hasLibvirt === true && (standby.isStandby(guest) || owner.isOwner(guest));
+  }
+
+  const fits: Part<'trials'>['methods']['fits'] = async (question) => {
+    const names = question.guests.flatMap(
+      ({ definition, planned }) => (planned === undefined && parseDomain(definition)?.name) || [],
+    );
+    const inputs = new Map<string, CheckInput>();
+    for await (const input of inputsOf(names.filter(isChecked))) inputs.set(input.guest, input);
+    for (const check of [standby, owner]) check.expire();
+    let hasSecondCopy = false;
+    const refresh: Refresh = async (guest, attempt) => {
+      const input = inputs.get(guest);
+      if (input?.definition === undefined) return undefined;
+      const found = await (standby.isStandby(guest) ? standby.refresh(input, attempt) : owner.refresh(input));
+      const answer = await input.virsh(['domstate', '--domain', guest]);
+      if (answer.kind === 'silent') await reportLibvirt(guest);
+      hasSecondCopy ||= answer.kind === 'done' && answer.state?.state === 'running' && !owner.isOwner(guest);
+      return found;
+    };
+    const found = await fitsHere(
+      ports,
+      question,
+      context.nodeName(self),
+      providedTo,
+      standby.requestedTrial,
+      context,
+      refresh,
+    );
+    if (context.hasLibvirt !== true || !names.some((name) => guestsOf(config()).has(name))) return found;
+    standby.publish();
+    await autostart.check(true);
+    if (hasSecondCopy) await context.use('diagnostics', (part) => part.refreshStrays());
+    // The core receives the warnings of the parts after a timer.
+    await pause(clock, 1);
+    await core.publishWarnings();
+    return found;
+  };
+
   const methods: Part<'trials'>['methods'] = {
     results: standby.results,
-    fits: (question) =>
-      standby.adopt((yielding) =>
-        fitsHere(ports, question, context.nodeName(self), providedTo, yielding, context),
-      ),
+    fits,
   };
   if (context.hasLibvirt !== true) return { methods };
   return {
@@ -112,7 +162,7 @@ export function createTrials(context: PartContext, trial: typeof trialStart = tr
     follow: standby.follow,
     reloaded: standby.follow,
     viewEnded: standby.follow,
-    warnings: standby.warnings,
+    warnings: () => [standby, owner, autostart].flatMap((check) => check.warnings()),
     stop() {
       loop.stop();
       standby.stop();

@@ -11,33 +11,31 @@ import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { type GuestTrial, lastTrials } from '#src/cluster/ledger/trial-records.ts';
-import type { ResourcesInUse, StandbyInput } from '#src/cluster/reporter/standby.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Virsh } from '#src/libvirt/virsh.ts';
 import type { View } from '#src/membership/types.ts';
-import { isReadOnly } from '#src/preflight/guests/disk-check.ts';
-import { type StandbyFit, standbyFit } from '#src/preflight/guests/fit-check.ts';
-import type { GuestFinding, GuestFit } from '#src/preflight/guests/guest-types.ts';
-import { occupiedPorts, readOnlyPaths } from '#src/preflight/guests/host-obstacles.ts';
+import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { occupiedPorts } from '#src/preflight/guests/host-obstacles.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { omittedField, type TrialVerdict, type trialStart } from '#src/reporting/trials/trial-start.ts';
 import { unrefutedFailures } from '#src/resources/rules/failed-starts.ts';
 import type { PartContext } from '../part.ts';
-import { createHostObserver } from './host-observer.ts';
+import {
+  type Checked,
+  type CheckInput,
+  createDirectCheck,
+  type Examination,
+  LIBVIRT_SILENT,
+  preventsStart,
+} from './direct-check.ts';
 import { hugePageShortage, resourceConflicts } from './survivor-conflicts.ts';
 import { isBusy, isServiced } from './trial-priority.ts';
 import { createTrialPublisher, type TrialPublisherDeps } from './trial-publisher.ts';
 import { createTrialQueue } from './trial-queue.ts';
-
-export interface CheckInput extends StandbyInput {
-  readonly virsh: Virsh;
-  readonly inUse: () => Promise<ResourcesInUse>;
-}
 
 export interface StandbyCheckDeps
   extends Pick<TrialPublisherDeps, 'send'>,
@@ -45,7 +43,6 @@ export interface StandbyCheckDeps
   readonly view: () => View | undefined;
   readonly trialStart: typeof trialStart;
   readonly leaving: () => boolean;
-  readonly inputsOf: (guests: readonly string[]) => AsyncIterable<CheckInput>;
 }
 
 export interface StandbyCheck {
@@ -57,27 +54,21 @@ export interface StandbyCheck {
   warnings(): readonly Condition[];
   /** Replaces a check for which libvirt did not respond. `fault` is the cause, if that is known. */
   unanswered(guest: string, fault?: FitnessFinding): void;
-  /** Runs the checks of `picket doctor` with a trial that yields as all others do, and adopts their results. */
-  adopt<T extends { readonly guests: readonly GuestFit[] }>(
-    inspect: (trial: typeof trialStart) => Promise<T>,
-  ): Promise<T>;
+  /** A trial for an operator's command. It yields as all others do. */
+  readonly requestedTrial: typeof trialStart;
+  /** Repeats all checks of the guest. `expire` must precede a series of these, and `publish` must follow it. */
+  refresh(
+    input: CheckInput,
+    trial: (uri: string, definition: string) => Promise<TrialVerdict>,
+  ): Promise<Examination | undefined>;
+  expire(): void;
+  publish(): void;
   /** The results as they would be published. */
   results(): readonly GuestTrial[];
   start(): void;
   /** Must be called when the ledger has changed. */
   follow(): void;
   stop(): void;
-}
-
-interface Checked extends StandbyFit {
-  readonly definition: string;
-  /** The digest of the definition, the host's software, and the last failure of the guest here. */
-  readonly inputs: string;
-  readonly digest: string;
-  readonly failure: Millis | undefined;
-  /** The state of the paths before the check. */
-  readonly observed: string;
-  readonly at: Millis;
 }
 
 /** The state of a guest while this node is its standby. */
@@ -100,16 +91,12 @@ interface History {
 }
 
 const TICK: Millis = 5_000;
-const RECHECK: Millis = 60 * 60_000;
-/** The interval while a finding's repair would not be visible in the guest's paths. */
-const RECHECK_FAILED: Millis = 20_000;
 /** The synchronizer has requested two checks in this time. */
 const STALE: Millis = 65_000;
 /** The limit for a guest that is waiting behind other guests whose checks do complete. */
 const STALE_IN_QUEUE: Millis = 10 * 60_000;
 /** A guest that has just left this host needs no proof until its first trial has had time to run. */
 const JUST_LEFT: Millis = 60_000;
-const LIBVIRT_SILENT = 'libvirt does not respond';
 
 export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   const { self, config, ledger, ports } = deps;
@@ -117,7 +104,7 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   const watched = new Map<string, Watched>();
   const histories = new Map<string, History>();
   const requested = new Set<AbortController>();
-  const host = createHostObserver(ports);
+  const checks = createDirectCheck(deps, () => watched.values());
   const publisher = createTrialPublisher({ ...deps, clock });
   const busy = (): boolean => deps.leaving() || isBusy(config(), ledger(), deps.view(), self);
   const trials = createTrialQueue({
@@ -175,55 +162,11 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     return undefined;
   }
 
-  /** Returns the current result of the direct checks, or why there is none. */
-  async function checkDirectly(input: CheckInput, last: Checked | undefined): Promise<Checked | string> {
-    const { guest, digest } = input;
-    const failure = failureOf(guest);
-    const current = last?.digest === digest ? last : undefined;
-    const definition = current?.definition ?? input.definition;
-    if (definition === undefined) return 'the definition has not arrived from the other nodes';
-    const inputs = `${digest} ${failure} ${await host.software(definition)}`;
-    const before = current && (await observe(current));
-    if (typeof before === 'string') return before;
-    if (current?.inputs === inputs && before?.join(' ') === current.observed) {
-      const readOnly = await Promise.all(current.writable.map((one) => isReadOnly(ports, one)));
-      const isWritable =
-        !readOnly.includes(true) && (await readOnlyPaths(ports.files, current.written)).length === 0;
-      // These checks cover what a trial omits, so they must be at least as recent.
-      const interval = Math.min(intervalOf(current, before), config().trialInterval ?? Infinity);
-      if (isWritable && clock.now() - current.at < interval) return current;
-    }
-    let isSilent = false;
-    const virsh: Virsh = async (...args) => {
-      const answer = await input.virsh(...args);
-      isSilent ||= answer.kind === 'silent';
-      return answer;
-    };
-    const node = nameOfNode(config().nodes, self);
-    const fit = await standbyFit(ports, virsh, definition, providedFor(config(), guest), node);
-    if (isSilent) return LIBVIRT_SILENT;
-    if (fit === undefined) return 'the stored definition is invalid';
-    const states = before ?? (await observe(fit));
-    if (typeof states === 'string') return states;
-    // The paths of a new definition are known only after its check, and may have changed in between. Unless the check
-    // and the paths agree that nothing is missing, the result matches no later observation, so the check is repeated.
-    const isDoubtful = before === undefined && (preventsStart(fit.findings) || lacksPath(fit, states));
-    const observed = isDoubtful ? '' : states.join(' ');
-    return { ...fit, definition, inputs, digest, failure, observed, at: clock.now() };
-  }
-
-  async function observe(fit: StandbyFit): Promise<readonly string[] | string> {
-    const others = (): readonly string[] =>
-      [...watched.values()].flatMap(({ direct }) => (direct === undefined ? [] : pathsOf(direct)));
-    const found = await host.paths(pathsOf(fit), others);
-    return 'silent' in found ? `the storage of ${found.silent} does not respond` : found;
-  }
-
-  async function check(input: CheckInput): Promise<void> {
+  async function check(input: CheckInput, isRequested = false): Promise<void> {
     const { guest } = input;
     const state = watch(guest);
     if (state === undefined) return;
-    const checked = await checkDirectly(input, state.direct);
+    const checked = await checks.run(input, state.direct, failureOf(guest), isRequested);
     const conflicts = typeof checked === 'string' ? [] : await conflictsOf(input, checked);
     const found = typeof checked === 'string' ? [] : [...checked.findings, ...conflicts];
     // One check without a result leaves the guest without one, unless another check has found a fault.
@@ -277,15 +220,20 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
     return clock.now() - answeredAt >= (isWaiting ? STALE_IN_QUEUE : STALE);
   }
 
-  /** A fault stays until a later result replaces it, whereas a success applies only while it is current. */
-  function assess(guest: string, state: Watched): { findings: readonly FitnessFinding[]; trial: GuestTrial } {
-    const { direct, conflicts, libvirtFault } = state;
-    const { verdict, at = 0, isOutdated = true } = trials.result(guest) ?? {};
-    const found = [
+  function findingsOf(guest: string, { direct, conflicts }: Watched): readonly GuestFinding[] {
+    const { verdict } = trials.result(guest) ?? {};
+    return [
       ...(direct?.findings ?? []),
       ...conflicts,
       ...(verdict?.kind === 'failed' ? verdict.findings : []),
     ];
+  }
+
+  /** A fault stays until a later result replaces it, whereas a success applies only while it is current. */
+  function assess(guest: string, state: Watched): { findings: readonly FitnessFinding[]; trial: GuestTrial } {
+    const { direct, libvirtFault } = state;
+    const { verdict, at = 0, isOutdated = true } = trials.result(guest) ?? {};
+    const found = findingsOf(guest, state);
     const findings =
       libvirtFault === undefined ? found.filter((one) => !losesState(one)).map(asFitness) : [libvirtFault];
     const fault = findings.find(({ prevents }) => prevents === 'start');
@@ -370,39 +318,46 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
       trials.want(guest);
       report(guest);
     },
-    async adopt(inspect) {
-      const verdicts = new Map<string, TrialVerdict>();
-      const found = await inspect(async (given, uri, definition, provided, limit, cache) => {
-        const cancel = new AbortController();
-        if (busy()) cancel.abort();
-        requested.add(cancel);
-        const signal = AbortSignal.any([cancel.signal, ...(limit === undefined ? [] : [limit])]);
-        const verdict = await deps.trialStart(given, uri, definition, provided, signal, cache);
-        requested.delete(cancel);
-        if (!signal.aborted) verdicts.set(definition, verdict);
-        return verdict;
-      });
-      host.expire();
-      const findingsOf = new Map(found.guests.map(({ name, findings }) => [name, findings]));
-      for await (const input of deps.inputsOf([...findingsOf.keys()].filter(isStandby))) {
-        const [state, findings = []] = [watch(input.guest), findingsOf.get(input.guest)];
-        if (state === undefined) continue;
-        const { direct } = state;
-        if (direct !== undefined && preventsStart(direct.findings) !== preventsStart(findings))
-          state.direct = { ...direct, at: -Infinity };
-        await check(input);
-        const verdict = verdicts.get(state.direct?.definition ?? '');
-        if (verdict !== undefined) trials.record(input.guest, verdict);
-      }
-      if (watched.size > 0) publish(true);
-      return found;
+    async requestedTrial(given, uri, definition, provided, limit, cache) {
+      const cancel = new AbortController();
+      if (busy()) cancel.abort();
+      requested.add(cancel);
+      const signal = AbortSignal.any([cancel.signal, ...(limit === undefined ? [] : [limit])]);
+      const verdict = await deps.trialStart(given, uri, definition, provided, signal, cache);
+      requested.delete(cancel);
+      return verdict;
     },
+    async refresh(input, trial) {
+      const { guest } = input;
+      await check(input, true);
+      const state = watch(guest);
+      if (state === undefined) return undefined;
+      const { direct, silence } = state;
+      const { disks = [], omitted = [] } = direct ?? {};
+      if (silence !== undefined) {
+        // The operator is about to see this result, so the status must agree with it.
+        state.answeredAt = -Infinity;
+        const doubt = error(silence, 'correct the cause on this host, then repeat the check');
+        return { disks, omitted, findings: [doubt, ...findingsOf(guest, state)] };
+      }
+      const uri = await libvirtUri(ports, keptAs(guest)?.resource.attributes ?? {});
+      const verdict =
+        direct === undefined || preventsStart(direct.findings)
+          ? undefined
+          : await trial(uri, direct.definition);
+      // A requested trial is also inconclusive if it has yielded, or if the other guests have used up the time.
+      if (verdict !== undefined && verdict.kind !== 'inconclusive' && state.direct?.inputs === direct?.inputs)
+        trials.record(guest, verdict);
+      return { disks, omitted, verdict, findings: findingsOf(guest, state) };
+    },
+    expire: checks.expire,
+    publish: () => publish(watched.size > 0),
     results: publisher.offered,
     start: loop.start,
     follow() {
       // Paths that have timed out are inspected rarely, so the return of their storage would be detected late.
       const faults = healthRecord(ledger(), self)?.storage?.length ?? 0;
-      if (faults < storageFaults) host.expire();
+      if (faults < storageFaults) checks.expire();
       storageFaults = faults;
       if (requested.size > 0 && busy()) for (const cancel of requested) cancel.abort();
       trials.follow();
@@ -416,27 +371,10 @@ export function createStandbyCheck(deps: StandbyCheckDeps): StandbyCheck {
   };
 }
 
-function pathsOf({ required, indicators }: StandbyFit): readonly string[] {
-  return [...required, ...indicators];
-}
-
 function losesState({ stops, severity }: GuestFinding): boolean {
   return stops === 'start' && severity === 'warning';
 }
 
-function preventsStart(findings: readonly GuestFinding[]): boolean {
-  return findings.some(({ stops, severity }) => stops === 'start' && severity === 'error');
-}
-
 function asFitness({ stops, text, fix, steps = [] }: GuestFinding): FitnessFinding {
   return { prevents: stops, cause: text, fix, steps };
-}
-
-function lacksPath({ required }: StandbyFit, states: readonly string[]): boolean {
-  return states.slice(0, required.length).includes('missing');
-}
-
-function intervalOf(fit: StandbyFit, states: readonly string[]): Millis {
-  const hasFinding = fit.findings.some(({ stops }) => stops === 'start');
-  return hasFinding && !lacksPath(fit, states) ? RECHECK_FAILED : RECHECK;
 }

@@ -19,12 +19,18 @@ export function guestFindings(
   { nodes, guests }: GuestsResult,
   responsive: readonly string[],
 ): readonly Finding[] {
+  const isUnused = (node: string): boolean =>
+    guests.every((guest) =>
+      guest.nodes.some(
+        (one) => one.node === node && one.findings.every(({ severity }) => severity !== 'error'),
+      ),
+    );
   // Another check reports a node that is offline or does not respond at all.
   return [
     ...nodes.flatMap(({ node, problem, absence = legacy.absenceOf(problem), findings }) => [
       ...(problem === '' || absence === 'not-member' || absence === 'no-response'
         ? []
-        : [unavailable(node, problem)]),
+        : [{ ...unavailable(node, problem), ...(isUnused(node) && { severity: 'warning' as const }) }]),
       ...(absence === 'no-response' && responsive.includes(node)
         ? [
             {

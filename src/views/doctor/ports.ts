@@ -2,12 +2,21 @@
 
 import type { PortReport, PortTest } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { condition } from '#src/conditions/catalog.ts';
+import { condition, hasCode } from '#src/conditions/catalog.ts';
+import { statesOf } from '#src/conditions/derived/states.ts';
 import { cannotConnect, listRules, openingSteps } from '#src/conditions/firewall.ts';
 import { listed } from '#src/conditions/format.ts';
+import { conditionsOf } from '#src/conditions/legacy.ts';
 import { isBlocked } from '#src/host/ports.ts';
 import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
-import { asStep, type Finding, type HealthyArea, NOT_REPLICATED, type Symptom } from './finding.ts';
+import {
+  asStep,
+  type Finding,
+  type HealthyArea,
+  NOT_REPLICATED,
+  type Symptom,
+  severityOf,
+} from './finding.ts';
 
 const RANGE = MIGRATION_PORTS.join('-');
 
@@ -19,6 +28,27 @@ export function portFindings({ tests }: PortReport): readonly Finding[] {
       ? []
       : [findingOf(first, [first, ...others.filter(({ port }) => port === first.port)])],
   );
+}
+
+/**
+ * A blocked port is an error only as the cause of a condition. Otherwise nothing uses it at present, as with a disabled
+ * service or another migration range. The ports of DRBD and the lock manager are never tested in the background, because
+ * a test could collide with their start.
+ */
+export function explainedPorts(report: PortReport, all: readonly StatusDocument[]): readonly Finding[] {
+  const shown = all.flatMap((status) => [...conditionsOf(status), ...statesOf(status)]);
+  const isCause = ({ purpose, from }: PortTest): boolean =>
+    shown.some((one) => {
+      if (purpose === 'sessions') return hasCode(one, 'link.tcp-blocked');
+      if (purpose === 'drbd' || purpose === 'dlm')
+        return severityOf(one) === 'error' || hasCode(one, 'drbd.copy-unusable');
+      return hasCode(one, 'migration.unreachable') && one.node === from;
+    });
+  const idle = portFindings({ ...report, tests: report.tests.filter((test) => !isCause(test)) });
+  return [
+    ...portFindings({ ...report, tests: report.tests.filter(isCause) }),
+    ...idle.map((one): Finding => ({ ...one, severity: 'warning' })),
+  ];
 }
 
 function findingOf(first: PortTest, all: readonly PortTest[]): Finding {

@@ -1,7 +1,7 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
-import { createStreamPorts } from '#src/cluster/guests/stream-ports.ts';
+import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { Address } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';

@@ -132,6 +132,7 @@ describe.skipIf(await drbdMissing())('with a guest on DRBD', () => {
     await setFirewall(lab, 'n1', 'tcp dport 49152-49215 reject');
     await setFirewall(lab, 'n2', 'tcp dport 16509 reject');
     const blocked = await doctor();
+    expect((await hosts.status('n1')).warnings.join()).toContain('n2 cannot connect to n1 on 49152/tcp');
     expect(blocked).toMatch(/n2 cannot connect to n1 on 49152\/tcp \([\d.]+: refused\)/);
     expect(blocked).toMatch(/n1 cannot connect to n2 on 16509\/tcp \([\d.]+: refused/);
     await follow(lab, blocked);

@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
 import { judge, type NodeFits, type NodeGuests, withHostWarnings } from '#src/preflight/guests/judge.ts';
+import { type ManagedFacts, managedVerdict } from '#src/preflight/guests/verdict.ts';
 
 const WEB: HostGuest = {
   name: 'web',
@@ -203,4 +204,38 @@ test('CPUs are compared by the features of the guest, and by name if a node runs
     output: ['the guest cannot migrate live from n1, because the CPU of n2 lacks the feature pku'],
   });
   expect(judged({}, lesser)).toMatchObject({ migrates: true, output: [expect.stringContaining('Haswell')] });
+});
+
+describe('a managed guest', () => {
+  const missing = { severity: 'error', stops: 'start', text: 'no bridge', fix: '' } as const;
+  function onN2(fit: Partial<GuestFit>, facts: Partial<ManagedFacts> = {}) {
+    const usual = { eligible: ['n1', 'n2'], isTurnedOff: false, hasCpuModel: true, faults: [] };
+    return managedVerdict(judged({}, fit).report, { ...usual, ...facts }).nodes[1];
+  }
+
+  test('has only the errors that the node has published', () => {
+    expect(onN2({ isPublished: true, findings: [missing], ...vda({ size: 99 }) })?.findings).toMatchObject([
+      missing,
+      { severity: 'warning' },
+    ]);
+  });
+
+  test('cannot migrate if the source reports a fault', () => {
+    const faults = [{ from: 'n1', to: 'n2', cause: 'blocked', fix: '', isCpu: false }];
+    expect(onN2({}, { faults })).toMatchObject({
+      starts: true,
+      migrates: false,
+      findings: [{ severity: 'error', text: 'blocked' }],
+    });
+  });
+
+  test.each([{ isTurnedOff: true }, { eligible: ['n1'] }])(
+    'has only a warning where it is not needed: %o',
+    (facts) => {
+      expect(onN2({ findings: [missing] }, facts)).toMatchObject({
+        starts: false,
+        findings: [{ severity: 'warning' }],
+      });
+    },
+  );
 });

@@ -58,6 +58,8 @@ function standby({
     texts: { '/proc/net/tcp': '' } as Record<string, string>,
     verdict: PROVEN as TrialVerdict,
     running: new Map<string, string>(),
+    autostart: '',
+    local: undefined as string | undefined,
     isPolled: true,
     /** The outcome of every call while libvirt is faulty. */
     libvirt: undefined as CommandOutcome | undefined,
@@ -93,7 +95,12 @@ function standby({
     commands: {
       run: async (command: Command) =>
         command.file === 'virsh'
-          ? (host.libvirt ?? { kind: 'exited', code: 0, stdout: '', stderr: '' })
+          ? (host.libvirt ?? {
+              kind: 'exited',
+              code: 0,
+              stdout: command.args.includes('--autostart') ? host.autostart : '',
+              stderr: '',
+            })
           : pretend(host).commands.run(command),
       dial(_path: string, _receive: unknown, ended: (how: string) => void) {
         queueMicrotask(() => ended('no socket'));
@@ -159,6 +166,7 @@ function standby({
     guests: { standbyInputs: inputs, standbyResults: results },
     configManager: {},
     unencrypted: {},
+    watches: { publishWarnings: async () => {} },
   };
   const actions = (name: PartName) => actionsOf(name, parts as never, undefined);
   const context = {
@@ -204,7 +212,8 @@ function standby({
 
   /** The part fetches the rounds at its next tick. */
   async function poll(): Promise<void> {
-    for (const guest of host.isPolled ? guests : []) inputs.polled(guest, { silent: host.libvirt?.kind });
+    for (const guest of host.isPolled ? guests : [])
+      inputs.polled(guest, { silent: host.libvirt?.kind }, host.local);
     await vi.advanceTimersByTimeAsync(5_000);
   }
   const published = () => lastTrials(ledger as never, 2)?.guests ?? [];
@@ -406,11 +415,58 @@ test('the trial of doctor corrects the result in both directions', async () => {
   for (const verdict of [FAILED, PROVEN]) {
     host.verdict = verdict;
     const done = part()?.methods.fits({ guests: [{ definition: XML, runningCpu: '', drbd: [], peers: [] }] });
-    await vi.advanceTimersByTimeAsync(1_000);
+    await vi.advanceTimersByTimeAsync(1_100);
     await done;
     expect(findings.get('g') ?? []).toHaveLength(verdict === FAILED ? 1 : 0);
   }
 });
+
+const withUuid = (uuid: string): string => XML.replace('</name>', `$&<uuid>${uuid}</uuid>`);
+const NO_LIBVIRT = {
+  kind: 'exited',
+  code: 1,
+  stdout: '',
+  stderr: 'error: failed to connect to the hypervisor',
+};
+
+test.each([
+  { owner: 1, text: 'another disk', fault: { devices: [error('another disk', '')] } },
+  { owner: 2, text: 'another disk', fault: { devices: [error('another disk', '')] } },
+  { owner: 1, text: 'has the same name', fault: { local: withUuid('2') } },
+  { owner: 1, text: 'libvirt is not running', fault: { libvirt: NO_LIBVIRT } },
+  { owner: 2, text: 'libvirt is not running', fault: { libvirt: NO_LIBVIRT } },
+  { owner: 2, text: 'autostart is enabled for g', fault: { autostart: 'g\nunmanaged\n' } },
+])(
+  '"$text" is published with and without doctor, until the repair (owner $owner)',
+  async ({ owner, text, fault }) => {
+    const { part, host, service, poll, after, findings } = standby({ xml: withUuid('1') });
+    const healthy = { ...host };
+    const shown = (): string =>
+      [
+        ...(findings.get('g') ?? []).map(({ cause }) => cause),
+        ...(part()?.warnings?.() ?? []).map((one) => one.text),
+      ].join();
+    async function doctor(): Promise<void> {
+      if ('local' in fault) await poll();
+      const done = part()?.methods.fits({
+        guests: [{ definition: XML, runningCpu: '', drbd: ['r0'], peers: [] }],
+      });
+      await vi.advanceTimersByTimeAsync(1_100);
+      for (const one of (await done)?.guests[0]?.findings ?? [])
+        if (one.severity === 'error') expect(shown()).toContain(one.text);
+    }
+    service('g', { owner });
+    await after();
+    for (const detect of [doctor, () => after(6 * MINUTE)]) {
+      Object.assign(host, fault);
+      await detect();
+      expect(shown()).toContain(text);
+      Object.assign(host, healthy);
+      await detect();
+      expect(shown()).toBe('');
+    }
+  },
+);
 
 const WITH_LUN = withDevice(
   "<disk type='block' device='disk'><source dev='/dev/lun'/><target dev='vdb'/></disk>",

@@ -22,7 +22,7 @@ import {
   uplinkNotes,
 } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
-import { healthyPorts, portFindings } from '#src/views/doctor/ports.ts';
+import { explainedPorts, healthyPorts } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';
@@ -81,7 +81,7 @@ export async function examine(
   const findings = [
     ...hosts,
     ...clusterFindings(status, all, ports).filter((one) => !hosts.some((host) => repeats(one, host))),
-    ...(ports === undefined ? [] : portFindings(ports)),
+    ...(ports === undefined ? [] : explainedPorts(ports, all)),
     ...(guests instanceof ControlError
       ? [guestCheckFailure(guests, status.node)]
       : guestFindings(

@@ -159,11 +159,9 @@ async function doctor(
 ): Promise<number> {
   const found = await client.guests.look(names);
   const { guests } = found;
-  const isHealthy =
-    found.nodes.every(({ problem }) => problem === '') &&
-    guests.every(({ findings, nodes }) =>
-      [...findings, ...nodes.flatMap((node) => node.findings)].every(({ severity }) => severity !== 'error'),
-    );
+  const isHealthy = guests.every(({ findings, nodes }) =>
+    [...findings, ...nodes.flatMap((node) => node.findings)].every(({ severity }) => severity !== 'error'),
+  );
   if (json === true) print(JSON.stringify({ ok: isHealthy, nodes: found.nodes, guests }));
   else for (const line of doctorLines(found.nodes, guests, palette())) print(line);
   return isHealthy ? 0 : 1;

@@ -27,7 +27,7 @@ export interface PreviewDeps extends NodeContext {
   readonly node: NodeDeps;
   readonly reports: Pick<Supervisor, 'query'>;
   readonly configManager: Pick<ConfigManager, 'localConfig' | 'checkAll'>;
-  /** See GuestCommands.errorsOfAdded. */
+  /** See GuestCommands.errorsOfChanged. */
   readonly guestErrors: (next: ClusterConfig) => Promise<readonly string[]>;
   /** See MigrationWatch.predict. */
   readonly migrationFaults: (next: ClusterConfig) => Promise<readonly MigrationFault[]>;
@@ -44,7 +44,7 @@ export interface Preview {
 }
 
 const DEVICE_MS: Millis = 15_000;
-const GUESTS_UNCHECKED = 'the check of the added guests timed out; run: picket guest list';
+const GUESTS_UNCHECKED = 'the check of the added or changed guests timed out; run: picket guest list';
 const WITNESS_MS: Millis = 3_000;
 const WITNESS_RETRY_MS: Millis = 100;
 

@@ -7,26 +7,20 @@
  */
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
-import { detectFirewall } from '#src/cluster/health/firewall.ts';
-import { createPortResponder } from '#src/cluster/health/port-tests.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
-import type { Advice } from '#src/conditions/advise.ts';
-import { allowPort, cannotConnect } from '#src/conditions/firewall.ts';
+import { allowPort, type BlockedStream, cannotConnect } from '#src/conditions/firewall.ts';
 import { canonicalIp } from '#src/config/addresses/address.ts';
 import { type Host, isBlocked, type Probes, readTextOrEmpty } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { MIGRATION_PORTS } from '#src/preflight/host-facts.ts';
+import { detectFirewall } from './firewall.ts';
+import { createPortResponder } from './port-tests.ts';
 
 export interface StreamPortsDeps
   extends Pick<NodeContext, 'self' | 'clock' | 'config' | 'ledger' | 'nodeName' | 'rpc'> {
   readonly probes: Probes;
   readonly ports: Pick<Host, 'commands' | 'files'>;
-}
-
-export interface BlockedStream {
-  readonly cause: string;
-  readonly fix: Advice;
 }
 
 export interface StreamPorts {

@@ -1,0 +1,111 @@
+/**
+ * Determines whether the guests that run on this host could start here again, with the direct checks of a standby. The
+ * findings are only warnings, because a failover does not depend on them.
+ */
+import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
+import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { condition } from '#src/conditions/catalog.ts';
+import { firstOf } from '#src/conditions/format.ts';
+import type { Condition } from '#src/conditions/types.ts';
+import { guestsOf } from '#src/config/guests.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { asWarning, error, type GuestFinding, unverified } from '#src/preflight/guests/guest-types.ts';
+import type { PartContext } from '../part.ts';
+import {
+  type Checked,
+  type CheckInput,
+  createDirectCheck,
+  type Examination,
+  preventsStart,
+} from './direct-check.ts';
+
+export interface OwnerCheck {
+  isOwner(guest: string): boolean;
+  isDue(guest: string): boolean;
+  check(input: CheckInput): Promise<void>;
+  /** Repeats the checks. `expire` must precede a series of these. */
+  refresh(input: CheckInput): Promise<Examination>;
+  expire(): void;
+  /** See StandbyCheck. */
+  unanswered(guest: string, fault?: FitnessFinding): void;
+  warnings(): readonly Condition[];
+}
+
+interface Result {
+  readonly direct?: Checked | undefined;
+  readonly findings: readonly GuestFinding[];
+  readonly digest: string | undefined;
+  readonly at: Millis;
+}
+
+const INTERVAL: Millis = 5 * 60_000;
+
+export function createOwnerCheck(
+  deps: Pick<PartContext, 'self' | 'config' | 'ledger' | 'ports' | 'nodeName'>,
+): OwnerCheck {
+  const {
+    self,
+    config,
+    ledger,
+    ports: { clock },
+  } = deps;
+  const results = new Map<string, Result>();
+  const checks = createDirectCheck(deps, () => results.values());
+
+  function isOwner(guest: string): boolean {
+    const entry = serviceEntry(ledger(), guestsOf(config()).get(guest)?.service ?? '');
+    const runsHere = entry?.owner === self && ['started', 'migrating', 'checking'].includes(entry.state);
+    if (!runsHere) results.delete(guest);
+    return runsHere;
+  }
+
+  async function check(input: CheckInput, isRequested: boolean): Promise<Examination> {
+    const { guest, digest, devices } = input;
+    const last = results.get(guest)?.direct;
+    const checked = await checks.run(input, last, undefined, isRequested);
+    const direct = typeof checked === 'string' ? last : checked;
+    const findings = [
+      ...(direct?.findings ?? []).map((one) => (one.takeoverOnly ? asWarning(one) : one)),
+      ...devices,
+      ...(typeof checked === 'string' ? [unverified('the guest', checked)] : []),
+    ];
+    results.set(guest, { direct, findings, digest, at: clock.now() });
+    return { findings, disks: direct?.disks ?? [], omitted: direct?.omitted ?? [] };
+  }
+
+  return {
+    isOwner,
+    isDue(guest) {
+      if (!isOwner(guest)) return false;
+      const digest = guestRecord(ledger(), guest)?.digest;
+      // The start or the migration has just proven this host.
+      const last = results.get(guest) ?? { findings: [], digest, at: clock.now() };
+      results.set(guest, last);
+      return preventsStart(last.findings) || last.digest !== digest || clock.now() - last.at >= INTERVAL;
+    },
+    check: async (input) => void (await check(input, false)),
+    refresh: (input) => check(input, true),
+    expire: checks.expire,
+    unanswered(guest, fault) {
+      if (fault !== undefined && isOwner(guest))
+        results.set(guest, { findings: [error(fault.cause, fault.fix)], digest: undefined, at: clock.now() });
+    },
+    warnings() {
+      const node = deps.nodeName(self);
+      const named = (text: string): string => text.replaceAll(/\b(?:this|that) host\b/g, node);
+      const faults = [...results].flatMap(([guest, { findings }]) =>
+        findings.filter((one) => preventsStart([one]) && isOwner(guest)).map((one) => ({ ...one, guest })),
+      );
+      return [...Map.groupBy(faults, ({ text }) => text)].map(([text, same]) =>
+        condition('guest.host-unfit', {
+          guest: firstOf(same.map(({ guest }) => guest).toSorted(), 3),
+          node,
+          cause: named(text),
+          fix: named(same[0]?.fix ?? ''),
+          canStart: false,
+        }),
+      );
+    },
+  };
+}
