@@ -1,4 +1,4 @@
-/** The codes of `picket doctor` that are not conditions: its advice, and the reasons why there is no status. */
+/** The codes of `picket doctor` that are not conditions: advice, details, and the reasons why there is no status. */
 export const FINDINGS = {
   'backup.unsafe-retention': 'The command after a scheduled backup can delete the backups of other clusters.',
   'clock.not-synchronized': 'The clock of a host is not synchronized.',

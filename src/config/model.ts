@@ -332,6 +332,8 @@ export interface ConfigProblem {
   readonly check?: string;
   /** The check did not finish, so it has not passed. */
   readonly timedOut?: true;
+  /** The services run, so `picket check` only warns, but they cannot fail over. */
+  readonly preventsFailover?: true;
   /** ID of the resource that is certain to fail on the host. */
   readonly prevents?: string;
   /** The commands to run on the host. Set only if the hint consists entirely of commands. */

@@ -121,6 +121,7 @@ async function checkRequirements(
       area: isStorage ? 'storage' : 'cluster.xml',
       check: check.code,
       ...(timedOut && { timedOut }),
+      ...(finding.preventsFailover && { preventsFailover: true }),
       ...(code && { code }),
       ...(steps && { steps }),
       ...(isFatal && wanted.resource !== undefined && { prevents: wanted.resource }),

@@ -103,7 +103,8 @@ export function failedCheck(
   problem: ConfigProblem,
   show = picket('check', '--all-nodes'),
 ): HostProblem {
-  const { area = 'cluster.xml', severity, message, hint = '', steps = [], check } = problem;
+  const { area = 'cluster.xml', message, hint = '', steps = [], check } = problem;
+  const severity = problem.preventsFailover ? 'error' : problem.severity;
   const cause = steps.length > 0 || hint === '' ? message : `${message} (${hint})`;
   const details = { area, severity, ...(check && { check }) };
   return hostProblem('host.check-failed', node, cause, stepsOn(node, steps, show), details);

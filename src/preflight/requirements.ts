@@ -63,6 +63,8 @@ export type HostItem =
  */
 export interface Complaint extends Partial<Pick<ConfigProblem, 'severity' | 'hint' | 'code' | 'steps'>> {
   readonly message: string;
+  /** See ConfigProblem. */
+  readonly preventsFailover?: true;
   /** A remedy that mixes text and commands. It replaces `hint`. */
   readonly fix?: Advice;
   /** A likely correction of cluster.xml, which is shown instead of the remedy next to a position in the file. */

@@ -9,7 +9,10 @@ export interface Place {
   readonly path: string;
 }
 
-type Details = Pick<ConfigProblem, 'area' | 'check' | 'timedOut' | 'code' | 'prevents' | 'steps'>;
+type Details = Pick<
+  ConfigProblem,
+  'area' | 'check' | 'timedOut' | 'code' | 'prevents' | 'preventsFailover' | 'steps'
+>;
 
 export interface Problems {
   error(place: Place, message: string, hint?: string, details?: Details): void;

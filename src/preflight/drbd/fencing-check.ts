@@ -50,7 +50,8 @@ function policyComplaints(definition: DrbdDefinition, { shared }: DrbdUse): read
     other === 'resource-only'
       ? 'a disconnected node keeps writing before its peer is confirmed off'
       : 'DRBD never verifies that a missing peer is off, and the service cannot start without the peer';
-  return [warning(`DRBD fencing is ${other}, so ${risk}`, hint)];
+  const found = warning(`DRBD fencing is ${other}, so ${risk}`, hint);
+  return [other === 'resource-only' ? found : { ...found, preventsFailover: true }];
 }
 
 function handlerComplaints(

@@ -118,7 +118,7 @@ export function sorted(findings: readonly Finding[]): readonly Finding[] {
  * host is not a repetition, because that host may need a different command.
  */
 function covers(one: Finding, other: Finding): boolean {
-  const isSame = one.severity === other.severity && one.text === other.text;
+  const isSame = (one.severity === 'error' || other.severity === 'warning') && one.text === other.text;
   return isSame && other.nodes.every((node) => one.nodes.includes(node));
 }
 

@@ -14,14 +14,13 @@ export function reportText(
 ): string {
   const lines = findings.flatMap((one) => {
     const { severity, text, nodes, since, steps } = one;
-    const label = severity === 'error' ? 'error' : 'warning';
     const paint = severity === 'error' ? palette.bad : palette.careful;
     const where =
       nodes.length === 0 || nodes.every((node) => text.split(/[\s,:()]+/).includes(node))
         ? ''
         : `${listed(nodes)}: `;
     return [
-      ...columns([[{ text: label, paint }, { text: `${where}${text}` }]], width, 0),
+      ...columns([[{ text: severity, paint }, { text: `${where}${text}` }]], width, 0),
       ...(since === undefined ? [] : [`    since ${sinceText(since, now)}`]),
       `    ${palette.dim(`${placeOf(one)}:`)} ${lineOf(steps)}`,
     ];

@@ -1,4 +1,5 @@
 /** `picket doctor` never reports an error while the status of any member is OK. */
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { examine } from '#src/apps/cli/doctor/command.ts';
@@ -60,7 +61,7 @@ const FAULTS: Record<HostFaultCode, Fault & { readonly staysReady?: true; readon
   'drbd.disk-unusable': { drbd: [{ ...R0, disks: ['Diskless'] }] },
   'drbd.io-suspended': { drbd: [{ ...R0, suspended: ['user'] }], printedAs: 'drbd.suspended' },
   'drbd.sector-size': { host: { backingDisks: [{ ...BACKING, sectorSize: 4096 }] } },
-  'host.check-failed': { problems: [NO_FENCING] },
+  'host.check-failed': { problems: [{ ...NO_FENCING, severity: 'warning', preventsFailover: true }] },
   'key.unusable': { key: { problem: 'no key', summary: 'no key', steps: [] }, staysReady: true },
   'node.has-errors': {
     local: condition('watchdog.plain-file', {}),
@@ -230,4 +231,13 @@ test('a long migration is no error', async () => {
   pair.set({ local: { ...classify('migration.running'), text: 'migrating', steps: [], since } });
   expect(await pair.errors()).toEqual([]);
   expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
+test('the views of doctor take the severity of an error from a condition', () => {
+  // The verdict about the guests and the port tests decide whether their findings are errors.
+  const exempt = ['guests.ts', 'ports.ts'];
+  const deciding = readdirSync('src/views/doctor').filter((name) =>
+    /(?<![=!]== )'error'/.test(readFileSync(`src/views/doctor/${name}`, 'utf8')),
+  );
+  expect(deciding.filter((name) => !exempt.includes(name))).toEqual(['finding.ts']);
 });
