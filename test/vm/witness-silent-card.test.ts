@@ -14,9 +14,10 @@ defineRowTests(
       guest: 'migrates',
       async inject(pair, host) {
         await pair.shell(host, AWAIT_PROBES);
-        await ipBatch(`${pair.prefix}sw`, [`link set lan0${host} nomaster`]);
+        // The switch's namespace has the addresses of the BMCs, and would answer ARP for them on the detached port.
+        await ipBatch(`${pair.prefix}sw`, [`link set lan0${host} nomaster arp off`]);
       },
-      undo: (pair, host) => ipBatch(`${pair.prefix}sw`, [`link set lan0${host} master lan0`]),
+      undo: (pair, host) => ipBatch(`${pair.prefix}sw`, [`link set lan0${host} master lan0 arp on`]),
     },
   ],
   () => obtainVirtualPair('witness'),

@@ -11,8 +11,8 @@ const PortReport = object({
   isSettling: flag(),
   /** Whether the bridge returns the port's own probes. Absent until that is known. */
   forwards: optional(flag()),
-  /** The best response from the network. Absent until that is known. */
-  reaches: optional(strict(oneOf(['nothing', 'neighbor', 'node']))),
+  /** The best response from the network, where `device` is a fence device. Absent until that is known. */
+  reaches: optional(strict(oneOf(['nothing', 'device', 'neighbor', 'node']))),
   /** The nodes with which probes have ever been exchanged. */
   proven: list(number()),
 });

@@ -11,7 +11,8 @@ export interface PeerEvidence extends Evidence {
 
 export type Verdict = Omit<ProbeFinding, 'name'>;
 
-const STRENGTH = { nothing: 0, neighbor: 1, node: 2 } as const;
+/** A switch that has lost its own uplink may still connect a host to a fence device, but not to the clients. */
+const STRENGTH = { nothing: 0, device: 1, neighbor: 2, node: 3 } as const;
 const FILTERED = "the host's firewall drops bridged packets";
 
 /** Returns undefined if there is no fault, and `previous` while the evidence is incomplete. */
@@ -36,8 +37,8 @@ export function judge(
   if ([own, ...suspects].some(({ reaches }) => reaches === undefined)) return previous;
   const rivals = suspects.filter(({ reaches = 'nothing' }) => STRENGTH[reaches] >= strength);
   if (rivals.length === 0) return undefined;
-  const connected = rivals.find(({ reaches }) => reaches !== 'nothing');
-  if (strength === 0 && connected !== undefined)
+  const connected = rivals.find(({ reaches = 'nothing' }) => STRENGTH[reaches] > strength);
+  if (strength < STRENGTH.neighbor && connected !== undefined)
     return { kind: 'silent', why: `it has carrier, but reaches no other host, while ${connected.node} does` };
   const names = rivals.map(({ node }) => node).join(', ');
   return { kind: 'doubtful', why: `probes to or from ${names} are lost, and either host may be the cause` };

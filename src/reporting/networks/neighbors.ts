@@ -3,6 +3,11 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
+export interface Neighbor {
+  readonly ip: string;
+  readonly kind: 'neighbor' | 'device';
+}
+
 /** Each address costs one broadcast per round, and a switch may limit the rate of ARP. */
 const MAX_NEIGHBORS = 4;
 
@@ -11,7 +16,7 @@ export async function neighborsOf(
   { heartbeat, quorum, health, nodes }: ClusterConfig,
   self: NodeId,
   bridge: string,
-): Promise<readonly string[]> {
+): Promise<readonly Neighbor[]> {
   const gateways = (await readTextOrEmpty(files, '/proc/net/route')).split('\n').flatMap((line) => {
     const [device, , gateway = ''] = line.split('\t');
     return device === bridge ? Buffer.from(gateway, 'hex').toReversed().join('.') : [];
@@ -23,7 +28,10 @@ export async function neighborsOf(
     ...heartbeat.ping,
     quorum.witness?.host ?? '',
     ...health.flatMap(({ kind, target }) => (kind === 'ping' ? target : [])),
-    ...devices.map(({ attributes }) => attributes['ip'] ?? attributes['ipaddr'] ?? ''),
   ];
-  return [...new Set(addresses)].filter((ip) => /^[1-9]\d*(\.\d+){3}$/.test(ip)).slice(0, MAX_NEIGHBORS);
+  const ofDevices = devices.map(({ attributes }) => attributes['ip'] ?? attributes['ipaddr'] ?? '');
+  return [...new Set([...addresses, ...ofDevices])]
+    .filter((ip) => /^[1-9]\d*(\.\d+){3}$/.test(ip))
+    .slice(0, MAX_NEIGHBORS)
+    .map((ip) => ({ ip, kind: addresses.includes(ip) ? 'neighbor' : 'device' }));
 }

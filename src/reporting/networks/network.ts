@@ -4,12 +4,13 @@ import { oneLine } from '#src/config/safe-text.ts';
 import type { Millis, Tap, Taps } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { judge, type Verdict } from './judge.ts';
+import type { Neighbor } from './neighbors.ts';
 import { createProber, type Prober, type ProberDeps } from './prober.ts';
 
 export interface NetworkDeps extends Omit<ProberDeps, 'tap'> {
   readonly taps: Taps;
   readonly stopped: AbortSignal;
-  readonly neighbors: () => Promise<readonly string[]>;
+  readonly neighbors: () => Promise<readonly Neighbor[]>;
   /** Called when a port has begun to forward. */
   readonly connected: () => void;
 }

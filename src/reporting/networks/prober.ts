@@ -4,6 +4,7 @@ import type { Clock, Millis, Tap } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { decodeArpReply, decodeProbe, encodeArpProbe, encodeProbe } from '#src/wire/probe-frames.ts';
 import type { PeerEvidence } from './judge.ts';
+import type { Neighbor } from './neighbors.ts';
 import type { ProvenPaths } from './proven-paths.ts';
 
 export interface ProberDeps {
@@ -25,7 +26,7 @@ export interface Prober {
   /** Whether a path that has worked before is losing probes. */
   isLosing(): boolean;
   /** Sends ARP probes. The next exchange reads the replies. */
-  solicit(neighbors: readonly string[]): void;
+  solicit(neighbors: readonly Neighbor[]): void;
   report(): PortReport;
   peers(): readonly PeerEvidence[];
 }
@@ -58,9 +59,9 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
   let returnedRound = 0;
   let unreturned = 0;
   let forwards: boolean | undefined;
-  let solicited: readonly string[] | undefined;
-  /** Whether a neighbor has replied in each of the last rounds. */
-  let replies: readonly boolean[] = [];
+  let solicited: readonly Neighbor[] | undefined;
+  /** The neighbors that have replied in each of the last rounds. */
+  let replies: readonly (readonly Neighbor[])[] = [];
 
   const passes = (node: NodeId): boolean => now - (paths.get(node)?.passedAt ?? -Infinity) < PASSED_MS;
 
@@ -106,9 +107,9 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
   }
 
   /** A router that is a guest of this host also replies while the uplink is dead. */
-  function hasReply(frames: readonly Uint8Array[], neighbors: readonly string[]): boolean {
+  function responders(frames: readonly Uint8Array[], neighbors: readonly Neighbor[]): readonly Neighbor[] {
     const senders = new Map(frames.map(decodeArpReply).map((reply) => [reply?.ip, reply?.mac]));
-    return neighbors.flatMap((ip) => senders.get(ip) ?? []).some((sender) => tap.isExternal(sender));
+    return neighbors.filter(({ ip }) => senders.has(ip) && tap.isExternal(senders.get(ip) ?? ''));
   }
 
   /** A firewall may block the traffic between guests, and still pass their traffic through the uplink. */
@@ -125,7 +126,8 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
   function reaches(): PortReport['reaches'] {
     if ([...paths.values()].some(({ passedAt }) => now - passedAt < RECEIVED_MS)) return 'node';
     if (replies.length === 0) return undefined;
-    return replies.includes(true) ? 'neighbor' : 'nothing';
+    const kinds = replies.flat().map(({ kind }) => kind);
+    return kinds.includes('neighbor') ? 'neighbor' : (kinds[0] ?? 'nothing');
   }
 
   return {
@@ -138,7 +140,7 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
       const frames = tap.receive();
       for (const frame of frames) accept(frame);
       replies =
-        solicited === undefined ? [] : [hasReply(frames, solicited), ...replies].slice(0, LOST_ROUNDS);
+        solicited === undefined ? [] : [responders(frames, solicited), ...replies].slice(0, LOST_ROUNDS);
       solicited = undefined;
       checkForwarding();
       for (const { port, receivedAt } of paths.values())
@@ -155,7 +157,7 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
     isLosing: () => [...paths.values()].some(({ lost }) => lost > 0),
     solicit(neighbors) {
       solicited = neighbors;
-      for (const ip of neighbors) tap.send(encodeArpProbe(mac, ip));
+      for (const { ip } of neighbors) tap.send(encodeArpProbe(mac, ip));
     },
     report() {
       const reached = reaches();

@@ -5,7 +5,7 @@ import { currentFence } from '#src/cluster/fencing/being-fenced.ts';
 import { type DeviceFault, deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { lastFenceTest } from '#src/cluster/ledger/last-fence-test.ts';
-import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
+import { isDown } from '#src/cluster/ledger/network-records.ts';
 import { type FenceRecord, lastFenceOf, lastFenceTexts } from '#src/cluster/ledger/records.ts';
 import { countedOn, currentTerms } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isIndependent, mayBeIndependent, witnessRole } from '#src/cluster/ledger/witness-role.ts';
@@ -142,7 +142,7 @@ function followsNetworkLoss(
 ): boolean {
   const networks =
     healthRecord(ledger, config.nodes.find(({ name }) => name === by)?.id ?? 0)?.networks ?? [];
-  const lost = networks.filter((one) => lacksCarrier(one) || one.probe === 'silent');
+  const lost = networks.filter((one) => isDown(one) && one.probe !== 'filtered');
   return !saysOff && lost.some((one) => since > one.since - NETWORK_DETECTION_MS);
 }
 

@@ -3,6 +3,7 @@
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { Advice } from '#src/conditions/advise.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { addsDetail, downFor, isReported, readinessStates } from '#src/conditions/derived/readiness.ts';
 import type { State } from '#src/conditions/derived/state.ts';
 import { firstOf } from '#src/conditions/format.ts';
@@ -70,20 +71,21 @@ export function readinessImpact(status: StatusDocument): readonly string[] {
   if (readiness?.state !== 'not-ready' || view?.mayStart !== true) return [];
   return readiness.nodes.flatMap((outcome) => {
     const causes = outcome.causes.filter(
-      (cause) => isReported(cause, status) && briefly(cause) !== undefined,
+      (cause) => isReported(cause, status) && briefly(cause, status) !== undefined,
     );
     const [first] = causes;
     const down = downFor(outcome, causes);
     return first === undefined || down.length === 0
       ? []
-      : [outcomeText({ ...outcome, down, causes }, briefly(first))];
+      : [outcomeText({ ...outcome, down, causes }, briefly(first, status))];
   });
 }
 
-function briefly({ kind, node, text }: ReadinessCause): string | undefined {
+function briefly({ kind, node, text }: ReadinessCause, { conditions }: StatusDocument): string | undefined {
   if (kind === 'fencing') return `${node} cannot be fenced`;
   if (kind === 'data') return `${node} has no usable copy of the data`;
-  if (kind === 'network') return `${node} has no uplink`;
+  const isDoubtful = conditions?.some((one) => hasCode(one, 'network.doubtful') && one.node === node);
+  if (kind === 'network') return `${node} ${isDoubtful ? 'may have' : 'has'} no uplink`;
   if (kind === 'storage') return `${node} cannot read the storage`;
   if (kind === 'host') return `${node} does not meet the requirements`;
   return kind === 'frozen' || kind === 'witness' ? text : undefined;

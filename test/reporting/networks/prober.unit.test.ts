@@ -58,13 +58,16 @@ test.each([
   [false, 'nothing'],
 ])('a router that is external (%s) proves: %s', async (isExternal, reaches) => {
   const { prober, exchange } = await setUp(isExternal);
-  prober.solicit(['10.0.0.1']);
+  prober.solicit([{ ip: '10.0.0.1', kind: 'neighbor' }]);
   exchange(1, encodeArpProbe(PEER, '10.0.0.1').with(21, 2).copyWithin(28, 38, 42));
   expect(prober.report().reaches).toBe(reaches);
 });
 
 test.each([
   ['nothing', 'node', 'silent'],
+  ['nothing', 'device', 'silent'],
+  ['device', 'neighbor', 'silent'],
+  ['device', 'device', 'doubtful'],
   ['neighbor', 'node', 'doubtful'],
   ['node', 'neighbor', undefined],
   ['node', 'node', 'doubtful'],
