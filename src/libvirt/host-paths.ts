@@ -13,7 +13,7 @@ export interface HostPath {
 }
 
 /** libvirt creates the directories of its own sockets when the guest starts. */
-const LIBVIRT_DIRECTORY = /^\/(?:var\/lib|var\/log|(?:var\/)?run)\/libvirt\//;
+export const LIBVIRT_DIRECTORY = /^\/(?:var\/lib|var\/log|(?:var\/)?run)\/libvirt\//;
 
 export function hostPathsOf(root: XmlNode): readonly HostPath[] {
   const at = (kind: string, attribute: string, ...path: readonly string[]): readonly HostPath[] =>

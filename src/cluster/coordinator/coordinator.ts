@@ -14,6 +14,7 @@ import {
 } from '#src/cluster/health/cluster-prerequisites.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
+import { cannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, lostByMove, regainedByMove } from '#src/cluster/ledger/network-records.ts';
@@ -224,6 +225,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     healthySince: health.since,
     networks: health.networks,
     storageFault: health.storageFault,
+    isUnfit: (node, service) =>
+      cannotStart(deps.currentLedger(), view, node, service.id) && canMoveExternally(service, deps.agents),
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     migratable: (service) => migratableAmong(config().services, service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),

@@ -1,14 +1,15 @@
 /**
  * What each node lacks in order to take over a service, such as a unit, a file or a bridge. The findings are kept in the
- * ledger (`fitness:ID`), so that every node can report them. They are advisory: placement still tries such a node,
- * because a finding can be wrong. DRBD copies, which do restrict placement, are in prerequisite-records.ts.
+ * ledger (`fitness:ID`), so that every node can report them. They are advisory: placement prefers another node for a guest,
+ * but still tries such a node, because a finding can be wrong. DRBD copies, which do restrict placement, are in
+ * prerequisite-records.ts.
  */
 
 import { type Infer, list, object, oneOf, onlyTrue, optional, record, text } from '#src/api/types/schema.ts';
 import { steps as stepList } from '#src/api/types/step.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { abridged } from '#src/config/safe-text.ts';
-import type { Ledger, NodeId } from '#src/membership/types.ts';
+import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 
 export type FitnessFinding = Infer<typeof FitnessFinding>;
 export const FitnessFinding = object({
@@ -68,6 +69,23 @@ export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined
   const value = ledger.get(fitnessKey(node))?.value;
   if (!conforms(FitnessRecord, value) || value.boot !== boot) return {};
   return fitnessRecord(value.boot, Object.entries(value.services)).services;
+}
+
+/** Placement queries each record once per service, so its validation is cached. */
+const validity = new WeakMap<object, FitnessRecord | undefined>();
+
+/** Whether the member has a definite finding against the start of the service. */
+export function cannotStart(ledger: Ledger, { members }: View, node: NodeId, service: string): boolean {
+  const stored = ledger.get(fitnessKey(node));
+  if (stored === undefined) return false;
+  if (!validity.has(stored))
+    validity.set(stored, conforms(FitnessRecord, stored.value) ? stored.value : undefined);
+  const found = validity.get(stored);
+  const isCurrent = members.some(({ id, incarnation }) => id === node && incarnation.boot === found?.boot);
+  return (
+    isCurrent &&
+    (found?.services[service] ?? []).some(({ prevents, unknown }) => prevents === 'start' && !unknown)
+  );
 }
 
 /** Omits the kinds of findings that only a newer version knows. */

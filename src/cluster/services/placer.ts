@@ -67,6 +67,8 @@ export interface NodeFacts {
   readonly networks?: (node: NodeId, service: ServiceConfig) => readonly NetworkState[];
   /** Why the node cannot read the service's disks. */
   readonly storageFault?: (node: NodeId, service: ServiceConfig) => string | undefined;
+  /** Whether the node has reported that it could not start the service's guest. */
+  readonly isUnfit?: (node: NodeId, service: ServiceConfig) => boolean;
 }
 
 export interface PlacingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'log' | 'config'> {
@@ -242,6 +244,10 @@ export function createPlacement(deps: PlacingDeps): Placement {
     return [{ kind: 'storage', message, passing: false }];
   }
 
+  function isUnfit(node: NodeId, service: ServiceConfig): boolean {
+    return deps.isUnfit?.(node, service) === true && index().entry(service.id)?.owner !== node;
+  }
+
   function isWaiting({ id }: ServiceConfig): boolean {
     const entry = index().entry(id);
     return entry !== undefined && wantsStart(entry);
@@ -253,7 +259,8 @@ export function createPlacement(deps: PlacingDeps): Placement {
     const hasFault = deps
       .nodes()
       .some(({ id }) => networks(id, service).some(isDown) || deps.storageFault?.(id, service) !== undefined);
-    return hasConstraints || hasFault || index().isRelated(service) || budget.isEnforced();
+    const hasUnfit = deps.nodes().some(({ id }) => isUnfit(id, service));
+    return hasConstraints || hasFault || hasUnfit || index().isRelated(service) || budget.isEnforced();
   }
 
   /**
@@ -351,6 +358,7 @@ export function createPlacement(deps: PlacingDeps): Placement {
         company: company(about, service, at),
         strands,
         isCrowded,
+        isUnfit: isUnfit(at, service),
         cutOff: fault === undefined ? failing?.words : faultText(fault),
       };
     };

@@ -1,6 +1,7 @@
 /** Decides when the trial starts on this host run: one at a time, and never while the host has more important work. */
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { TrialVerdict } from '#src/reporting/trials/trial-start.ts';
+import type { Recheck } from './network-disks.ts';
 
 export interface TrialRequest {
   /** Describes everything that the verdict is known to depend on. The trial is repeated when this changes. */
@@ -51,6 +52,8 @@ interface Entry {
   /** The last attempt was inconclusive. */
   wasSilent: boolean;
   retryAt: Millis;
+  /** When the guest's network disks were last opened. */
+  openedAt?: Millis;
 }
 
 const BETWEEN_TRIALS: Millis = 500;
@@ -61,6 +64,12 @@ const LONGEST_RETRY: Millis = 45_000;
 /** The pause after a trial before any retry, as a multiple of its duration. It limits the load of many failing guests. */
 const REST_FACTOR = 30;
 const OVERDUE_MARGIN: Millis = 10 * 60_000;
+/** Nothing on this host shows a lost path to a storage server, so one of its guests is rechecked at this interval. */
+const RECHECK: Millis = 2 * 60_000;
+/** This limits the load if each guest has its own server. */
+const BETWEEN_RECHECKS: Millis = 30_000;
+/** Ceph takes about 25 s to detect a failed OSD, which must not cause a warning. */
+const AFTER_FAILED_RECHECK: Millis = 20_000;
 
 export function createTrialQueue({ clock, interval, mustYield, finished }: TrialQueueDeps): TrialQueue {
   const entries = new Map<string, Entry>();
@@ -70,6 +79,7 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   let notBefore = 0;
   let retriesFrom = 0;
   let periodicFrom = 0;
+  let rechecksFrom = 0;
 
   function next(): readonly [string, Entry] | undefined {
     const now = clock.now();
@@ -86,6 +96,42 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     return changed ?? periodic ?? retry;
   }
 
+  /** The guests of a server take turns, so that a fault of a single image is detected eventually. */
+  function nextRecheck(): Entry | undefined {
+    if (clock.now() < rechecksFrom) return undefined;
+    const passed = [...entries.values()]
+      .filter(
+        (entry) => entry.request !== undefined && entry.attempts === 0 && recheckIn(entry) !== undefined,
+      )
+      .toSorted((a, b) => (a.openedAt ?? 0) - (b.openedAt ?? 0));
+    const byServers = Map.groupBy(passed, (entry) => recheckIn(entry)?.servers);
+    return [...byServers.values()].find((all) => clock.now() - (all.at(-1)?.openedAt ?? 0) >= RECHECK)?.[0];
+  }
+
+  /** A failure only schedules a trial, which gives the verdict. */
+  async function recheck(entry: Entry): Promise<void> {
+    const cancel = new AbortController();
+    running = cancel;
+    const opens = await recheckIn(entry)?.run(cancel.signal);
+    running = undefined;
+    rechecksFrom = clock.now() + BETWEEN_RECHECKS;
+    if (opens === true) entry.openedAt = clock.now();
+    else if (!cancel.signal.aborted) {
+      entry.attempts += 1;
+      entry.retryAt = clock.now() + AFTER_FAILED_RECHECK;
+    }
+    follow();
+  }
+
+  function nextJob(): (() => Promise<void>) | undefined {
+    const [guest, entry] = next() ?? [];
+    const request = entry?.request;
+    const due = nextRecheck();
+    // The retries of a lasting failure must not starve the rechecks.
+    if (due !== undefined && request?.inputs === entry?.tried) return () => recheck(due);
+    return guest === undefined || !entry || !request ? undefined : () => run(guest, entry, request);
+  }
+
   function settle(guest: string, entry: Entry, inputs: string, verdict: TrialVerdict): void {
     const now = clock.now();
     const isSilent = verdict.kind === 'inconclusive';
@@ -93,6 +139,11 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
     // The other guests may have failed for the same reason.
     if (!isBad && entry.attempts > 0)
       for (const other of entries.values()) if (other.attempts > 0) delete other.tried;
+    // The other guests of the same storage servers are probably affected too.
+    const servers = verdict.kind === 'failed' ? recheckIn(entry)?.servers : undefined;
+    if (servers !== undefined)
+      for (const other of entries.values()) if (recheckIn(other)?.servers === servers) delete other.tried;
+    entry.openedAt = now;
     // libvirt restarts during an update, so one trial without an answer is no result yet.
     if (!isSilent || entry.wasSilent) entry.last = { verdict, inputs, at: now, wall: clock.wall() };
     entry.wasSilent = isSilent;
@@ -118,14 +169,14 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
   }
 
   function follow(): void {
-    const [guest, entry] = (running === undefined && !isStopped && next()) || [];
-    if (running === undefined && entry === undefined) return;
+    const job = running === undefined && !isStopped ? nextJob() : undefined;
+    if (running === undefined && job === undefined) return;
     timer();
     if (mustYield()) {
       notBefore = clock.now() + AFTER_YIELDING;
       running?.abort();
-    } else if (guest !== undefined && entry?.request !== undefined) {
-      if (clock.now() >= notBefore) void run(guest, entry, entry.request);
+    } else if (job !== undefined) {
+      if (clock.now() >= notBefore) void job();
       else timer = clock.after(notBefore - clock.now(), follow);
     }
   }
@@ -159,4 +210,8 @@ export function createTrialQueue({ clock, interval, mustYield, finished }: Trial
       running?.abort();
     },
   };
+}
+
+function recheckIn({ last }: Entry): Recheck | undefined {
+  return last?.verdict.kind === 'proven' ? last.verdict.recheck : undefined;
 }

@@ -1,29 +1,23 @@
-/**
- * Lets libvirt and QEMU judge whether a guest can start on this host, by creating a paused, transient stand-in and
- * destroying it. libvirt destroys the stand-in when the connection closes, so it outlives only a crash of libvirt.
- */
+/** Lets libvirt and QEMU judge whether a guest can start on this host, by starting its stand-in and opening its network disks. */
 
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
-import { runScript } from '#src/libvirt/shell.ts';
-import { SCRATCH } from '#src/libvirt/stand-in-name.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
-import {
-  cleanUp,
-  destroyStandIn,
-  type TrialPorts,
-  trialsOf,
-} from '#src/preflight/guests/stand-in-removal.ts';
+import { type TrialPorts, trialsOf } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';
+import { openImages, type Recheck, recheckOf } from './network-disks.ts';
 import { standInFor } from './stand-in.ts';
 import { hasPlainPorts } from './stand-in-devices.ts';
+import { CANCELED, launchStandIn } from './stand-in-launch.ts';
 
 /** `omitted` names the parts of the definition that neither the trial nor a direct check covers. */
-export type TrialVerdict = { readonly kind: 'proven'; readonly omitted: readonly string[] } | TrialFailure;
+export type TrialVerdict =
+  | { readonly kind: 'proven'; readonly omitted: readonly string[]; readonly recheck?: Recheck }
+  | TrialFailure;
 
 /** The results of one batch of trials, by stand-in. Guests with the same virtual hardware then share one trial. */
 export type TrialCache = Map<string, TrialFailure | undefined>;
@@ -32,16 +26,6 @@ export type TrialCache = Map<string, TrialFailure | undefined>;
 const CREATE_MS: Millis = 60_000;
 /** Includes the wait for other trials. */
 const TRIAL_MS: Millis = 5 * 60_000;
-
-const CANCELED = { kind: 'inconclusive', why: 'the trial start was canceled or ran out of time' } as const;
-
-/** libvirt gives its own directory to the user that QEMU runs as, even without `dynamic_ownership`. */
-const PREPARE = `set -e
-umask 022
-mkdir -p "$1"
-umask 077
-truncate -s 1M "$1/disk" "$1/medium"
-chown --reference=/var/lib/libvirt/qemu "$1/disk" "$1/medium"`;
 
 /**
  * Trials on one host run one at a time. A canceled trial returns immediately, and its stand-in is removed in the
@@ -53,8 +37,9 @@ export async function trialStart(
   definition: string,
   provided: Provided,
   cancel?: AbortSignal,
-  cache: TrialCache = new Map(),
+  batch?: TrialCache,
 ): Promise<TrialVerdict> {
+  const cache: TrialCache = batch ?? new Map();
   const domain = readTree(withRelaxedCpu(definition));
   if (domain?.name !== 'domain') return { kind: 'unproven', why: "the guest's definition is not valid" };
   const { type = '' } = domain.attributes;
@@ -71,17 +56,30 @@ export async function trialStart(
     if (cancel?.aborted === true) return CANCELED;
     const networks = provided === 'anything' ? [] : await attachableNetworks(ports, domain, cancel);
     if ('kind' in networks) return networks;
-    const standIn = standInFor(domain, (kind, name) =>
-      kind === 'bridge' ? provided !== 'anything' : networks.includes(name),
+    const standIn = standInFor(
+      domain,
+      (kind, name) => (kind === 'bridge' ? provided !== 'anything' : networks.includes(name)),
+      provided,
     );
     if ('why' in standIn) return { kind: 'unproven', why: standIn.why };
     if (!cache.has(standIn.xml)) {
       const template = find(domain, 'os', 'nvram')[0]?.attributes['template'];
-      cache.set(standIn.xml, await tryStandIn(ports, standIn.xml, template, cancel));
+      const result = await launchStandIn(ports, standIn.xml, CREATE_MS, cancel);
+      cache.set(
+        standIn.xml,
+        result?.kind === 'refused'
+          ? explainRefusal(result, template)
+          : result?.kind === 'silent'
+            ? { kind: 'inconclusive', why: result.message }
+            : result,
+      );
     }
     const failure = cache.get(standIn.xml);
     if (failure?.kind === 'inconclusive') cache.delete(standIn.xml);
-    return failure ?? { kind: 'proven', omitted: standIn.omitted };
+    const unopened = failure ?? (await openImages(ports, standIn, cancel, batch));
+    if ('kind' in unopened) return unopened;
+    const recheck = standIn.images.length > unopened.length && { recheck: recheckOf(ports, standIn) };
+    return { kind: 'proven', omitted: [...standIn.omitted, ...unopened], ...recheck };
   });
   return (await waitAtMost(ports.clock, TRIAL_MS, work, cancel)) ?? CANCELED;
 }
@@ -127,27 +125,4 @@ async function attachableNetworks(
       found.push(name);
   }
   return found;
-}
-
-/** Returns undefined if the stand-in started. */
-async function tryStandIn(
-  ports: TrialPorts,
-  xml: string,
-  template: string | undefined,
-  cancel: AbortSignal | undefined,
-): Promise<TrialFailure | undefined> {
-  const obstacle = await destroyStandIn(ports);
-  if (obstacle !== undefined) return obstacle;
-  try {
-    const prepared = await runScript(ports.commands, { script: PREPARE, args: [SCRATCH], timeout: QUERY_MS });
-    if (prepared instanceof Error)
-      return { kind: 'inconclusive', why: `cannot create the files in ${SCRATCH}: ${prepared.message}` };
-    if (cancel?.aborted === true) return CANCELED;
-    const args = ['create', '--paused', '--autodestroy', '/dev/stdin'];
-    const answer = await callVirsh({ ports }, QEMU_URI, args, CREATE_MS, cancel, xml);
-    if (answer.kind === 'silent') return { kind: 'inconclusive', why: answer.message };
-    return answer.kind === 'done' ? undefined : explainRefusal(answer, template);
-  } finally {
-    await cleanUp(ports);
-  }
 }

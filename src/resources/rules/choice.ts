@@ -36,6 +36,7 @@ const RULE_TEXTS: Readonly<Record<(typeof CRITERIA)[number], string>> = {
   asked: 'target of the move',
   failed: 'recent failures on the other nodes',
   left: 'relocation from the previous node',
+  fit: 'failed guest checks on the other nodes',
   network: "node on which the guest's network works",
   group: 'best node for the services that must run with it',
   yield: 'node on which no service must yield',

@@ -49,6 +49,8 @@ export interface Surroundings {
   readonly isTaken?: boolean;
   /** Why clients could not reach the service on the node, or which inherited health check fails there. */
   readonly cutOff?: string | undefined;
+  /** Whether the node's checks predict that the start would fail. They can be wrong, so the node stays eligible. */
+  readonly isUnfit?: boolean;
 }
 
 export interface PlacementInput {
@@ -98,7 +100,7 @@ export interface NodeRank {
 
 /** The meaning of each value in a score. See {@link rank}. */
 export const CRITERIA = [
-  ...(['able', 'asked', 'failed', 'left', 'network', 'group', 'yield', 'place'] as const),
+  ...(['able', 'asked', 'failed', 'left', 'fit', 'network', 'group', 'yield', 'place'] as const),
   ...(['company', 'owner', 'last', 'load', 'id'] as const),
 ] as const;
 
@@ -107,7 +109,7 @@ export const OUTSIDE_DOMAIN = 1000;
 
 /**
  * Ranks all nodes, best first and ineligible last. Eligible nodes are compared by these criteria, in order: the
- * service's target, no recent failure, not the node to leave, a working network, room for the whole `keep_together`
+ * service's target, no recent failure, not the node to leave, no failed guest check, a working network, room for the whole `keep_together`
  * group, no service that must yield, priority in the failover domain, no other services (exclusive="2"), the current owner, the last owner after
  * `enable`, the lowest load and the lowest id. The members of an unrestricted domain precede all other nodes.
  */
@@ -205,6 +207,7 @@ function judge(node: PlacementNode, domain: FailoverDomain | undefined, input: P
       entry.target === node.id ? 0 : 1,
       lastResort ? 1 : 0,
       input.avoid === node.id ? 1 : 0,
+      Number(around.isUnfit === true),
       around.cutOff === undefined ? 0 : 1,
       around.strands + Number(around.isCrowded === true),
       Number(displaces.length > 0) + Number(around.isTaken === true),
@@ -234,6 +237,7 @@ function remarks(
     entry.target === node.id && entry.targetBy === 'operator' ? 'requested by an operator' : '',
     failure?.recent === true ? `last resort: ${failureText(failure, now, failureReason)}` : '',
     avoid === node.id ? 'source of the relocation' : '',
+    around.isUnfit === true ? 'failed the guest checks' : '',
     around.cutOff ?? '',
     around.company === 0 ? '' : 'runs other services',
     around.strands === 0 ? '' : `cannot run ${around.strands} of its keep_together group`,

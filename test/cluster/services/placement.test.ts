@@ -198,6 +198,14 @@ test('a node whose storage hangs keeps its services, and starts no other until t
   expect(made.where()).toBe('a@2 b@2');
 });
 
+test.each([
+  [[1], 'a@2 b@2'],
+  [[1, 2], 'a@1 b@2'],
+])('the nodes %j, which have failed the guest checks, are tried last', async (unfit, where) => {
+  const made = await settled({ nodes: 2, unfit, services: [{ name: 'a' }, { name: 'b' }] });
+  expect(made.where()).toBe(where);
+});
+
 test('the only member is tried despite a fault of its storage', async () => {
   const made = bench({ nodes: 2, missing: [1], services: [{ name: 'a' }] });
   made.hung.add(2);

@@ -18,6 +18,8 @@ export interface ServicesPlan {
   readonly domains?: ClusterConfig['domains'];
   /** Nodes that are not members. */
   readonly missing?: readonly number[];
+  /** Nodes whose checks predict that a start would fail. */
+  readonly unfit?: readonly number[];
   /** Whether an operation succeeds. */
   readonly succeeds?: (operation: string, service: string, node: number) => boolean;
   /** Whether the services contain guests. */
@@ -112,6 +114,7 @@ export function bench(
     leaving: () => leaving,
     unhealthy: (node, check) =>
       unhealthy.has(node) ? { words: `health check ${check}: no carrier`, known: true } : undefined,
+    isUnfit: (node) => plan.unfit?.includes(node) === true,
     storageFault: (node) => (hung.has(node) ? '/nas does not respond' : undefined),
     clock,
     log: SILENT,

@@ -169,6 +169,29 @@ END
     expect(await sh('virsh -q net-port-list lan')).toBe('');
   });
 
+  test('opens a network disk read-only, and names a missing image or server', async () => {
+    const served = (name: string) =>
+      plainGuest(`<disk type='network'><source protocol='nbd' name='${name}'><host name='127.0.0.1' port='10809'/></source>
+        <target dev='hda' bus='ide'/></disk>`);
+    // QEMU would refuse this export for a writable disk.
+    await sh(`truncate -s 1M ${DATA}/served
+      qemu-nbd -r -t -b 127.0.0.1 -f raw -x web ${DATA}/served >/run/nbd.log 2>&1 &
+      echo $! >/run/nbd.pid`);
+    await expect.poll(() => sh('ss -Hltn sport 10809')).not.toBe('');
+    expect(await check(served('web'))).toEqual({
+      errors: [],
+      trial: 'passed',
+      omitted: ['writing to network disks'],
+    });
+    expect((await check(served('typo'))).errors).toEqual([
+      expect.stringMatching(
+        /^disk hda: cannot open nbd:typo on 127\.0\.0\.1:10809: .*export.*create the image/,
+      ),
+    ]);
+    await sh('kill -9 $(cat /run/nbd.pid)');
+    expect((await check(served('web'))).errors).toEqual([expect.stringContaining('Connection refused')]);
+  });
+
   test('is combined with the direct checks, which report each fault once', async () => {
     await sh(`cd ${DATA}; qemu-img create -qf qcow2 gone.qcow2 1M; qemu-img create -qf qcow2 -F qcow2 -b gone.qcow2 middle.qcow2
       qemu-img create -qf qcow2 -F qcow2 -b ${DATA}/middle.qcow2 clone.qcow2; rm gone.qcow2`);
@@ -317,7 +340,7 @@ END
   });
 
   test('has a stand-in that is small, is not listed as a guest, and sends no frame even if it is resumed', async () => {
-    const standIn = standInFor(readTree(busyGuest(DATA)) as never, () => true);
+    const standIn = standInFor(readTree(busyGuest(DATA)) as never, () => true, NOTHING);
     await writeFile(`${fixture.lab.shared}/resumed.xml`, 'xml' in standIn ? standIn.xml : '');
     await sh(`mkdir ${SCRATCH}; truncate -s 1M ${SCRATCH}/disk ${SCRATCH}/medium
       virsh -q create --paused ${fixture.lab.shared}/resumed.xml`);

@@ -10,13 +10,18 @@ import { trialStart } from '#src/reporting/trials/trial-start.ts';
 import { busyGuest, plainGuest } from '#test/preflight/guests/trial-guests.ts';
 
 function derive(xml: string) {
-  const standIn = standInFor(readTree(xml) as never, (_kind, name) => name !== 'pool');
+  const standIn = standInFor(readTree(xml) as never, (_kind, name) => name !== 'pool', {
+    volumes: [],
+    directories: ['/mnt'],
+  });
   if ('why' in standIn) throw new Error(standIn.why);
   return standIn;
 }
 
 const inDomain = (text: string): string => plainGuest().replace('<devices>', `${text}$&`);
 const inOs = (text: string): string => plainGuest().replace('</os>', `${text}$&`);
+const disk = (type: string, text: string): string =>
+  plainGuest(`<disk type='${type}'>${text}<target dev='vda'/></disk>`);
 const bridged = (text: string): string =>
   plainGuest(`<interface type='bridge'><source bridge='br0'/>${text}</interface>`);
 
@@ -52,14 +57,41 @@ test.each<[string, readonly string[], readonly string[]]>([
   [inDomain('<seclabel type="static"><label>held</label></seclabel>'), ['a static <seclabel>'], []],
   [
     plainGuest(`<disk type="network"><source protocol="rbd" name="held"/><auth username="held"/>
-      <encryption format="held"/><backingStore><source file="/held"/></backingStore><target dev="vda"/></disk>`),
+      <encryption format="held"/><backingStore type="file"><source file="/held"/></backingStore><target dev="vda"/></disk>`),
+    ['writing to network disks', 'the passphrase of disk vda', 'any backing files of disk vda'],
+    [],
+  ],
+  [disk('network', '<source protocol="iscsi" name="held"/>'), ['the source of disk vda'], []],
+  [
+    disk('network', '<source protocol="nbd"><host socket="/mnt/held"/></source>'),
     ['the source of disk vda'],
+    [],
+  ],
+  [disk('volume', '<source pool="held" volume="a" mode="direct"/>'), ['the source of disk vda'], []],
+  [disk('volume', '<source pool="held" volume="a"/>'), [], []],
+  [
+    disk('block', '<source dev="/held"><encryption/><reservations/></source>'),
+    ['the passphrase of disk vda', '<reservations> in <source>'],
+    [],
+  ],
+  [disk('block', '<driver type="qcow2"/><source dev="/held"/>'), ['any backing files of disk vda'], []],
+  [disk('file', '<source file="/held" future="/held/too"/>'), ['future of <source>'], []],
+  [inOs('<nvram type="network"><source name="held"/></nvram>'), ['<source> in <nvram>'], []],
+  [inDomain('<numatune><memnode nodeset="held"/></numatune>'), ['<memnode> in <numatune>'], []],
+  [
+    plainGuest('<tpm><backend type="emulator"><encryption secret="held"/></backend></tpm>'),
+    ['the passphrase of the TPM'],
+    [],
+  ],
+  [
+    plainGuest('<graphics type="spice" tlsPort="5901" socket="/held"/>'),
+    ['TLS for SPICE', 'socket of <graphics>'],
     [],
   ],
   [bridged('<virtualport type="openvswitch"><parameters interfaceid="held"/></virtualport>'), [], []],
   [
     bridged('<mtu size="held"/><bandwidth><inbound floor="held"/></bandwidth><rom file="/held"/>'),
-    [],
+    ['the MTU of an interface', 'the bandwidth limits of an interface'],
     ['/held'],
   ],
   [bridged('<virtualport type="802.1Qbg"/><model type="held"/>'), ['the interface on bridge br0'], []],
@@ -68,8 +100,16 @@ test.each<[string, readonly string[], readonly string[]]>([
     ['the interface on network pool'],
     [],
   ],
-  [plainGuest('<interface type="direct"><source dev="held" mode="passthrough"/></interface>'), [], []],
-  [plainGuest('<interface type="vhostuser"><source path="/held" mode="client"/></interface>'), [], ['/held']],
+  [
+    plainGuest('<interface type="direct"><source dev="held" mode="passthrough"/></interface>'),
+    ['<interface> of type direct'],
+    [],
+  ],
+  [
+    plainGuest('<interface type="vhostuser"><source path="/held" mode="client"/></interface>'),
+    ['<interface> of type vhostuser'],
+    ['/held'],
+  ],
   [plainGuest('<serial type="tcp"><source service="held"/></serial>'), ['<serial> of type tcp'], []],
   [plainGuest('<serial type="pty"><log file="/held/log"/></serial>'), [], ['/held']],
   [plainGuest('<channel type="unix"><source mode="bind" path="/run/libvirt/held/a"/></channel>'), [], []],
@@ -77,13 +117,17 @@ test.each<[string, readonly string[], readonly string[]]>([
   [plainGuest('<tpm><backend type="passthrough"><device path="/held"/></backend></tpm>'), [], ['/held']],
   [plainGuest('<input type="evdev"><source dev="/held"/></input>'), [], ['/held']],
   [plainGuest('<rng><backend model="random">/held</backend></rng>'), [], ['/held']],
-  [plainGuest('<lease><key>held</key><target path="/held"/></lease>'), [], ['/held']],
-  [plainGuest('<filesystem type="mount"><source dir="/held"/></filesystem>'), [], ['/held']],
+  [plainGuest('<lease><key>held</key><target path="/held"/></lease>'), ['<lease>'], ['/held']],
+  [
+    plainGuest('<filesystem type="mount"><source dir="/held"/></filesystem>'),
+    ['shared directory /held'],
+    ['/held'],
+  ],
   [plainGuest('<shmem name="held"/>'), ['<shmem>'], []],
   [plainGuest('<hostdev type="scsi"><source name="held"/></hostdev>'), ['<hostdev> of type scsi'], []],
   [
     plainGuest('<hostdev type="mdev"><source><address uuid="held"/></source></hostdev>'),
-    [],
+    ['<hostdev> of type mdev'],
     ['/sys/bus/mdev/devices/held'],
   ],
   [
@@ -94,8 +138,21 @@ test.each<[string, readonly string[], readonly string[]]>([
 ])('definition %# is omitted, and is either named or checked', (definition, omitted, paths) => {
   const standIn = derive(definition);
   expect(standIn.xml).not.toMatch(/held|hostdev|locked/);
-  expect(standIn.omitted).toEqual(omitted);
+  expect(standIn.omitted.toSorted()).toEqual(omitted.toSorted());
   expect(parseDomain(definition)?.hostPaths.map(({ path }) => path)).toEqual(paths);
+});
+
+test('an ordinary guest has no untested part, and an unknown child of any device is one', () => {
+  const ordinary = busyGuest('/data').replace(/<qemu:commandline>.*/, '');
+  expect(derive(ordinary).omitted).toEqual([]);
+  for (const name of 'os disk interface serial channel graphics video memballoon rng backend emulator'.split(
+    ' ',
+  )) {
+    const at = ordinary.lastIndexOf(`</${name}>`);
+    expect(derive(`${ordinary.slice(0, at)}<future/>${ordinary.slice(at)}`).omitted).toEqual([
+      `<future> in <${name}>`,
+    ]);
+  }
 });
 
 test('names stay text', () => {
@@ -105,7 +162,9 @@ test('names stay text', () => {
 
 test('a guest with writable firmware has no stand-in', () => {
   const domain = readTree(inOs('<loader type="pflash">/fw</loader>'));
-  expect(standInFor(domain as never, () => true)).toEqual({ why: expect.stringContaining('writable') });
+  expect(standInFor(domain as never, () => true, 'anything')).toEqual({
+    why: expect.stringContaining('writable'),
+  });
 });
 
 test.each([
@@ -127,6 +186,54 @@ test.each([
   ['error: Nicht unterstützte Konfiguration', 'failed'],
 ])('%s is %s', (stderr, kind) => {
   expect(explainRefusal({ stderr }, '/usr/share/VARS.fd').kind).toBe(kind);
+});
+
+/** A host whose virsh gives this answer for each stand-in with a network disk. */
+function cephHost(answer: object, log = '') {
+  const opened: string[] = [];
+  const commands = {
+    dial(_path: string, _receive: unknown, ended: (how: string) => void) {
+      queueMicrotask(() => ended('no socket'));
+      return { send() {}, end() {} };
+    },
+    async run({ args, input = '' }: Command) {
+      const done = { kind: 'exited', code: 0, stdout: '', stderr: '' };
+      if (args.includes('dumpxml'))
+        return { ...done, code: 1, stderr: "error: failed to get domain 'picket-stand-in'" };
+      if (!String(input).includes('rbd')) return done;
+      opened.push(String(input));
+      return { ...done, ...answer };
+    },
+  };
+  const ports = {
+    commands,
+    clock: { now: () => 0, after: () => () => {} },
+    files: { read: async () => Buffer.from(log) },
+  };
+  const guest = (name: string) =>
+    disk('network', `<auth username='me'/><source protocol='rbd' name='${name}'/>`);
+  const attempt = (name: string) =>
+    trialStart(ports as never, 'qemu:///system', guest(name), { volumes: [], directories: [] });
+  return { opened, attempt };
+}
+
+test('an RBD image is opened only as a snapshot, which takes no lock', async () => {
+  const exited = { code: 1, stderr: 'error: internal error: process exited while connecting to monitor' };
+  const { opened, attempt } = cephHost(exited, 'OpenRequest: failed to find snapshot picket-stand-in');
+  expect(await attempt('vms/a')).toMatchObject({ kind: 'proven' });
+  expect(opened).toEqual([
+    expect.stringMatching(/<snapshot name='picket-stand-in'.*username='me'.*<readonly>/),
+  ]);
+  expect(await cephHost(exited).attempt('vms/a')).toMatchObject({ kind: 'failed' });
+});
+
+test('the guests of a silent server do not each wait for it', async () => {
+  const { opened, attempt } = cephHost({ kind: 'timed-out' });
+  for (const name of ['a', 'b', 'c', 'd'])
+    expect(await attempt(name)).toMatchObject({
+      findings: [{ text: expect.stringContaining('did not respond') }],
+    });
+  expect(opened).toHaveLength(2);
 });
 
 test('a guest with the reserved name is not destroyed, and keeps its log and NVRAM', async () => {
