@@ -71,7 +71,10 @@ test.skipIf(await libvirtMissing())(
     expect((await hosts.libvirt.virsh(home, 'dominfo', 'frozen')).stdout).not.toContain('monitor');
 
     // A reset keeps the QEMU process, so only the guest's writes can end the report.
-    await shell(`${serve(hosts.lab, 'broken')}; virsh reset broken`);
+    await shell(serve(hosts.lab, 'broken'));
+    // QEMU reconnects in the background, so the first boot can fail.
+    const reboot = () => shell('virsh reset broken').then(() => hosts.guest('broken').ticks(8_000));
+    await expect.poll(reboot, POLL).toBeGreaterThan(0);
     await expect.poll(faults, POLL).toEqual([]);
   },
   400_000,
