@@ -119,7 +119,7 @@ export interface Unready {
   };
 }
 
-export const COPY_FAULTS = ['diskless', 'disconnected', 'resyncing'] as const;
+export const COPY_FAULTS = ['diskless', 'disconnected', 'resyncing', 'hung', 'slow'] as const;
 
 /** This node's copy of a replicated disk. */
 export interface ReplicaState {

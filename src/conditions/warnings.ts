@@ -23,6 +23,7 @@ import {
   restoreStorage,
   START_WITNESS,
 } from './remedies.ts';
+import { hungDisk, slowDisk } from './stalled-disks.ts';
 import { run, type Step, whenRepaired } from './step.ts';
 import type { Definition, Named, Wording } from './types.ts';
 
@@ -485,6 +486,17 @@ export const WARNINGS = {
           : remedies[fault],
       };
     },
+  },
+  'drbd.disk-hung': {
+    severity: 'critical',
+    area: 'storage',
+    meaning: 'A disk under DRBD has completed none of its requests for 20 s.',
+    render: hungDisk,
+  },
+  'drbd.disk-slow': {
+    area: 'storage',
+    meaning: 'A disk under DRBD has been extremely slow for a minute, with almost no throughput.',
+    render: slowDisk,
   },
   'drbd.split-brain': {
     area: 'storage',

@@ -12,6 +12,10 @@ export interface Drbd {
   forcePromote(resource: string, timeoutMs: number): Promise<DrbdFailure | undefined>;
   /** Marks the copy of a disconnected Secondary as Outdated in its metadata. A connected copy stays UpToDate. */
   outdate(resource: string): Promise<DrbdFailure | undefined>;
+  /** Minor numbers of the resource's devices, such as 0 for /dev/drbd0. Empty if unknown. */
+  minors(resource: string): Promise<readonly string[]>;
+  /** Detaches the backing disk once its requests have completed. DRBD refuses to leave a Primary without current data. */
+  detach(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Secondary. */
   demote(resource: string): Promise<DrbdFailure | undefined>;
   /** The resource's host names in DRBD's configuration, including diskless hosts. Empty if they cannot be determined. */

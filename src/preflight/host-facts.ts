@@ -51,6 +51,8 @@ export interface BackingDisk {
   readonly sectorSize: number;
   /** The resync rate in MiB/s that DRBD's settings allow, and the link's speed in Mbit/s. Absent if either is unknown. */
   readonly resync?: { readonly limit: number; readonly linkSpeed: number };
+  /** Whether a hung disk on the peer would block writes for more than 15 s. */
+  readonly longPeerTimeout?: boolean;
 }
 
 export interface SlowWrite {

@@ -66,6 +66,8 @@ export interface WorldParts {
   readonly locks: LockWorld;
   readonly memory: MemoryWorld;
   readonly bridges: Pick<Bridges, 'taps' | 'guestsOn' | 'sysfs'>;
+  /** See DataDisks.kernelFiles. */
+  readonly blockFiles: () => ReadonlyMap<string, string>;
   /** The resource agents. Defaults to those in agents.ts. A function is called for each daemon. */
   readonly agents?: AgentRegistry | (() => AgentRegistry) | undefined;
   readonly hostCheckOf?: ((node: number) => HostCheck) | undefined;
@@ -112,6 +114,7 @@ export async function runDaemon(
     dice,
     life,
     processes,
+    blockFiles: parts.blockFiles,
     sysfs: () => parts.bridges.sysfs(self.id),
   });
   const commands = createCommands(timeline, processes, life, parts.follow);

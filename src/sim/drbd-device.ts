@@ -18,6 +18,12 @@ export interface Side {
   /** The backing device is unavailable, so DRBD reports Diskless. Its data and metadata are intact. */
   missing: boolean;
   frozen: boolean;
+  /** The connection is lost, but DRBD waits for the disk before it calls the handler or reconnects. */
+  closing: boolean;
+  /** The disk was stalled when the connection was lost, so it may lack the Outdated mark. */
+  stalled: boolean;
+  /** The guest's write that waits for a disk. `disks` lists the nodes that have not completed it. */
+  pending: { readonly since: Millis; readonly disks: Set<number> } | undefined;
   /** Whether this side allows two Primaries. */
   twoPrimaries: boolean;
   /** This side does not try to connect until `adjust` or `connect` is run. */
@@ -97,6 +103,9 @@ function newSide(): Side {
     dead: false,
     missing: false,
     frozen: false,
+    closing: false,
+    stalled: false,
+    pending: undefined,
     twoPrimaries: false,
     standAlone: false,
     discardMine: false,
@@ -116,6 +125,8 @@ export function detach(side: Side): void {
   side.stayedUp = false;
   side.role = 'Secondary';
   side.frozen = false;
+  side.closing = false;
+  side.pending = undefined;
   side.twoPrimaries = false;
   side.standAlone = false;
   side.discardMine = false;

@@ -20,7 +20,11 @@ export function drbdPrograms(
     world.devices.find((device) => device.name === name);
   return new Map([
     ['dmesg', (run) => run.after(DMESG_MS, () => run.exit(0, kernelLog(world, node)))],
-    ['drbdsetup', (run) => run.after(dice.between(3, 15), () => setup(world, node, run))],
+    [
+      'drbdsetup',
+      (run) =>
+        run.after(dice.between(3, 15), () => world.disks.whenUnlocked(node, () => setup(world, node, run))),
+    ],
     [
       'drbdadm',
       (run) => {
@@ -38,15 +42,29 @@ export function drbdPrograms(
         run.after(dice.between(10, 60), () => {
           if (device === undefined || !world.side(device, node).isDefined)
             run.exit(1, '', 'not defined in your config (for this host).');
-          else
-            void drbdadm(world, node, device, run.command.args).then((refusal) => {
-              run.exit(refusal?.code ?? 0, '', refusal?.message);
-              world.changed();
-            });
+          else world.disks.whenUnlocked(node, () => change(world, node, device, run));
         });
       },
     ],
   ]);
+}
+
+/** A state change takes effect immediately, but its command returns only when the metadata has been written. */
+function change(world: DrbdWorld, node: number, device: Device, run: Run): void {
+  const { args } = run.command;
+  const stateOf = ({ role, disk }: Side): string => `${role} ${disk}`;
+  const before = stateOf(world.side(device, node));
+  const isDelayed = world.isDelayed(device, node);
+  const lock = (): void => world.disks.lock(node, world.devices.indexOf(device));
+  // A detach first waits for the requests in flight.
+  if (isDelayed && args[0] === 'detach') lock();
+  world.disks.whenUnlocked(node, () => {
+    void drbdadm(world, node, device, args).then((refusal) => {
+      if (isDelayed && stateOf(world.side(device, node)) !== before) lock();
+      world.disks.whenUnlocked(node, () => run.exit(refusal?.code ?? 0, '', refusal?.message));
+      world.changed();
+    });
+  });
 }
 
 function kernelLog(world: DrbdWorld, node: number): string {
@@ -132,6 +150,8 @@ export async function drbdadm(
       if (mine.role === 'Primary') return refused('(-2) Need access to UpToDate data');
       if (mine.disk !== 'Inconsistent' && !mine.missing) mine.disk = 'Outdated';
       return undefined;
+    case 'detach':
+      return world.detachDisk(device, node) ? undefined : refused('(-2) Need access to UpToDate data');
     case 'resume-io':
       if (mine.frozen) world.resume(device, node);
       return undefined;
@@ -192,7 +212,8 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   if (mine.standAlone) return [head];
   if (device.handshaking)
     return [`${head}  peer role:Unknown\n${mine.peerOutdated ? '    peer-disk:Outdated\n' : ''}`];
-  if (!device.connected) return [`${head}  peer connection:Connecting\n`];
+  if (!device.connected)
+    return [`${head}  peer connection:${mine.closing ? 'NetworkFailure' : 'Connecting'}\n`];
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
   const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;
   const progress = device.resync === undefined ? '' : ` done:${device.resync.toFixed(2)}`;

@@ -5,6 +5,7 @@
  */
 import type { Cancel, Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';
+import { createDataDisks, type DataDisks } from './data-disks.ts';
 import {
   applyChoice,
   type Device,
@@ -31,11 +32,22 @@ export interface DrbdParts {
   readonly isActive: (service: string, node: number) => boolean;
   /** Whether a fence device has reported a false result, so that both sides may have continued. */
   readonly excused: () => boolean;
+  /** Whether the ledger on the node's disk records that the copy of `owner` has diverged. */
+  readonly knowsDivergence: (node: number, owner: number, resource: string) => boolean;
   readonly report: ReportViolation;
 }
 
 export interface DrbdWorld {
   readonly devices: readonly Device[];
+  readonly disks: DataDisks;
+  /** Whether the node's copy is attached to a disk that does not work at its normal speed. */
+  isDelayed(device: Device, node: number): boolean;
+  /** Whether a disk of the service hangs on the node. */
+  isHung(service: string, node: number): boolean;
+  /** Whether the node's hung disk has blocked its own guest for long, or keeps the I/O of its peer suspended. */
+  needsFence(node: number): boolean;
+  /** Detaches the node's disk, unless its peer lacks the data. Like a failed disk, it later needs a full resync. */
+  detachDisk(device: Device, node: number): boolean;
   side(device: Device, node: number): Side;
   /** Calls the fence-peer handler as the kernel does. Resolves with true if the node may continue alone. */
   ask(device: Device, node: number): Promise<boolean>;
@@ -87,7 +99,14 @@ const CONNECT: readonly [Millis, Millis] = [300, 3_000];
 const PING_WAIT_MS: Millis = 600;
 const RESYNC_MS: Millis = 5_000;
 const HANDLER_MS: Millis = 60_000;
+/** `ko-count` times `timeout`, as `picket disk` configures them. */
+const PEER_TIMEOUT_MS: Millis = 9_000;
+const LONG_HANG_MS: Millis = 120_000;
 const ASK_AGAIN_MS: Millis = 250;
+
+function isAttached(side: Side | undefined): boolean {
+  return side?.up === true && !side.dead && !side.missing;
+}
 
 /** `devices` is keyed by resource name. */
 export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, DeviceUse>): DrbdWorld {
@@ -108,6 +127,14 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       ({ services, shared }) =>
         services.includes(service) && (!shared || service.endsWith(`@${host(node).name}`)),
     );
+
+  const disks = createDataDisks(timeline, all.length, (node, minor) =>
+    isAttached(all[minor]?.sides[node - 1]),
+  );
+  const isDelayed = (device: Device, node: number): boolean =>
+    disks.speed(node) !== 'ok' && isAttached(device.sides[node - 1]);
+  const hangs = (device: Device, node: number): boolean =>
+    isDelayed(device, node) && disks.speed(node) === 'hangs';
 
   function changed(): void {
     for (const { line } of [...listeners]) line('change resource');
@@ -151,8 +178,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   /** Verifies that the peer cannot promote its copy, or has gone down since the last connection. */
   function verifyPeerOutdated(device: Device, node: number, peer: SimHost): true {
-    const { role, disk, missing } = side(device, peer.id);
-    const isUsable = role === 'Primary' || (disk === 'UpToDate' && !missing);
+    const { role, disk, missing, stalled } = side(device, peer.id);
+    // A stalled disk cannot store the mark, so the peer must have stored in its ledger that this copy continues.
+    const isBarred = stalled && parts.knowsDivergence(peer.id, node, device.name);
+    const isUsable = role === 'Primary' || (disk === 'UpToDate' && !missing && !isBarred);
     return !isUsable || verifyPeerOff(device, node, peer);
   }
 
@@ -179,6 +208,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   function unlink(device: Device): void {
     for (const node of [1, 2]) {
       const [one, peer] = [side(device, node), side(device, 3 - node)];
+      one.pending?.disks.delete(3 - node);
       const disk = peer.disk === 'Inconsistent' ? peer.disk : 'UpToDate';
       if (one.stayedUp) one.log.push(`pdsk( ${peer.missing || peer.dead ? 'Diskless' : disk} -> DUnknown )`);
     }
@@ -187,10 +217,23 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     device.resync = undefined;
   }
 
+  /** DRBD completes its requests and writes its metadata (drbd_disconnected). Returns undefined if that takes no time. */
+  function close(device: Device, node: number): Promise<void> | undefined {
+    const one = side(device, node);
+    one.stalled = isDelayed(device, node);
+    if (!one.stalled) return undefined;
+    one.closing = true;
+    return disks.write(node, all.indexOf(device)).then(() => {
+      one.closing = false;
+      changed();
+    });
+  }
+
   function lose(device: Device): void {
     unlink(device);
     for (const node of [1, 2]) {
       const one = side(device, node);
+      const closed = close(device, node);
       if (!one.up || one.role !== 'Primary') continue;
       // The peer was still being resynced, so it cannot take over and DRBD does not call the handler.
       if (one.peerOutdated) {
@@ -198,7 +241,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
         continue;
       }
       one.frozen = true;
-      void ask(device, node).then((isOff) => {
+      void (closed?.then(() => ask(device, node)) ?? ask(device, node)).then((isOff) => {
         if (isOff && one.frozen) {
           one.peerOutdated = true;
           continueAlone(device, one);
@@ -298,6 +341,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   function sync(device: Device): void {
     if (device.resync === undefined) return;
+    for (const node of [1, 2]) disks.submit(node, all.indexOf(device));
+    if (hangs(device, 1) || hangs(device, 2)) return;
     device.resync += (100 * TICK_MS) / resyncTime;
     if (device.resync < 100) return;
     device.resync = undefined;
@@ -307,6 +352,32 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       each.data = device.written;
     }
     changed();
+  }
+
+  /** Returns whether the disks have completed the guest's write, and then submits the next one. */
+  function completeWrite(device: Device, node: number): boolean {
+    const one = side(device, node);
+    const { pending } = one;
+    if (pending !== undefined && pending.disks.size > 0) {
+      if (pending.disks.has(3 - node) && timeline.now - pending.since > PEER_TIMEOUT_MS) {
+        lose(device);
+        changed();
+      }
+      return false;
+    }
+    const slow = (device.connected ? [1, 2] : [node]).filter((id) => isDelayed(device, id));
+    const waiting = new Set(slow);
+    one.pending = slow.length === 0 ? undefined : { since: timeline.now, disks: waiting };
+    for (const id of slow) disks.submit(id, all.indexOf(device));
+    return pending !== undefined || slow.length === 0;
+  }
+
+  function advanceDisks(): void {
+    disks.tick();
+    for (const [minor, device] of all.entries())
+      for (const { pending } of device.sides)
+        for (const id of pending?.disks ?? [])
+          if (disks.busyFor(id, minor) === undefined) pending?.disks.delete(id);
   }
 
   function write(device: Device, reaches: boolean): void {
@@ -320,7 +391,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       if (one.data < device.written && one.disk !== 'Inconsistent' && !isExcused)
         parts.report('S6', `${service} is running on node ${node} with a stale copy of ${device.name}`);
       // Writes are not acknowledged without a reply from the peer.
-      if (one.frozen || (device.connected ? !reaches : one.dead)) continue;
+      if (one.frozen || (device.connected ? !reaches : one.dead) || !completeWrite(device, node)) continue;
       device.written += 1;
       if (!one.dead) one.data = device.written;
       const peer = side(device, 3 - node);
@@ -333,10 +404,16 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   function tick(): void {
     const isLinked = parts.reaches();
+    advanceDisks();
     for (const device of all) {
       const reaches = isLinked && !device.broken && device.sides.every(({ up }) => up);
       write(device, reaches);
-      const isGivenUp = !device.connected && device.sides.some(({ standAlone }) => standAlone);
+      // A handshake writes metadata too.
+      const isGivenUp =
+        !device.connected &&
+        device.sides.some(
+          ({ standAlone, closing }, index) => standAlone || closing || hangs(device, index + 1),
+        );
       if (isGivenUp || reaches === device.connected) {
         device.noticesAt = undefined;
         if (device.handshaking) changed();
@@ -360,6 +437,25 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   return {
     devices: all,
+    disks,
+    isDelayed,
+    isHung: (service, node) => disksOf(service, node).some((device) => hangs(device, node)),
+    needsFence: (node) =>
+      disks.speed(node) === 'hangs' &&
+      ((disks.isLocked(node) && all.some((device) => side(device, 3 - node).frozen)) ||
+        all.some((device, minor) => {
+          const isNeeded = side(device, node).role === 'Primary' || disks.isLocked(node);
+          return isNeeded && (disks.busyFor(node, minor) ?? 0) >= LONG_HANG_MS;
+        })),
+    detachDisk(device, node) {
+      const peer = side(device, 3 - node);
+      if (!device.connected || peer.disk !== 'UpToDate' || !isAttached(peer)) return false;
+      Object.assign(side(device, node), { dead: true, disk: 'Inconsistent' });
+      peer.log.push('pdsk( UpToDate -> Failed )');
+      peer.peerOutdated = true;
+      device.resync = undefined;
+      return true;
+    },
     side,
     ask,
     async ping(device) {
@@ -447,6 +543,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     },
     changed,
     powerLost(node) {
+      disks.powerLost(node);
       for (const listener of [...listeners]) if (listener.node === node) listeners.delete(listener);
       for (const device of all.filter(({ sides }) => node <= sides.length)) {
         vanish(device, side(device, node));

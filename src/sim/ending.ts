@@ -76,6 +76,7 @@ export function repair(world: World): void {
     host.bmcWatchdog.setIpmiLatency(0);
     host.disk.become('ok');
     host.disk.tears = false;
+    world.drbd.disks.setSpeed(host.id, 'ok');
     power.setMode(host.id, 'ok');
     for (const { id } of world.hosts) power.setPath(host.id, id, true);
     for (const { id } of config.services) {

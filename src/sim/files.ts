@@ -15,6 +15,8 @@ export interface DiskParts {
   readonly processes: Processes;
   /** See Bridges.sysfs. */
   readonly sysfs?: () => ReadonlyMap<string, string>;
+  /** See DataDisks.kernelFiles. */
+  readonly blockFiles?: () => ReadonlyMap<string, string>;
 }
 
 /** The duration of an fsync on a disk with a write cache. */
@@ -24,6 +26,8 @@ const MAX_SYNC_MS = 3;
 const MIN_SLOW_MS = 200;
 const MAX_SLOW_MS = 4_000;
 
+const BLOCK_FILES = /^\/(proc\/diskstats|sys\/class\/block)/;
+
 /** Only the existence of a reserve is simulated. */
 const RESERVE = new Uint8Array(1);
 
@@ -31,9 +35,9 @@ function reserveOf(path: string): string {
   return `${path}.reserve`;
 }
 
-export function createFiles({ disk, timeline, dice, life, processes, sysfs }: DiskParts): Files {
+export function createFiles({ disk, timeline, dice, life, processes, sysfs, blockFiles }: DiskParts): Files {
   const kernelFiles = (path: string): ReadonlyMap<string, string> | undefined =>
-    path.startsWith(NET_DIRECTORY) ? sysfs?.() : undefined;
+    path.startsWith(NET_DIRECTORY) ? sysfs?.() : BLOCK_FILES.test(path) ? blockFiles?.() : undefined;
 
   function contentOf(path: string): Uint8Array | undefined {
     const text = kernelFiles(path)?.get(path);

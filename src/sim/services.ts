@@ -77,6 +77,8 @@ export interface ServiceWitness {
   cleanedUp(service: string, node: number): void;
   /** Whether the disks of a guest can be written on that node. */
   hasDisks(service: string, node: number): boolean;
+  /** Whether one of those disks hangs, so that the guest cannot be killed. */
+  isHung(service: string, node: number): boolean;
 }
 
 /** Creates the world's guests. `acts` is for their exclusive use. */
@@ -232,7 +234,10 @@ export function createServiceWorld(
       invariants.stopFailed(service, node);
       witness.stopFailed(service, node);
     };
-    if (manner === 'hang') {
+    if (
+      manner === 'hang' ||
+      (witness.isHung(service, node) && invariants.isActive(service, node, resource))
+    ) {
       failed();
       return;
     }

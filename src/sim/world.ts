@@ -5,6 +5,7 @@
 
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import type { HostCheck } from '#src/cluster/base/configuration.ts';
+import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
@@ -28,6 +29,7 @@ import { createGuests } from './guests.ts';
 import { createHost, type SimHost } from './host.ts';
 import { createIntruders } from './intruders.ts';
 import { createKeyFiles, rotatedKeys } from './key-files.ts';
+import { readLedger } from './ledger-file.ts';
 import { createLockWorld, MOUNT_PROGRAM } from './lock-manager.ts';
 import { createWorldLog } from './log.ts';
 import { createMemoryWorld } from './memory.ts';
@@ -219,6 +221,7 @@ export function createWorldFrom(
       },
       migratedManually: (service, node) => views.comesTo(service, node),
       cleanedUp: (service, node) => drbd.demote(service, node),
+      isHung: (service, node) => drbd.isHung(service, node),
       hasDisks,
     },
     (acts) =>
@@ -229,7 +232,7 @@ export function createWorldFrom(
         dice: createDice(seed ^ GUESTS_SALT),
         hosts: () => hosts,
         hasDisks,
-        isSuspended: (service, node) => drbd.isSuspended(service, node),
+        isSuspended: (service, node) => drbd.isSuspended(service, node) || drbd.isHung(service, node),
         reaches: (from, to) => config.heartbeat.links.some((_, link) => network.passes(from, to, link)),
         witness: {
           switched(service, from, to) {
@@ -290,6 +293,10 @@ export function createWorldFrom(
       hosts: () => hosts,
       report: invariants.report,
       reaches: replicates,
+      knowsDivergence(node, owner, resource) {
+        const ledger = new Map(readLedger(host(node).disk)?.records.map((one) => [one.key, one]));
+        return copyRecordOf(ledger, owner, resource)?.diverged !== undefined;
+      },
       isActive: (service, node) => invariants.where(service).includes(node),
       excused: () => invariants.excused.size > 0,
     },
@@ -359,6 +366,7 @@ export function createWorldFrom(
       locks,
       bridges,
       memory,
+      blockFiles: () => drbd.disks.kernelFiles(self.id),
       readTimer: (timerReader ?? power.timerReader)(self.id),
       programs: new Map([
         [FENCE_PROGRAM, power.program(self.id)],
@@ -562,7 +570,7 @@ export function createWorldFrom(
     for (const { id } of hosts) {
       const isDisconnected =
         isDrbdDisconnected?.() ?? (drbd.devices.length > 0 && hasDrbd(id) && !replicates());
-      if (isDisconnected || services.needsReset(id)) storageFaults.set(id, now());
+      if (isDisconnected || services.needsReset(id) || drbd.needsFence(id)) storageFaults.set(id, now());
     }
     for (const part of [contact, exemptions, early, requests, fencing, stops, failedStops]) part.sample();
     if (takeover !== undefined) for (const part of [history, takeover]) part.sample();

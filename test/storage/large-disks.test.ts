@@ -138,6 +138,8 @@ test.each([
     'disk { c-max-rate 50M; } net { max-buffers 8000; }',
     /^(?!.*(c-max-rate|max-buffers)).*c-min-rate/s,
   ],
+  [1_000, 'net { ping-timeout 10; }', /timeout 45; ko-count 2;/],
+  [1_000, 'net { timeout 100; }', /^(?!.*ko-count)/s],
   [1_000, 'disk { c-plan-ahead 0; }', /^(?!.*-rate).*max-buffers/s],
 ])(
   'the resync rate follows a link of %i Mbit/s and the settings "%s"',

@@ -51,6 +51,8 @@ export interface VmLab {
   socket(node: string): string;
   /** QEMU's events from now on, until it exits. */
   machineEvents(node: string): Promise<QmpEvents>;
+  /** Limits the bytes or requests per second of the first data disk, until the host loses power. */
+  throttleDisk(node: string, limits: { readonly bps?: number; readonly iops?: number }): Promise<void>;
   /** All that the host's kernel, systemd and daemons printed, over all boots. */
   console(node: string): Promise<string>;
   /** The power state that the host's BMC reports. */
@@ -250,6 +252,14 @@ function assemble({ directory, prefix, password, places, destroy }: Parts): VmLa
     stopBmc: (node) => stopBmc(place(node)),
     cut: (node, network) => link(node, network, 'down'),
     heal: (node, network) => link(node, network, 'up'),
+    throttleDisk(node, limits) {
+      const none = { bps: 0, bps_rd: 0, bps_wr: 0, iops: 0, iops_rd: 0, iops_wr: 0 };
+      return executeQmp(own(node, 'qmp-commands'), 'block_set_io_throttle', {
+        device: 'drbd0',
+        ...none,
+        ...limits,
+      });
+    },
     setCarrier: (node, name, up) => executeQmp(own(node, 'qmp-commands'), 'set_link', { name, up }),
     setWatchdogAction: (node, action) =>
       executeQmp(own(node, 'qmp-commands'), 'watchdog-set-action', { action }),

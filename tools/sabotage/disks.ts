@@ -230,4 +230,32 @@ export const DISKS: readonly Sabotage[] = [
     seeds: 0,
     scenario: 'fence-reported-by-a-peer-after-a-lost-ledger',
   },
+  {
+    name: 'stalled-copy-is-not-barred',
+    what: 'A Primary continues before a peer that cannot outdate its copy has recorded that.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/drbd/live-peer.ts',
+        find: 'return isBarred',
+        replace: 'return isBarred !== undefined',
+      },
+    ],
+    seeds: 0,
+    sequence: 'recommended 1 disk-slow:1 data-hangs:1/40',
+  },
+  {
+    name: 'short-stall-is-fenced',
+    what: 'A host is fenced before its disk has had time to recover.',
+    rules: ['L2'],
+    patches: [
+      {
+        file: 'cluster/drbd/stalled-disks.ts',
+        find: 'RESET_AFTER_MS: Millis = 120_000',
+        replace: 'RESET_AFTER_MS: Millis = 20_000',
+      },
+    ],
+    seeds: 0,
+    sequence: 'recommended 1 data-hangs:1/60',
+  },
 ];

@@ -43,8 +43,6 @@ export interface DrbdTools extends Drbd {
   allowTwoPrimaries(resource: string, allowed: boolean): Promise<DrbdFailure | undefined>;
   /** Whether DRBD calls its fence-peer handler for a missing peer; undefined if unknown. */
   asksHandler(resource: string): Promise<boolean | undefined>;
-  /** Minor numbers of the resource's devices, such as 0 for /dev/drbd0. Empty if unknown. */
-  minors(resource: string): Promise<readonly string[]>;
   /** The latest kernel messages at the level of DRBD's state changes, without gaps. Empty if they cannot be read. */
   kernelLog(): Promise<string>;
 }
@@ -120,6 +118,7 @@ export function createDrbd(
     promote: (resource, timeout) => act(['primary', resource], timeout),
     forcePromote: (resource, timeout) => act(['primary', '--force', resource], timeout),
     outdate: (resource) => act(['outdate', resource]),
+    detach: (resource) => act(['detach', resource], ADJUST_LIMIT),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),

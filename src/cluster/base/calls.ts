@@ -251,7 +251,7 @@ export const CALLS = {
   /** Returns the evidence that the member is cut off from its clients, if there is any. */
   'cut-off': member(none, object({ sign: v.optional(text()) }), 10_000),
   /** Has the sender fenced, so that its services can fail over. */
-  'drbd-yield': member(object({ node: number() }), commands.CommandResult, 5_000),
+  'drbd-yield': member(object({ node: number(), cause: v.optional(text()) }), commands.CommandResult, 5_000),
   'drbd-state': member(
     none,
     union(object({ resources: list(drbdResource) }), object({ problem: text() })),

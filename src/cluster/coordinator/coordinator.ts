@@ -313,7 +313,15 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
    */
   function diskLoss(service: ServiceConfig, from: NodeId): string | undefined {
     const { copy } = prerequisites.unready(from, service);
-    return copy?.fault === 'diskless' ? `DRBD ${copy.resource} has no local disk` : undefined;
+    if (copy?.fault === 'diskless') return `DRBD ${copy.resource} has no local disk`;
+    // A guest on a hung disk cannot migrate, and the node is fenced only after its other guests have left.
+    const hung = prerequisites.hungOn(from);
+    const isBlocking =
+      !hung.includes(service.id) &&
+      hung.some(
+        (id) => services.entry(id)?.owner === from && services.index.find(id)?.instanceOf === undefined,
+      );
+    return isBlocking ? 'the data disk of another service hangs' : undefined;
   }
 
   function retryRepaired(): void {

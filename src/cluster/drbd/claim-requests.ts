@@ -42,11 +42,11 @@ export interface DrbdClaiming {
   /** Requests that a fenced node be fenced again. Must be repeated until that fence has begun. */
   renew(target: NodeConfig): void;
   /** Requests that this node be fenced, and returns the outcome so far. Must be repeated while I/O is suspended. */
-  yield(): string;
+  yield(cause?: 'hung-disk'): string;
   /** False for a while after this node's own fence has been refused or has failed. */
   mayYield(): boolean;
   /** Fences a member at its own request. */
-  yielded(request: { readonly node: NodeId }): CommandResult;
+  yielded(request: { readonly node: NodeId; readonly cause?: string | undefined }): CommandResult;
   /** Decides another member's claim, as coordinator. */
   heard(claim: DrbdClaim): CommandResult;
 }
@@ -54,6 +54,7 @@ export interface DrbdClaiming {
 const REPEAT_MS: Millis = 1_000;
 const LOST = 'DRBD lost its connection to the node, and I/O is suspended until the node is off';
 const YIELDED = 'it has lost its DRBD connection, and requested a fence so that its services can fail over';
+const HUNG = 'its data disk hangs, and it requested a fence so that its services can fail over';
 /** How long a node that could not be fenced is left alone, so that it can rejoin and settle the loss from its side. */
 const SPARE_MS: Millis = 60_000;
 
@@ -117,7 +118,7 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       if (last !== undefined) last.words = message;
       if (code === 'SUCCESS') return void failures.delete(target.id);
       if (code !== 'AGAIN') failures.set(target.id, { at: deps.clock.now(), message });
-      spare(target.id, [LOST, YIELDED]);
+      spare(target.id, [LOST, YIELDED, HUNG]);
     });
   }
 
@@ -173,13 +174,13 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
   }
 
   /** A node cannot fence itself, so a coordinator that yields asks another member to replace it. */
-  async function sendYield(): Promise<string> {
+  async function sendYield(cause: string | undefined): Promise<string> {
     const view = deps.membership().agreement.activeView;
     const others = view?.members.filter(({ id }) => id !== deps.self) ?? [];
     const member = others.find(({ id }) => id === view?.epoch.proposer) ?? others[0];
     if (member === undefined) return 'this node has not joined a view';
     yieldedAt = deps.clock.now();
-    const answer = await deps.ask(member, 'drbd-yield', { node: deps.self });
+    const answer = await deps.ask(member, 'drbd-yield', { node: deps.self, ...(cause && { cause }) });
     if (answer instanceof Error) return answer.message;
     const { code, message } = answer;
     if (code !== 'SUCCESS') failures.set(deps.self, { at: deps.clock.now(), message });
@@ -208,13 +209,13 @@ export function createDrbdClaiming(deps: DrbdClaimingDeps): DrbdClaiming {
       if (!deps.membership().agreement.isCoordinator) void deps.forward('drbd-claim', claim);
     },
     mayYield: () => recentFailure(deps.self) === undefined,
-    yield: () => repeat(deps.self, true, sendYield),
+    yield: (cause) => repeat(deps.self, true, () => sendYield(cause)),
     yielded(request) {
       const target = deps.config().nodes.find(({ id }) => id === request.node);
       if (target === undefined) return result('NODE', 'the node is not in cluster.xml');
       const failure = hasYielded() ? 'the peer has also requested its own fence' : recentFailure(target.id);
       if (failure !== undefined) return result('FAIL', failure);
-      fence(target, YIELDED);
+      fence(target, request.cause === 'hung-disk' ? HUNG : YIELDED);
       return result('SUCCESS', 'the fence was requested');
     },
     renew({ id }) {

@@ -42,6 +42,7 @@ import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
 import { createProvenCopies } from './proven-copies.ts';
 import { createProvenOff } from './proven-off.ts';
+import { createStalledDisks, type StalledDisksDeps } from './stalled-disks.ts';
 import type { StartGuard } from './start-guard.ts';
 import { createSurvivalKeeper, type SurvivalDeps, type SurvivalKeeper } from './survival.ts';
 import { createUseAllData, type UseAllDataDeps } from './use-all-data.ts';
@@ -53,6 +54,7 @@ export interface DrbdControllerDeps
     Pick<UseAllDataDeps, 'waiver'>,
     Pick<SurvivalDeps, 'survivalPath' | 'formerHolders'>,
     OffNowDeps,
+    Pick<StalledDisksDeps, 'isGuest' | 'stallsChanged'>,
     Pick<MigrationAborterDeps, 'local'>,
     Pick<OpenCallsDeps, 'suspect'>,
     Pick<CallRunnerDeps, 'readsOn' | 'nextChange' | 'hasTimedOut'>,
@@ -99,6 +101,8 @@ export interface DrbdController
   /** The wait for an operator to choose the local copies. */
   undecided(): readonly Condition[];
   warnings(): readonly Condition[];
+  /** The warnings about this node's data disks, which it publishes. */
+  diskWarnings(): readonly Condition[];
   stop(): void;
 }
 
@@ -119,6 +123,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   });
   const copies = createCopyTracker({ ...deps, known });
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
+  const disks = createStalledDisks({ ...deps, known, copies, claiming });
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, kernelStatus, callsOf: calls.of, open: openMissed });
   const allCopies = createUseAllData({
@@ -158,6 +163,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     self: deps.self.id,
     copies,
     mayYield: claiming.mayYield,
+    probeStateDisk: inSync.save,
     abortMigrations: migrations.abort,
     cancel: ending.signal,
   });
@@ -174,6 +180,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   });
   const outdate = createOutdater({
     drbd: deps.drbd,
+    storedMarks: copies.storedMarks,
+    isStalled: disks.isStalled,
+    appearsConnected: (resource) =>
+      known().some(({ name, replica }) => name === resource && replica?.connected),
     objection(resource) {
       if (copies.isAhead(resource)) return 'may have newer data';
       return calls.of(resource).some(({ state }) => state === 'held') ? 'is being promoted' : undefined;
@@ -281,6 +291,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         provenCopies.start();
       }
       await inSync.start();
+      disks.start();
       for (const note of await notes.read()) {
         // A handler may already have contacted this daemon.
         if (calls.has(note)) continue;
@@ -330,7 +341,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
         ? `picket drbd use-data ${resource} is in progress`
         : copies.whyStale(resource),
     promotionRefused: missed.promotionRefused,
-    copies: { follow, unready: copies.unready },
+    copies: { follow, unready: disks.unready },
     decided: (command) => choice.decide([command.resource], command),
     claimed: (claim) => claiming.heard(claim),
     outdate,
@@ -350,12 +361,15 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
       ...calls.all().flatMap((call) => warningsOfCall(call, deps.self.name)),
       ...copies.warnings(),
       ...missed.warnings(),
+      ...disks.warnings(),
     ],
+    diskWarnings: disks.warnings,
     // Waiting handlers get no answer. They retry with the next daemon.
     stop() {
       ending.abort();
       provenCopies.stop();
       inSync.stop();
+      disks.stop();
       copies.stop();
       missed.stop();
       for (const call of calls.all()) {

@@ -87,7 +87,9 @@ export interface CopyTracker {
    * Marks this copy as diverged before it continues without a live peer. DRBD forgets that the peer's copy is Outdated
    * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
    */
-  announceAlone(resource: string): void;
+  announceAlone(resource: string): Divergence;
+  /** The IDs of all nodes' marks that this node has stored. A coordinator may store a change later than its members. */
+  storedMarks(resource: string): readonly Millis[];
   /** Whether all members have stored that mark. True for a resource that is not in cluster.xml, which needs none. */
   isAnnounced(resource: string): boolean;
   /** Call this when DRBD can no longer act on the answer. The mark then follows the state of the copy again. */
@@ -297,10 +299,17 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       follow();
     },
     announceAlone(resource) {
-      if (!announced.has(resource))
-        announced.set(resource, pendingMark(copiesOf(resource), Math.round(clock.wall())));
+      const mark = announced.get(resource) ?? pendingMark(copiesOf(resource), Math.round(clock.wall()));
+      announced.set(resource, mark);
       follow();
+      return mark;
     },
+    storedMarks: (resource) =>
+      deps
+        .config()
+        .nodes.flatMap(
+          ({ id }) => copyRecordOf(committedLedger(agreement()), id, resource)?.diverged?.since ?? [],
+        ),
     isAnnounced(resource) {
       if (!known().some(({ name }) => name === resource)) return true;
       const mark = stored(resource)?.diverged;

@@ -38,9 +38,10 @@ export function createCopyWarnings({ self, config, ledger, view, clock }: CopyWa
       const record = prerequisiteRecordOf(ledger(), id);
       if (record?.boot !== incarnation.boot) return [];
       return Object.entries(record.services).flatMap(([service, { copy, move: cause }]) =>
-        copy === undefined || cause === undefined
+        // A stalled disk has one warning for all of its copies.
+        copy === undefined || cause === undefined || copy.fault === 'hung' || copy.fault === 'slow'
           ? []
-          : [{ key: `${id} ${service}`, id, service, cause, ...copy }],
+          : [{ key: `${id} ${service}`, id, service, cause, ...copy, fault: copy.fault }],
       );
     });
   }

@@ -28,6 +28,8 @@ export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'me
   readonly mayYield: () => boolean;
   /** See MigrationAborter.abort. */
   readonly abortMigrations: (resource: string, peer: Member) => void;
+  /** Resolves when the disk of the state directory has responded to a write. */
+  readonly probeStateDisk: () => Promise<void>;
   readonly cancel: AbortSignal;
 }
 
@@ -94,7 +96,11 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       if (found === undefined)
         return { state: 'refused', why: 'runs a release that cannot outdate its copy on request' };
       if (found.state !== 'detached') return { state: found.state, why: found.why };
-      return { state: deps.isConfigured(name) ? 'outdated' : 'refused', why: found.why };
+      if (!deps.isConfigured(name)) return { state: 'refused', why: found.why };
+      const isBarred = found.storedMarks?.includes(deps.copies.announceAlone(name).since) ?? true;
+      return isBarred
+        ? { state: 'outdated', why: found.why }
+        : { state: 'connected', why: 'has a stalled disk, and has not recorded the loss yet' };
     };
   }
 
@@ -117,10 +123,13 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     if (isNewlyRefused) deps.checkDevices();
   }
 
-  async function run(peer: NodeId, negotiation: Negotiation, delay: Millis): Promise<void> {
+  async function run(peer: NodeId, negotiation: Negotiation, isNewLoss: boolean): Promise<void> {
     const { calls } = negotiation;
     negotiation.isBusy = true;
-    await pause(clock, delay, deps.cancel);
+    // A node whose state disk hangs is about to be fenced, and the peer then needs its copies.
+    const probe = isNewLoss ? deps.probeStateDisk() : undefined;
+    await pause(clock, isNewLoss ? SETTLE_MS : REPEAT_MS, deps.cancel);
+    await probe;
     for (const call of calls.keys()) if (!needsReply(call)) calls.delete(call);
     const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === peer);
     const isPossible = member !== undefined && calls.size > 0 && !deps.cancel.aborted;
@@ -150,7 +159,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       negotiation.calls.set(call, isPrimary);
       if (negotiation.isBusy) return;
       const isNewLoss = isPrimary && clock.now() - negotiation.endedAt > 2 * SETTLE_MS;
-      void run(id, negotiation, isNewLoss ? SETTLE_MS : REPEAT_MS);
+      void run(id, negotiation, isNewLoss);
     },
   };
 }

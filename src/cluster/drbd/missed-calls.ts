@@ -3,6 +3,7 @@
  * SELinux prevents the handler from running. Only resources in cluster.xml are watched.
  */
 import type { ReplicaState } from '#src/agents/agent.ts';
+import { isClosing } from '#src/agents/drbd/condition.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -73,7 +74,7 @@ export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
   async function check(resource: string, hasOnePeer: boolean, isCurrent: () => boolean): Promise<void> {
     if (hasOnePeer && deps.callsOf(resource).length > 0) return;
     const drbd = await deps.kernelStatus.of(resource);
-    if (drbd === undefined || 'problem' in drbd || !isFrozen(drbd)) return;
+    if (drbd === undefined || 'problem' in drbd || !isFrozen(drbd) || isClosing(drbd)) return;
     for (const note of await expectedCalls(drbd)) {
       const calls = deps.callsOf(resource);
       const isOpen = calls.some((call) => connectionTo(drbd, call.note) === connectionTo(drbd, note));

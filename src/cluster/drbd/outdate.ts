@@ -1,8 +1,12 @@
 /**
  * Marks the local copies as Outdated at the request of a peer that has lost its DRBD connection to them. DRBD stores the
  * mark in its metadata and refuses to promote such a copy, so the peer can continue without fencing this node.
+ *
+ * On a hung disk, that command would never return, and would block all other DRBD commands on this host. Such a copy is
+ * reported as detached instead, so that only the peer's record in the ledger prevents its use.
  */
 
+import { isClosing } from '#src/agents/drbd/condition.ts';
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { Drbd, DrbdResource } from '#src/host/ports.ts';
@@ -13,6 +17,12 @@ export interface OutdaterDeps {
   readonly drbd: Pick<Drbd, 'query' | 'outdate'> | undefined;
   /** Why the copy must not be outdated, although it is not in use. */
   readonly objection: (resource: string) => string | undefined;
+  /** Whether the disk is known to hang or to be extremely slow. */
+  readonly isStalled: (resource: string) => boolean;
+  /** Whether this daemon last observed the copy as connected. That observation would supersede the peer's record. */
+  readonly appearsConnected: (resource: string) => boolean;
+  /** See CopyTracker.storedMarks. */
+  readonly storedMarks: (resource: string) => readonly number[];
 }
 
 /** Thirty concurrent programs would delay the heartbeats. */
@@ -21,7 +31,13 @@ const UNPROMOTABLE: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent']);
 const WITHOUT_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed']);
 
 /** Returns the handler of the peer's request, which never rejects. */
-export function createOutdater({ drbd, objection }: OutdaterDeps): CallHandlers['drbd-outdate'] {
+export function createOutdater({
+  drbd,
+  objection,
+  isStalled,
+  appearsConnected,
+  storedMarks,
+}: OutdaterDeps): CallHandlers['drbd-outdate'] {
   const slots = createSlots(() => CONCURRENCY);
 
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
@@ -31,7 +47,23 @@ export function createOutdater({ drbd, objection }: OutdaterDeps): CallHandlers[
     // The survivor of that fence needs all of its copies to take over the services of the other node.
     const kept =
       blocker && refusal(`keeps its copy, because ${blocker.name} cannot continue without a fence`);
-    return names.map((name) => stateOf(found.find((resource) => resource.name === name)) ?? kept);
+    return names.map((name) => {
+      const resource = found.find((one) => one.name === name);
+      return stateOf(resource) ?? kept ?? (resource && stalledState(resource));
+    });
+  }
+
+  function stalledState(resource: DrbdResource): OutdateResult | undefined {
+    if (!isClosing(resource) && !isStalled(resource.name)) return undefined;
+    const why = objection(resource.name);
+    if (why !== undefined) return refusal(why);
+    return appearsConnected(resource.name)
+      ? CONNECTED
+      : {
+          state: 'detached',
+          why: 'has a stalled disk, and will not use its copy',
+          storedMarks: storedMarks(resource.name),
+        };
   }
 
   async function outdate(name: string): Promise<OutdateResult | undefined> {

@@ -26,6 +26,8 @@ export interface ClusterPrerequisites {
   /** Whether the service has a prerequisite that must be ready before it can start. */
   isNeeded(service: ServiceConfig): boolean;
   unready(node: NodeId, service: ServiceConfig): Unready;
+  /** The services whose copy on the node is on a hung disk. */
+  hungOn(node: NodeId): readonly string[];
   /**
    * Whether the node may soon report that it can start the service. That applies for a limited time if it has not reported
    * since it booted, or if the service could start nowhere until just now.
@@ -90,6 +92,11 @@ export function createClusterPrerequisites(deps: ClusterPrerequisitesDeps): Clus
     },
     isNeeded: (service) => hasPrerequisites(service, deps.agents),
     unready: (node, { id }) => unreadyBy(recordOf(node), bootOf(node), id),
+    hungOn(node) {
+      const record = recordOf(node);
+      const isHung = (id: string): boolean => unreadyBy(record, bootOf(node), id).copy?.fault === 'hung';
+      return Object.keys(record?.services ?? {}).filter(isHung);
+    },
     isAwaited: (node, service) =>
       (recordOf(node)?.boot !== bootOf(node) && deps.clock.now() - began < FIRST_REPORT_MS) ||
       (settling.has(service) && !canStart(node, service)),

@@ -16,6 +16,7 @@ import type { QuorumController } from '#src/cluster/quorum/controller.ts';
 import { keepsPower } from '#src/config/fencing/storage-agents.ts';
 import { readPower, readsOn } from '#src/fencing/power-state.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { canMoveExternally } from '#src/resources/migratable.ts';
 import type { ServicePrerequisites } from '#src/resources/node/local-types.ts';
 import type { Watches } from './monitors.ts';
 
@@ -44,6 +45,8 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     unready: () => parts.prerequisites.unready(),
     ask: (...question) => parts.rpc().ask(...question),
     drbd: node.drbd,
+    isGuest: (service) => canMoveExternally(service, node.agents),
+    stallsChanged: () => parts.watches().prerequisitesChanged(),
     inSyncPath: node.inSyncPath,
     survivalPath: node.survivalPath,
     formerHolders: (epoch) => parts.quorum().formerHolders(epoch),

@@ -336,6 +336,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       ...hooks.warnings(),
       ...configManager.warnings(),
       ...rolling.warnings(),
+      ...drbd.diskWarnings(),
       ...reports.faults(),
       ...reports.warnings(),
       ...(connections?.warnings() ?? []),

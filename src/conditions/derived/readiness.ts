@@ -31,7 +31,7 @@ export function addsDetail({ causes }: State): boolean {
 /** The warnings that state a cause in full, with its fix. */
 const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]>>> = {
   witness: ['witness.unreachable', 'witness.cannot-store'],
-  data: ['drbd.copy-unusable', 'drbd.split-brain'],
+  data: ['drbd.copy-unusable', 'drbd.split-brain', 'drbd.disk-hung', 'drbd.disk-slow'],
   network: ['network.down', 'network.doubtful', 'guest.cut-off'],
   storage: ['storage.unavailable', 'guest.stalled'],
   host: ['service.requirement-missing', 'guest.host-unfit'],

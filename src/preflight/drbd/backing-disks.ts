@@ -5,6 +5,7 @@ import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
 import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { BackingDisk } from '#src/preflight/host-facts.ts';
 import { blockSizeOf, type DrbdDefinition, parseDefinitions } from './definitions.ts';
+import { hasLongPeerTimeout } from './peer-timeout.ts';
 import { resyncLimit } from './resync-rate.ts';
 
 /** Omits the disks that cannot be opened. Never rejects. */
@@ -43,6 +44,7 @@ export async function backingDisksHere(
       index,
       path,
       sectorSize: Math.max(size, blockSizeOf(definition)),
+      ...(definition.template === undefined && hasLongPeerTimeout(definition) && { longPeerTimeout: true }),
       ...(isKnown && { resync: { limit, linkSpeed } }),
     };
   });

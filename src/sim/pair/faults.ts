@@ -1,6 +1,7 @@
 /** The single faults of the reference pair, and what a client may see after each. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action } from '#src/sim/action.ts';
+import type { DiskSpeed } from '#src/sim/data-disks.ts';
 import { CABLE, NODES } from './config.ts';
 import type { Pair } from './pair.ts';
 import { PORTS, type Port } from './switch.ts';
@@ -98,6 +99,22 @@ async function pullCordsAndConfirm(pair: Pair, node: number): Promise<void> {
   const isAdvised = (): boolean => JSON.stringify(world.host(3 - node).daemon?.status()).includes(advice);
   await pair.until(`status to advise "${advice}"`, isAdvised, ALERT_MS);
   world.apply({ kind: 'confirm-down', node: 3 - node, target: node });
+}
+
+/** The trial continues after `ms`, because Picket gives a disk minutes to recover. */
+function delaysDisk(speed: DiskSpeed, ms: Millis): Required<Pick<Trial, 'inject' | 'undo'>> {
+  return {
+    inject({ world, run }, node) {
+      world.drbd.disks.setSpeed(node, speed);
+      return run(ms);
+    },
+    undo: repairDataDisk,
+  };
+}
+
+export function repairDataDisk(pair: Pair, node: number): void {
+  pair.world.drbd.disks.setSpeed(node, 'ok');
+  setDataDisk(pair, node, false);
 }
 
 export const FAULTS: readonly Trial[] = [
@@ -265,6 +282,25 @@ export const FAULTS: readonly Trial[] = [
   },
   { name: 'the witness fails', needs: { witness: true }, ...unplugs(() => 'witness'), ...HARMLESS },
   { name: 'the router fails', ...unplugs(() => 'router'), ...HARMLESS },
+  {
+    name: 'a data disk hangs',
+    ...delaysDisk('hangs', OUTAGE_MS),
+    own: restartsWithin(130_000),
+    others: { gap: 15_000 },
+    off: 'own',
+  },
+  {
+    name: 'a data disk stalls for 90 s',
+    ...delaysDisk('hangs', 15_000),
+    own: { gap: 91_000 },
+    others: { gap: 15_000 },
+  },
+  {
+    name: 'a data disk crawls',
+    ...delaysDisk('crawls', OUTAGE_MS),
+    own: { gap: 4_000, moves: true },
+    others: { gap: 4_000 },
+  },
 ];
 
 export function setDataDisk({ world }: Pair, node: number, dead: boolean): void {

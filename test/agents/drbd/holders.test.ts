@@ -65,7 +65,10 @@ test('the status names the holder instead of advising a new disk', async () => {
     new Map([['web', (await prerequisites?.check(operation)) ?? {}]]),
   );
   const { start, move: cause = '', copy } = record.services['web'] ?? {};
-  const warning = copy && condition('drbd.copy-unusable', { ...copy, service: 'web', node: 'n2', cause });
+  const warning =
+    copy?.fault === 'diskless'
+      ? condition('drbd.copy-unusable', { ...copy, fault: copy.fault, service: 'web', node: 'n2', cause })
+      : undefined;
   for (const text of [start, warning?.text]) {
     expect(text).toContain('mdadm --stop /dev/md127');
     expect(text).not.toMatch(/repair|rebuild/);

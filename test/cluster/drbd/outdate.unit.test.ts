@@ -14,6 +14,7 @@ const LOST: DrbdConnection = {
 };
 const CONNECTED = { connections: [{ ...LOST, state: 'Connected' }] };
 const TWO_PEERS = { connections: [LOST, { ...LOST, name: 'n3', peerId: 2 }] };
+const CLOSING = { connections: [{ ...LOST, state: 'NetworkFailure' }] };
 const PRIMARY = { role: 'Primary' };
 const IDLE: DrbdResource = {
   name: 'r0',
@@ -30,6 +31,8 @@ interface Case {
   readonly effect?: State;
   readonly failure?: string;
   readonly objection?: string;
+  readonly isStalled?: true;
+  readonly appearsConnected?: true;
   /** DRBD does not respond after this many commands. */
   readonly hangsAfter?: number;
 }
@@ -48,12 +51,23 @@ async function request(states: readonly State[], given: Case = {}) {
       return failure === undefined ? undefined : { reason: failure };
     },
   };
-  const { copies } = await createOutdater({ drbd, objection: () => objection })({ resources: lost }, CALLER);
+  const { copies } = await createOutdater({
+    drbd,
+    objection: () => objection,
+    storedMarks: () => [],
+    isStalled: () => given.isStalled === true,
+    appearsConnected: () => given.appearsConnected === true,
+  })({ resources: lost }, CALLER);
   return { reply: `${copies['r0']?.state}: ${copies['r0']?.why}`, commands };
 }
 
 test.each<[string, readonly State[], RegExp, Case?]>([
   ['is down', [], /^detached: .*down/],
+  ['waits for its disk', [CLOSING], /^detached: .*stalled/],
+  ['is on a slow disk', [{}], /^detached: .*stalled/, { isStalled: true }],
+  ['waits for its disk, and is recorded as connected', [CLOSING], /^connected/, { appearsConnected: true }],
+  ['waits for its disk as Primary', [{ ...CLOSING, ...PRIMARY }], /^refused/],
+  ['waits for its disk with newer data', [CLOSING], /^refused/, { objection: 'may have newer data' }],
   ['has no disk', [{ disks: ['Diskless', 'Failed'] }], /^detached: .*no disk/],
   ['cannot be promoted', [{ disks: ['Outdated', 'Inconsistent', 'Diskless'] }], /^outdated: .*Outdated/],
   ['is still connected', [CONNECTED], /^connected: .*loss/],
@@ -110,10 +124,13 @@ test('a request can name more copies than are outdated concurrently', async () =
 });
 
 test('a host without DRBD refuses', async () => {
-  const { copies } = await createOutdater({ drbd: undefined, objection: () => undefined })(
-    { resources: ['r0'] },
-    CALLER,
-  );
+  const { copies } = await createOutdater({
+    drbd: undefined,
+    objection: () => undefined,
+    storedMarks: () => [],
+    isStalled: () => false,
+    appearsConnected: () => false,
+  })({ resources: ['r0'] }, CALLER);
   expect(copies).toEqual({ r0: { state: 'refused', why: expect.stringContaining('not available') } });
 });
 

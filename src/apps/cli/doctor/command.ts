@@ -22,6 +22,7 @@ import {
   uplinkNotes,
 } from '#src/views/doctor/guests.ts';
 import { healthyNodeAreas, hostFindings, nodeFindings } from '#src/views/doctor/nodes.ts';
+import { peerTimeoutNotes } from '#src/views/doctor/peer-timeout.ts';
 import { explainedPorts, healthyPorts } from '#src/views/doctor/ports.ts';
 import { powerLossNotes } from '#src/views/doctor/power-loss.ts';
 import { withoutRepeatedFaults } from '#src/views/doctor/reporting-faults.ts';
@@ -103,7 +104,7 @@ export async function examine(
     ...untestedNotes(status),
     ...(collected instanceof ControlError
       ? []
-      : [...alertNotes(collected), ...resyncNotes(collected), ...verificationNotes(collected)]),
+      : [alertNotes, resyncNotes, peerTimeoutNotes, verificationNotes].flatMap((of) => of(collected))),
     ...(guests instanceof ControlError
       ? []
       : [...uplinkNotes(guests), ...leaseNotes(guests), ...trialNotes(guests)]),

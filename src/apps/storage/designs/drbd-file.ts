@@ -44,7 +44,7 @@ export async function planResourceFile(
   const sections = hostnames.map(
     (hostname, index) => `\ton "${hostname}" { address ${addressText(ips[index] ?? '', port)}; }`,
   );
-  const tuning = await planTuning(survey.local, nodes, ips);
+  const tuning = await planTuning(survey.local, nodes, ips, isShared === true);
   const rates = tuning.disk.map((option) => `${option} `).join('');
   const fencing = 'fencing resource-and-stonith;';
   const net = [

@@ -1,5 +1,6 @@
-/** Chooses the resync settings of a new DRBD resource. */
+/** Chooses the resync settings and timeouts of a new DRBD resource. */
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
+import { PEER_TIMEOUT } from '#src/preflight/drbd/peer-timeout.ts';
 import { resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
 import { fail, type Node } from '../node.ts';
 import { settled } from '../plan.ts';
@@ -13,6 +14,7 @@ export async function planTuning(
   local: Node,
   nodes: readonly Node[],
   ips: readonly string[],
+  isShared: boolean,
 ): Promise<ReturnType<typeof resyncOptions>> {
   const speeds = await settled(nodes.map((node, index) => linkSpeedTo(portsOf(node), ips[1 - index] ?? '')));
   const known = speeds.filter((speed) => speed !== undefined);
@@ -20,9 +22,10 @@ export async function planTuning(
   // Settings in the resource's file would override the operator's own.
   const common = (await local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
   const isUnset = (option: string): boolean =>
-    !new RegExp(`^[^#\\n]*\\b${option.split(' ')[0]}\\b`, 'm').test(common);
+    !new RegExp(`^[^#\\n]*(?<![\\w-])${option.split(' ')[0]}\\b`, 'm').test(common);
   const hasOwnController = !['c-plan-ahead', 'c-fill-target', 'c-min-rate'].every(isUnset);
-  return { disk: hasOwnController ? [] : disk.filter(isUnset), net: net.filter(isUnset) };
+  const timeouts = !isShared && ['timeout', 'ko-count'].every(isUnset) ? [PEER_TIMEOUT] : [];
+  return { disk: hasOwnController ? [] : disk.filter(isUnset), net: [...net.filter(isUnset), ...timeouts] };
 }
 
 function portsOf(node: Node): LinkSpeedPorts {

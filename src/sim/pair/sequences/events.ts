@@ -1,10 +1,11 @@
 /** The faults and operations of which a sequence consists. Any of them can occur in any state. */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, DiskMode } from '#src/sim/action.ts';
+import type { DiskSpeed } from '#src/sim/data-disks.ts';
 import { isManaged } from '#src/sim/rules/pair-history.ts';
 import type { WorkingResets } from '#src/sim/watchdog.ts';
 import { NODES } from '../config.ts';
-import { pullCords, setCable, setDataDisk } from '../faults.ts';
+import { pullCords, repairDataDisk, setCable, setDataDisk } from '../faults.ts';
 import type { Pair } from '../pair.ts';
 import { PORTS, type Port } from '../switch.ts';
 
@@ -63,6 +64,10 @@ function systemDisk(weight: number, mode: DiskMode): PairEvent {
   };
 }
 
+function dataDisk(weight: number, speed: DiskSpeed): PairEvent {
+  return { weight, begin: ({ world }, node) => world.drbd.disks.setSpeed(node, speed), undo: repairDataDisk };
+}
+
 function witnessDisk(weight: number, writes: Millis | 'read-only'): PairEvent {
   return {
     weight,
@@ -116,6 +121,8 @@ export const EVENTS = {
     begin: (site, node) => setDataDisk(site, node, true),
     undo: (site, node) => setDataDisk(site, node, false),
   },
+  'data-hangs': dataDisk(2, 'hangs'),
+  'data-crawls': dataDisk(1, 'crawls'),
   'disk-read-only': systemDisk(2, 'read-only'),
   'disk-full': systemDisk(1, 'full'),
   'disk-slow': systemDisk(1, 'slow'),

@@ -20,8 +20,10 @@ export function judgeOutage(site: Site, device: Device): Outage {
   // Of two equal copies, an operator chooses the UpToDate one, or else the one whose host can power off its peer.
   const rank = (node: number): number =>
     2 * Number(copy(node).disk === 'UpToDate') + Number(hasFenceDevice(site, 3 - node));
+  const hangs = (node: number): boolean => world.drbd.disks.speed(node) === 'hangs' && !copy(node).dead;
   const usable = NODES.filter((id) => {
     const host = world.host(id);
+    if (hangs(id)) return false;
     return isManaged(host) && canStore(host) && lan.forwards(`host${id}`) && copy(id).disk !== 'Inconsistent';
   }).toSorted((a, b) => copy(b).data - copy(a).data || rank(b) - rank(a));
   const [best] = usable;
@@ -32,7 +34,11 @@ export function judgeOutage(site: Site, device: Device): Outage {
   // A host whose daemon responds is neither fenced by timeout nor confirmed down.
   const responds = world.history.areLinked() && isManaged(peer);
   const canFence = hasFenceDevice(site, peer.id) && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
-  const needsFence = !canStore(peer) || obstacle === 'unproven-copy' || obstacle === 'stale-copy';
+  const needsFence =
+    !canStore(peer) ||
+    (hangs(peer.id) && copy(peer.id).role === 'Primary') ||
+    obstacle === 'unproven-copy' ||
+    obstacle === 'stale-copy';
   if (responds && needsFence && !canFence) return { exemption: 'unfenceable-host', powerOff: peer.id };
   // A witness that cannot store a vote still renews the lease of a host without a daemon.
   const isKept = peer.answers && !isManaged(peer) && site.active.has('witness-read-only');

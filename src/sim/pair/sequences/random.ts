@@ -23,7 +23,9 @@ export function randomSequence(seed: number): Sequence {
   const steps = Array.from({ length: 2 + dice.below(3) }, (_, index): SequenceStep => {
     const event = dice.pick(events);
     // No client reaches a guest without the switch, so a lasting failure would leave nothing to check.
-    const isUndone = 'undo' in EVENTS[event] && (event === 'switch' || dice.chance(0.5));
+    // The client cannot distinguish a guest on a crawling disk from one that is down.
+    const isUndone =
+      'undo' in EVENTS[event] && (event === 'switch' || event === 'data-crawls' || dice.chance(0.5));
     return {
       after: index === 0 ? 0 : time(LONGEST_PAUSES),
       event,

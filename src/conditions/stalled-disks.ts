@@ -1,0 +1,66 @@
+/** The texts of the warnings about a data disk that hangs or is extremely slow. */
+import type { Millis } from '#src/host/ports.ts';
+import { type Advice, advise } from './advise.ts';
+import { firstOf } from './format.ts';
+import { picket } from './picket.ts';
+import { whenRepaired } from './step.ts';
+
+interface StalledDisk {
+  readonly node: string;
+  readonly disks: string;
+}
+
+interface HungDisk extends StalledDisk {
+  /** The node's services on that disk. */
+  readonly services: readonly string[];
+  readonly lacksData: boolean;
+  readonly after: Millis;
+  /** Why the node is not fenced automatically. */
+  readonly obstacle: string | undefined;
+  readonly survivor: string | undefined;
+}
+
+interface Texts {
+  readonly summary: string;
+  readonly remedies: readonly Advice[];
+}
+
+export function hungDisk({ node, disks, services, after, obstacle, survivor, lacksData }: HungDisk): Texts {
+  const fact = `the data disk ${disks} of ${node} hangs`;
+  if (services.length === 0) return { summary: fact, remedies: [repair(node)] };
+  const next =
+    obstacle === undefined
+      ? `If a request hangs for ${after / 1_000} s, ${node} is fenced, and its services restart on the other copy`
+      : `${node} is not fenced, because ${obstacle}`;
+  return {
+    summary: `${fact}, which blocks ${firstOf(services, 3)}. ${next}`,
+    remedies: [repair(node), ...(survivor === undefined ? [] : overrides(node, survivor, lacksData))],
+  };
+}
+
+function overrides(node: string, on: string, lacksData: boolean): readonly Advice[] {
+  const fence = { ...picket('fence', node), on };
+  if (!lacksData)
+    return [
+      advise`to restart all services of ${node} on ${on}, power off ${node}, or run on ${on}: ${fence}`,
+    ];
+  const useData = whenRepaired(`the data on ${node} is not needed`, {
+    ...picket('drbd', 'use-data', '--all', on),
+    on,
+  });
+  return [
+    advise`reset ${node}, which may revive the disk: ${fence}`,
+    advise`if the disk is lost, power off ${node} and use the copies on ${on} (writes that reached only ${node} would be lost): ${useData}`,
+  ];
+}
+
+export function slowDisk({ node, disks, isDetached }: StalledDisk & { readonly isDetached: boolean }): Texts {
+  const state = isDetached
+    ? 'was detached from DRBD because it was extremely slow'
+    : 'is extremely slow, which delays the writes on both nodes';
+  return { summary: `the data disk ${disks} of ${node} ${state}`, remedies: [repair(node)] };
+}
+
+function repair(node: string): Advice {
+  return advise`check the kernel log of ${node}, and repair or replace the disk or its controller`;
+}
