@@ -57,6 +57,7 @@ test.each([
   ['recommended 1 load migrate:1 +4 cords:1 blackout', ['unproven-copy']],
   ['recommended 69 disk-read-only:1 +20 cable +10 cords:1', []],
   ['no-witness 56 disk-read-only:1 +20 reset:2', ['unfenceable-host', 'lone-start']],
+  ['recommended 1 cable +20 data-hangs:1', ['stale-copy', 'requested-fence', 'split-brain']],
   ['recommended 1 cable +40 switch/20', ['isolated-host']],
   ['recommended 7 disk-read-only:1 +30 witness +20 daemon-crash:2', []],
 ])('"%s" needs the exemptions %j', { timeout: 600_000 }, async (text, exemptions) => {

@@ -10,6 +10,7 @@ import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
+import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
@@ -217,7 +218,15 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function uncompared(): readonly string[] {
     const isOffer = (step: Step): boolean => commandLine(step) === commandLine(command());
     const offers = copies.warnings().filter(({ steps }) => steps.some(isOffer));
-    return possiblyComplete().filter((name) => offers.some(({ resource }) => resource === name));
+    const { activeView: view } = membership().agreement;
+    const isPeerHung = publishedByPeers({ config: config(), self: self.id, view, ledger: ledger() }).some(
+      ({ code, steps }) => code === 'drbd.disk-hung' && steps.some(isOffer),
+    );
+    return possiblyComplete().filter(
+      (name) =>
+        offers.some(({ resource }) => resource === name) ||
+        (isPeerHung && copies.whyStale(name) !== undefined),
+    );
   }
 
   async function decideAgainstMember(
