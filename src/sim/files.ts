@@ -72,6 +72,8 @@ export function createFiles({ disk, timeline, dice, life, processes, sysfs, bloc
     if (disk.writes === 'hang' && !inMemory) disk.afterHang(finish);
     else if (disk.writes === 'slow' && !inMemory)
       timeline.after(dice.between(MIN_SLOW_MS, MAX_SLOW_MS), finish);
+    // A probe takes a fixed time, so that it does not shift the random numbers of a scenario.
+    else if (path.endsWith('.probe')) timeline.after(MIN_SYNC_MS, finish);
     else timeline.after(dice.between(MIN_SYNC_MS, MAX_SYNC_MS), finish);
     life.onEnd(() => {
       if (!pending) return;

@@ -163,7 +163,10 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     self: deps.self.id,
     copies,
     mayYield: claiming.mayYield,
-    probeStateDisk: inSync.save,
+    async probeStateDisk() {
+      if (deps.inSyncPath === undefined) return;
+      await deps.files.writeDurably(`${deps.inSyncPath}.probe`, new Uint8Array(1), 0o600).catch(() => {});
+    },
     abortMigrations: migrations.abort,
     cancel: ending.signal,
   });

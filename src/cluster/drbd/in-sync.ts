@@ -6,7 +6,6 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
 import type { Files, Millis } from '#src/host/ports.ts';
-import { createQueue } from '#src/host/queue.ts';
 
 export interface InSyncDeps extends Pick<NodeContext, 'clock' | 'log'> {
   readonly files: Files;
@@ -20,8 +19,6 @@ export interface InSync {
   start(): Promise<void>;
   /** Wall-clock ms, at most a minute early; undefined if the resource was never seen in sync. */
   last(resource: string): Millis | undefined;
-  /** Writes the file now. Resolves when the write has succeeded or failed. */
-  save(): Promise<void>;
   stop(): void;
 }
 
@@ -32,7 +29,6 @@ const EVERY_MS: Millis = 60_000;
 export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSync {
   const times = new Map<string, Millis>();
   const loop = createLoop(clock, note, FIRST_MS);
-  const enqueue = createQueue();
 
   async function load(file: string): Promise<void> {
     const bytes = await files.read(file);
@@ -45,17 +41,14 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
   async function note(): Promise<Millis> {
     const resources = now();
     for (const resource of resources) times.set(resource, clock.wall());
-    if (resources.length > 0) await save();
-    return EVERY_MS;
-  }
-
-  async function save(): Promise<void> {
-    if (path === undefined) return;
     const text = JSON.stringify({ format: FORMAT, inSync: Object.fromEntries(times) });
-    await enqueue(() => files.writeDurably(path, new TextEncoder().encode(text), 0o600)).catch(
-      (error: unknown) =>
-        log.warn({ file: path, error: String(error) }, 'cannot save the last DRBD sync times'),
-    );
+    if (path !== undefined && resources.length > 0)
+      await files
+        .writeDurably(path, new TextEncoder().encode(text), 0o600)
+        .catch((error: unknown) =>
+          log.warn({ file: path, error: String(error) }, 'cannot save the last DRBD sync times'),
+        );
+    return EVERY_MS;
   }
 
   return {
@@ -67,7 +60,6 @@ export function createInSync({ files, path, now, clock, log }: InSyncDeps): InSy
       loop.start();
     },
     last: (resource) => (now().includes(resource) ? clock.wall() : times.get(resource)),
-    save,
     stop: loop.stop,
   };
 }
