@@ -92,6 +92,8 @@ export interface Prerequisites {
   check(operation: Operation): Promise<Unready>;
   /** Undoes `restore`. Called only while the resource is stopped here. */
   takeDown(operation: Operation): Promise<OperationResult>;
+  /** Discards the state that `check` has cached, and reports a change. */
+  refresh?(): void;
 }
 
 /** One-line reasons why the state of the prerequisites blocks an action on this node. */

@@ -137,7 +137,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     isDelayed(device, node) && disks.speed(node) === 'hangs';
 
   function changed(): void {
-    for (const { line } of [...listeners]) line('change resource');
+    // The thread that sends the events may be waiting for the disk.
+    for (const { node, line } of [...listeners]) if (disks.speed(node) !== 'hangs') line('change resource');
   }
 
   async function ask(device: Device, node: number): Promise<boolean> {

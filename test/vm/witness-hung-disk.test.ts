@@ -49,7 +49,13 @@ defineRowTests<VirtualPair>(
         await pair.lab.throttleDisk(host, {});
       },
     },
-    { number: 8, fault: 'a data disk hangs', guest: 'restarts', inject: hang },
+    {
+      number: 8,
+      fault: 'a data disk hangs',
+      guest: 'restarts',
+      inject: hang,
+      undo: ({ lab }, host) => lab.reach(host),
+    },
     {
       number: 8,
       fault: 'a data disk crawls',

@@ -245,6 +245,20 @@ export const DISKS: readonly Sabotage[] = [
     sequence: 'recommended 1 disk-slow:1 data-hangs:1/40',
   },
   {
+    name: 'stalled-copy-appears-in-sync',
+    what: 'A node that has missed the loss of its connection discards the mark of the copy that continued.',
+    rules: ['S6'],
+    patches: [
+      {
+        file: 'cluster/drbd/outdate.ts',
+        find: 'return appearsConnected(resource.name)',
+        replace: 'return appearsConnected === undefined',
+      },
+    ],
+    seeds: 0,
+    sequence: 'recommended 1 data-hangs:1/20 +19 cords:2',
+  },
+  {
     name: 'short-stall-is-fenced',
     what: 'A host is fenced before its disk has had time to recover.',
     rules: ['L2'],

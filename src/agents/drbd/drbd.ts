@@ -155,6 +155,7 @@ export function createDrbdAgent(): Agent {
       restore: invalidating(restore),
       check: checkReadiness,
       takeDown: invalidating(takeDown),
+      refresh: () => watch?.refresh(),
     },
   };
 }

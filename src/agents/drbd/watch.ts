@@ -19,6 +19,8 @@ export interface DrbdWatch {
   query(name: string): Promise<DrbdResource | DrbdProblem | undefined>;
   /** Discards the cached state of the resource. */
   invalidate(name: string): void;
+  /** Discards all cached state, and notifies the listeners. */
+  refresh(): void;
   /** Progress of the resource's resync; undefined without one. */
   pace(name: string): ResyncPace | undefined;
   /** How often the local copy has become Outdated or Consistent. A stalled daemon sees only the events of such a state. */
@@ -156,6 +158,7 @@ export function createDrbdWatch(
       return 'problem' in all ? all : all.find((resource) => resource.name === name);
     },
     invalidate,
+    refresh: () => notifyAll(),
     timesStale: (name) => timesStale.get(name) ?? 0,
     pace(name) {
       const found = progress.get(name);

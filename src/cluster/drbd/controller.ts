@@ -70,6 +70,7 @@ export interface DrbdControllerDeps
   readonly drbd: Drbd | undefined;
   /** DRBD resources of cluster.xml; see Groundworks.known. */
   readonly known: () => readonly KnownPrerequisite[];
+  readonly refreshKnown: () => void;
   /** File for data that must survive a power loss; undefined if none is stored. */
   readonly inSyncPath: string | undefined;
   readonly fenceTimes: FenceTimes;
@@ -185,8 +186,12 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     drbd: deps.drbd,
     storedMarks: copies.storedMarks,
     isStalled: disks.isStalled,
-    appearsConnected: (resource) =>
-      known().some(({ name, replica }) => name === resource && replica?.connected),
+    appearsConnected(resource) {
+      const isBehind = known().some(({ name, replica }) => name === resource && replica?.connected);
+      // DRBD sends no events while its worker thread waits for the disk.
+      if (isBehind) deps.refreshKnown();
+      return isBehind;
+    },
     objection(resource) {
       if (copies.isAhead(resource)) return 'may have newer data';
       return calls.of(resource).some(({ state }) => state === 'held') ? 'is being promoted' : undefined;

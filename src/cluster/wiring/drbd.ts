@@ -46,6 +46,7 @@ export function wireDrbd(parts: DrbdWiring): DrbdController {
     ask: (...question) => parts.rpc().ask(...question),
     drbd: node.drbd,
     isGuest: (service) => canMoveExternally(service, node.agents),
+    refreshKnown: () => node.agents.find('drbd')?.prerequisites?.refresh?.(),
     stallsChanged: () => parts.watches().prerequisitesChanged(),
     inSyncPath: node.inSyncPath,
     survivalPath: node.survivalPath,
