@@ -55,6 +55,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     ...BASE,
     'api/types/',
     'config/',
+    'preflight/drbd/peer-timeout.ts',
     'preflight/drbd/resync-rate.ts',
     'preflight/host-facts.ts',
     'preflight/host-problems.ts',

@@ -45,22 +45,6 @@ export function isResync(replication: string): boolean {
   return !['Established', 'Off', 'VerifyS', 'VerifyT'].includes(replication);
 }
 
-const CLOSING: ReadonlySet<string> = new Set([
-  'Timeout',
-  'BrokenPipe',
-  'NetworkFailure',
-  'ProtocolError',
-  'TearDown',
-]);
-
-/**
- * Whether DRBD is still closing a lost connection, for which it waits for the local disk (drbd_disconnected). Until that is
- * done, it neither calls its handler nor reconnects.
- */
-export function isClosing({ connections }: DrbdResource): boolean {
-  return connections.length === 1 && connections.every(({ state }) => CLOSING.has(state));
-}
-
 /** A resync that makes no progress for this long requires an operator. */
 const STALLED_S = 60;
 

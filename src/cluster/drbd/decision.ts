@@ -137,6 +137,22 @@ export function isFrozen({ role, suspended }: DrbdResource): boolean {
   return role === 'Primary' && suspended.includes('fencing');
 }
 
+const CLOSING: ReadonlySet<string> = new Set([
+  'Timeout',
+  'BrokenPipe',
+  'NetworkFailure',
+  'ProtocolError',
+  'TearDown',
+]);
+
+/**
+ * Whether DRBD is still closing a lost connection, for which it waits for the local disk (drbd_disconnected). Until that is
+ * done, it neither calls its handler nor reconnects.
+ */
+export function isClosing({ connections }: DrbdResource): boolean {
+  return connections.length === 1 && connections.every(({ state }) => CLOSING.has(state));
+}
+
 /** Decides what to do about a peer that is a live member. It is fenced only if it cannot outdate its copy, and never for a promotion. */
 function aboutMember(
   { peer, resource, graceOver }: DrbdFacts,

@@ -3,7 +3,6 @@
  * SELinux prevents the handler from running. Only resources in cluster.xml are watched.
  */
 import type { ReplicaState } from '#src/agents/agent.ts';
-import { isClosing } from '#src/agents/drbd/condition.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -11,7 +10,7 @@ import { nodeOfHost } from '#src/config/node-names.ts';
 import type { Cancel, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { DrbdCall } from './call.ts';
-import { isFrozen } from './decision.ts';
+import { isClosing, isFrozen } from './decision.ts';
 import type { DrbdStatusCache } from './kernel-status.ts';
 import type { DrbdNote } from './notes.ts';
 import { connectionTo } from './peer.ts';

@@ -6,12 +6,11 @@
  * reported as detached instead, so that only the peer's record in the ledger prevents its use.
  */
 
-import { isClosing } from '#src/agents/drbd/condition.ts';
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
-import { isFrozen } from './decision.ts';
+import { isClosing, isFrozen } from './decision.ts';
 
 export interface OutdaterDeps {
   readonly drbd: Pick<Drbd, 'query' | 'outdate'> | undefined;

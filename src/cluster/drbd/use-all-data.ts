@@ -10,10 +10,10 @@ import type { NodeCommands } from '#src/cluster/commands/node-commands.ts';
 import type { Waiver } from '#src/cluster/commands/waiver.ts';
 import type { PowerUp } from '#src/cluster/fencing/power-up.ts';
 import { signOfLife } from '#src/cluster/fencing/signs-of-life.ts';
-import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { deviceFaults } from '#src/cluster/ledger/device-records.ts';
 import { awaitsFence, lastFenceFacts, serviceEntry } from '#src/cluster/ledger/records.ts';
 import { mayFenceWithoutView } from '#src/cluster/ledger/votes.ts';
+import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -218,10 +218,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function uncompared(): readonly string[] {
     const isOffer = (step: Step): boolean => commandLine(step) === commandLine(command());
     const offers = copies.warnings().filter(({ steps }) => steps.some(isOffer));
-    const { activeView: view } = membership().agreement;
-    const isPeerHung = publishedByPeers({ config: config(), self: self.id, view, ledger: ledger() }).some(
-      ({ code, steps }) => code === 'drbd.disk-hung' && steps.some(isOffer),
-    );
+    const members = membership().agreement.activeView?.members ?? [];
+    const isPeerHung = members
+      .flatMap(({ id }) => warningsOf(ledger(), id))
+      .some(({ code, steps }) => code === 'drbd.disk-hung' && steps.some(isOffer));
     return possiblyComplete().filter(
       (name) =>
         offers.some(({ resource }) => resource === name) ||
