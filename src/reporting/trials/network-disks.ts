@@ -14,7 +14,7 @@ import { type TrialPorts, trialsOf } from '#src/preflight/guests/stand-in-remova
 import { explainRefusal, HOW_TO_EDIT, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';
 import type { StandIn } from './stand-in.ts';
 import type { NetworkImage } from './stand-in-disks.ts';
-import { launchStandIn } from './stand-in-launch.ts';
+import { CANCELED, CREATE_MS, launchStandIn } from './stand-in-launch.ts';
 import { element } from './stand-in-rules.ts';
 
 /** Opens the disks again, without the rest of the trial. */
@@ -27,12 +27,12 @@ export interface Recheck {
 
 /** Ceph's client would wait 300 s for a monitor, and indefinitely for an OSD. */
 const OPEN_MS: Millis = 15_000;
-/** A timeout is attributed to the server only if the same stand-in starts within this time without the image. */
-const CONTROL_MS: Millis = 7_000;
+/** A timeout is attributed to the server only if the stand-in starts this many times faster without the image. */
+const MARGIN = 3;
 /** The other images of a server fail immediately for this long after two have timed out. It is shorter than a retry's pause. */
 const SILENT_MS: Millis = 40_000;
 
-const TIMED_OUT = `the server did not respond within ${OPEN_MS / 1000} s`;
+const TIMED_OUT = 'the server did not respond';
 
 /** QEMU has the same error for a missing snapshot and a missing image, so the stand-in enables librbd's own messages. */
 const IMAGE_FOUND = `failed to find snapshot ${STAND_IN}`;
@@ -78,7 +78,7 @@ export async function openImages(
     const server = serverOf(image);
     const { names = new Set<string>(), at = 0 } = timeouts.get(server) ?? {};
     if (names.size > 1 && ports.clock.now() - at < SILENT_MS) return failure(image, TIMED_OUT);
-    const cause = await whyClosed(ports, xml, image, cancel);
+    const cause = await whyClosed(ports, xml, image.source, cancel);
     if (cause === TIMED_OUT)
       timeouts.set(server, { names: new Set([...names, nameOf(image)]), at: ports.clock.now() });
     if (cause === undefined)
@@ -102,10 +102,11 @@ export function recheckOf(ports: TrialPorts, standIn: StandIn): Recheck {
 async function whyClosed(
   ports: TrialPorts,
   xml: string,
-  { source }: NetworkImage,
+  source: XmlNode,
   cancel: AbortSignal | undefined,
+  timeout: Millis = OPEN_MS,
 ): Promise<string | TrialFailure | undefined> {
-  const result = await launchStandIn(ports, minimalStandIn(xml, source), OPEN_MS, cancel);
+  const result = await launchStandIn(ports, minimalStandIn(xml, source), timeout, cancel);
   if (result?.kind !== 'refused' && result?.kind !== 'silent') return result;
   if (result.kind === 'silent' && !result.late) return { kind: 'inconclusive', why: result.message };
   const output = `${result.kind === 'refused' ? result.stderr : ''}\n${result.log}`;
@@ -113,10 +114,14 @@ async function whyClosed(
   // The lines from librbd have thread IDs, which would make each failure look different.
   const [, reason] = /-blockdev \{.*\}: (.+)/.exec(output) ?? [];
   if (result.kind === 'refused' && reason !== undefined) return lastError(reason);
-  const control = await launchStandIn(ports, minimalStandIn(xml), CONTROL_MS, cancel);
+  if (result.kind === 'silent' && timeout > OPEN_MS) return cancel?.aborted === true ? CANCELED : TIMED_OUT;
+  const began = ports.clock.now();
+  const control = await launchStandIn(ports, minimalStandIn(xml), CREATE_MS, cancel);
   if (control?.kind === 'silent') return { kind: 'inconclusive', why: control.message };
   if (control?.kind === 'refused') return explainRefusal(control, undefined);
-  return control ?? (result.kind === 'silent' ? TIMED_OUT : result.message);
+  if (control !== undefined || result.kind === 'refused') return control ?? result.message;
+  const needed = MARGIN * (ports.clock.now() - began);
+  return needed <= OPEN_MS ? TIMED_OUT : whyClosed(ports, xml, source, cancel, needed);
 }
 
 /** The stand-in without firmware and other devices. A recheck therefore adds no port to a bridge. */

@@ -10,6 +10,9 @@ import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { cleanUp, destroyStandIn, type TrialPorts } from '#src/preflight/guests/stand-in-removal.ts';
 import type { TrialFailure } from '#src/preflight/guests/trial-errors.ts';
 
+/** A trial takes under a second, but libvirt may first have to probe a new QEMU, and the host may be busy. */
+export const CREATE_MS: Millis = 60_000;
+
 export const CANCELED = {
   kind: 'inconclusive',
   why: 'the trial start was canceled or ran out of time',

@@ -12,7 +12,7 @@ import type { Provided } from '#src/preflight/provided.ts';
 import { openImages, type Recheck, recheckOf } from './network-disks.ts';
 import { standInFor } from './stand-in.ts';
 import { hasPlainPorts } from './stand-in-devices.ts';
-import { CANCELED, launchStandIn } from './stand-in-launch.ts';
+import { CANCELED, CREATE_MS, launchStandIn } from './stand-in-launch.ts';
 
 /** `omitted` names the parts of the definition that neither the trial nor a direct check covers. */
 export type TrialVerdict =
@@ -22,8 +22,6 @@ export type TrialVerdict =
 /** The results of one batch of trials, by stand-in. Guests with the same virtual hardware then share one trial. */
 export type TrialCache = Map<string, TrialFailure | undefined>;
 
-/** A trial takes under a second, but libvirt may first have to probe a new QEMU, and the host may be busy. */
-const CREATE_MS: Millis = 60_000;
 /** Includes the wait for other trials. */
 const TRIAL_MS: Millis = 5 * 60_000;
 

@@ -33,13 +33,13 @@ async function trialOn(node: string, pattern: RegExp): Promise<void> {
     ({ services }) =>
       services[0]?.trials?.some((one) => one.node === node && pattern.test(`${one.state} ${one.why}`)) ===
       true,
-    270_000,
+    360_000,
   );
 }
 
 describe.skipIf(missing !== undefined || !installPackages(CEPH_PACKAGES))(
   'a guest on Ceph',
-  { timeout: 300_000 },
+  { timeout: 480_000 },
   () => {
     beforeAll(async () => {
       hosts = await createSystemdHosts(

@@ -189,17 +189,20 @@ test.each([
 });
 
 /** A host whose virsh gives this answer for each stand-in with a network disk. */
-function cephHost(answer: object, log = '') {
+function cephHost(answer: object, log = '', startMs = 0) {
+  let now = 0;
   const opened: string[] = [];
   const commands = {
     dial(_path: string, _receive: unknown, ended: (how: string) => void) {
       queueMicrotask(() => ended('no socket'));
       return { send() {}, end() {} };
     },
-    async run({ args, input = '' }: Command) {
+    async run({ args, input = '', timeout }: Command) {
       const done = { kind: 'exited', code: 0, stdout: '', stderr: '' };
       if (args.includes('dumpxml'))
         return { ...done, code: 1, stderr: "error: failed to get domain 'picket-stand-in'" };
+      if (args.includes('create')) now += startMs;
+      if (args.includes('create') && timeout < startMs) return { kind: 'timed-out' };
       if (!String(input).includes('rbd')) return done;
       opened.push(String(input));
       return { ...done, ...answer };
@@ -207,7 +210,7 @@ function cephHost(answer: object, log = '') {
   };
   const ports = {
     commands,
-    clock: { now: () => 0, after: () => () => {} },
+    clock: { now: () => now, after: () => () => {} },
     files: { read: async () => Buffer.from(log) },
   };
   const guest = (name: string) =>
@@ -225,6 +228,11 @@ test('an RBD image is opened only as a snapshot, which takes no lock', async () 
     expect.stringMatching(/<snapshot name='picket-stand-in'.*username='me'.*<readonly>/),
   ]);
   expect(await cephHost(exited).attempt('vms/a')).toMatchObject({ kind: 'failed' });
+});
+
+test('a busy host is not mistaken for a silent server', async () => {
+  expect(await cephHost({}, '', 20_000).attempt('a')).toMatchObject({ kind: 'proven' });
+  expect(await cephHost({ kind: 'timed-out' }, '', 20_000).attempt('a')).toMatchObject({ kind: 'failed' });
 });
 
 test('the guests of a silent server do not each wait for it', async () => {
