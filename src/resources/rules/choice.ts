@@ -12,13 +12,11 @@ export function choiceOf(ranks: readonly NodeRank[], node: number): Pick<Choice,
   const others = ranks.filter((rank) => rank.node !== node);
   return {
     rule: ruleOf(ranks, node),
-    others: others
-      .slice(0, MAX_OTHERS)
-      .map((rank) => ({
-        node: rank.node,
-        able: rank.eligible,
-        why: abridged(summaries(rank).join('; '), LONGEST_REASON),
-      })),
+    others: others.slice(0, MAX_OTHERS).map((rank) => ({
+      node: rank.node,
+      able: rank.eligible,
+      why: abridged(summaries(rank).join('; '), LONGEST_REASON),
+    })),
   };
 }
 
