@@ -291,7 +291,10 @@ export const FAULTS: readonly Trial[] = [
   },
   {
     name: 'a data disk stalls for 90 s',
-    ...delaysDisk('hangs', 15_000),
+    async inject(pair, node) {
+      await delaysDisk('hangs', 90_000).inject(pair, node);
+      repairDataDisk(pair, node);
+    },
     own: { gap: 91_000 },
     others: { gap: 15_000 },
   },
