@@ -20,8 +20,14 @@ const reported = (pair: VirtualPair, host: string, wanted: string) =>
     conditions.some(({ code, text }) => code === wanted && text.includes(`${DEVICE} of ${host}`)),
   );
 
+/** Waits for the end of the migration that has spread the guests, because a blocked demotion is another fault. */
+async function throttle(pair: VirtualPair, host: string, limits: { bps?: number; iops?: number }) {
+  await pair.shell(host, 'while drbdsetup show | grep -q allow-two-primaries; do sleep 1; done');
+  await pair.lab.throttleDisk(host, limits);
+}
+
 async function hang(pair: VirtualPair, host: string) {
-  await pair.lab.throttleDisk(host, { bps: 1 });
+  await throttle(pair, host, { bps: 1 });
   await reported(pair, host, 'drbd.disk-hung');
   // The peer's guest has continued, and no command is blocked on the host.
   expect(await pair.shell(peerOf(host), 'cat /proc/drbd')).toContain('ds:UpToDate/Outdated C r');
@@ -61,7 +67,7 @@ defineRowTests<VirtualPair>(
       fault: 'a data disk crawls',
       guest: 'migrates',
       async inject(pair, host) {
-        await pair.lab.throttleDisk(host, { iops: 1 });
+        await throttle(pair, host, { iops: 1 });
         await reported(pair, host, 'drbd.disk-slow');
         await statusWhen(pair.lab, peerOf(host), 'the migration', ({ services }) =>
           services.every(({ state, owner }) => state === 'started' && owner !== host),
