@@ -42,7 +42,8 @@ const SLOW_MS: Millis = 60_000;
 /** A rotating disk completes about 100 random requests per second. */
 const SLOW_REQUESTS_PER_S = 20;
 const SLOW_SECTORS_PER_S = 2_048;
-const SLOW_LATENCY_MS: Millis = 1_000;
+/** The kernel counts a flush as a write, which can halve the average. */
+const SLOW_LATENCY_MS: Millis = 500;
 /** The first columns of reads, writes and discards. */
 const KINDS = [0, 4, 11];
 const IN_FLIGHT = 8;

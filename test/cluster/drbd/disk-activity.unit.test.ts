@@ -18,6 +18,7 @@ test.each<[string, Load, Load, string | undefined]>([
   ['a resync with large, slow requests', CRAWLING, [20, 40, 1_024, 2_500], undefined],
   ['a hung disk', STUCK, STUCK, 'hung'],
   ['a blocked queue', STUCK, IDLE, 'hung'],
+  ['one write and one flush per second', CRAWLING, [2, 10, 0.5, 850], 'slow'],
   ['a crawling disk', CRAWLING, CRAWLING, 'slow'],
 ])('%s', (_, volume, disk, fault) => {
   let activities: Activities = new Map();
