@@ -868,7 +868,8 @@ export const WARNINGS = {
     area: 'storage',
     meaning: 'The same blocks of a DRBD resource have differed in three consecutive comparisons.',
     title: ({ resource }) => `The copies of DRBD ${resource} differ`,
-    impact: () => 'a failover or a migration would change the data in these blocks',
+    impact: () =>
+      'the next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy',
     render: ({ resource, minor, offset }: Named<'resource'> & { minor: number; offset: number }) => ({
       cause: `repeated comparisons found a difference at byte ${offset} of /dev/drbd${minor}`,
       remedies: [

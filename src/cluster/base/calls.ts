@@ -239,6 +239,8 @@ export const CALLS = {
   ),
   'disk-users': member(object({ maxAge: number() }), object({ users: list(schemas.diskUser) }), 6_000),
 
+  /** Stores the resources in which the sender's periodic verification has found a difference. */
+  'drbd-differences': command(object({ resources: texts })),
   'drbd-claim': command(schemas.DrbdClaim),
   /** Passes an operator's decision to the node that has the chosen copy. */
   'drbd-use-data': member(object(commands.drbdUseDataFields), commands.CommandResult, 120_000),

@@ -4,6 +4,7 @@ import type { MovePlan, MovePlanCommand, PlannedMove, PlannedStay } from '#src/a
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
+import { differenceWarnings } from '#src/cluster/ledger/difference-records.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
 import { createDrain } from '#src/cluster/services/drain.ts';
 import {
@@ -155,14 +156,16 @@ function dryRunOf(context: PlanContext, standby: DryRunDeps['standby']): DryRun 
 }
 
 export function hostWarnings(
-  { config, hostFault }: PlanContext,
+  { config, ledger, hostFault }: PlanContext,
   moves: readonly PlannedMove[],
 ): readonly string[] {
-  return moves.flatMap(({ service, to, action }) => {
+  const faults = moves.flatMap(({ service, to, action }) => {
     const node = config().nodes.find(({ name }) => name === to);
     const fault = node && hostFault(service, node.id, action === 'migrate');
     return fault === undefined ? [] : `${service} will probably fail on ${to}: ${fault}`;
   });
+  const moved = moves.flatMap(({ service, from, to }) => (to === null || to === from ? [] : service));
+  return [...differenceWarnings(config(), ledger(), moved), ...faults];
 }
 
 function planOf(

@@ -12,6 +12,7 @@ import {
   type ClusterPrerequisites,
   createClusterPrerequisites,
 } from '#src/cluster/health/cluster-prerequisites.ts';
+import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { cannotStart } from '#src/cluster/ledger/fitness-records.ts';
@@ -223,6 +224,7 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     awaitsMemory: (service) => canMoveExternally(service, deps.agents) && memory.isAwaited(service.id),
     unhealthy: health.finding,
     healthySince: health.since,
+    copiesDiffer: ({ id }) => differingResources(config(), deps.currentLedger(), [id]).length > 0,
     networks: health.networks,
     storageFault: health.storageFault,
     isUnfit: (node, service) =>

@@ -1,10 +1,11 @@
-/** The keys of the records that the reporting parts own. Of their values, the core reads only the cluster's ID. */
+/** The keys of the records that the reporting parts own. Of their values, the core reads only the cluster's ID and the DRBD differences. */
 import { object, text } from '#src/api/types/schema.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
 export const GUEST_BACKUPS = 'backup:';
 export const BACKUP_SCHEDULE = 'backup-schedule:';
+export const DIFFERENCES = 'copy-differences:';
 export const ISSUED_LINK = 'web-link:';
 export const REVOKED_LINK = 'web-revoked:';
 

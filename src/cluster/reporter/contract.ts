@@ -15,7 +15,7 @@ import type { EventLog } from '#src/cluster/base/event-log.ts';
 import type { ProbeFinding } from '#src/cluster/base/probe-report.ts';
 import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import type { DeviceWatch } from '#src/cluster/fence-devices/device-watch.ts';
-import { CLUSTER_ID, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
+import { CLUSTER_ID, DIFFERENCES, isBackupKey, isWebKey } from '#src/cluster/ledger/reporting-keys.ts';
 import type { GuestTrial } from '#src/cluster/ledger/trial-records.ts';
 import type { ServiceController } from '#src/cluster/services/controller.ts';
 import type { EventScope } from '#src/conditions/events/catalog.ts';
@@ -47,7 +47,11 @@ export const PARTS = {
   notifications: { feature: 'event notification', calls: [] },
   trials: { feature: 'the guest check (trial starts)', calls: [] },
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
-  verify: { feature: 'the periodic verification of DRBD copies', calls: [] },
+  verify: {
+    feature: 'the periodic verification of DRBD copies',
+    calls: ['drbd-differences'],
+    owns: (key) => key.startsWith(DIFFERENCES),
+  },
   networks: { feature: "the check of the guests' networks", calls: ['network-probes'] },
   readiness: { feature: 'the readiness check', calls: [] },
   alerts: { feature: 'alerting', calls: ['alerts'] },

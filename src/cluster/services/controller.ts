@@ -90,6 +90,8 @@ export interface ServiceControllerDeps
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
   /** Since when the node has passed all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
+  /** Whether the DRBD copies of the service differ, which postpones its failback. */
+  readonly copiesDiffer?: (service: ServiceConfig) => boolean;
   /** Called when an entry has been stored on all members or a doubt has been resolved. */
   readonly changed: () => void;
 }

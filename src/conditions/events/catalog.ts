@@ -78,6 +78,16 @@ const CATALOG = {
       'node',
     ),
     connected: nodeEvent('info', 'the peer reconnected, and no node was fenced', 'node', 'resource', 'why'),
+    'difference-cleared': nodeEvent(
+      'info',
+      'a resync or a write has replaced blocks that differed in one or two comparisons',
+      'resource',
+    ),
+    'difference-overwritten': nodeEvent(
+      'warning',
+      'a resync or a write has replaced blocks with a confirmed difference',
+      'resource',
+    ),
     'data-proven': nodeEvent('info', 'the witness proved that this copy is current', 'node', 'resource'),
     'data-chosen': nodeEvent(
       'info',

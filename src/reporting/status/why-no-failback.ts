@@ -1,6 +1,7 @@
 /** Explains why a running service stays on its node although it belongs on another one, after a standby or by its failover domain. */
 
 import type { Explanation } from '#src/api/types/status.ts';
+import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
@@ -96,6 +97,16 @@ export function whyNotOnPreferredNode(
   const [heldBack] = config.services
     .filter((one) => one !== service && one.keepTogether === service.keepTogether)
     .flatMap((one) => keepsGroupAway(index, one, node.id, since) ?? []);
+  const group = config.services.filter(
+    (one) => one === service || (one.keepTogether !== undefined && one.keepTogether === service.keepTogether),
+  );
+  const [differing] = differingResources(
+    config,
+    ledger,
+    group.map(({ id }) => id),
+  );
+  if (differing !== undefined)
+    return { because: [`${prefers}, but the copies of DRBD ${differing} differ`], next: [] };
   const stays =
     whyNoFailback(service, domain, entry, since, isLive) ??
     heldBack ??

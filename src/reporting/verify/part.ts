@@ -14,14 +14,27 @@ import { type DrbdResource, errorMessage, type Millis, readTextOrEmpty } from '#
 import type { Part, PartContext } from '../part.ts';
 import { hasStalledCopy } from '../stalled-copies.ts';
 import { type Device, isAnyVerifying, ownDevices, sizeOf, verifySlice } from './devices.ts';
-import { afterSlice, differsAt, isDue, isOverdue, nextSlice, Progress } from './progress.ts';
+import { publishDifferences, reportResolved, storeDifferences } from './differences.ts';
+import {
+  afterSlice,
+  differsAt,
+  isOverdue,
+  nextSlice,
+  Progress,
+  resolvedBy,
+  type Slice,
+  type SliceResult,
+} from './progress.ts';
 
 const PAUSE_MS: Millis = 60_000;
 const LIST_MS: Millis = 3_600_000;
 
 export function createVerification(context: PartContext): Part<'verify'> {
   const { verifyPath: path = '', drbd, ports, clock, config, ledger, state, log } = context;
-  if (path === '') return { methods: {} };
+  const methods: Part<'verify'>['methods'] = {
+    'drbd-differences': ({ resources }, { from }) => storeDifferences(context, from.id, resources),
+  };
+  if (path === '') return { methods };
   let all: readonly Progress[] = [];
   let devices: readonly Device[] = [];
   let listed = { at: -Infinity, digest: '' };
@@ -80,9 +93,19 @@ export function createVerification(context: PartContext): Part<'verify'> {
     );
   }
 
+  function dueSlice(progress: Progress): Slice | undefined {
+    return nextSlice(progress, config().verifyInterval ?? Infinity, clock.wall());
+  }
+
+  async function compare(device: Device, slice: Slice, size: number): Promise<SliceResult> {
+    if (!(size > 0)) return { failure: `cannot read the size of /dev/drbd${device.minor}` };
+    // The device may have been replaced by a smaller one.
+    return slice.offset < size ? verifySlice(ports, device, slice, loop.stopped) : { ranges: [] };
+  }
+
   /** The devices take turns, so that a large one does not delay the others. */
   async function choose(): Promise<Progress | undefined> {
-    const due = all.filter((one) => isDue(one, config().verifyInterval ?? Infinity, clock.wall()));
+    const due = all.filter((one) => dueSlice(one) !== undefined);
     if (due.length === 0 || isClusterBusy()) return undefined;
     const resources = (await drbd?.query()) ?? [];
     if ('problem' in resources || resources.some(isRecovering)) return undefined;
@@ -93,18 +116,27 @@ export function createVerification(context: PartContext): Part<'verify'> {
 
   async function round(): Promise<Millis> {
     await listDevices();
+    const delay = await verifyNext();
+    if (!loop.stopped.aborted) await publishDifferences(context, all);
+    return delay;
+  }
+
+  async function verifyNext(): Promise<Millis> {
     const before = await choose();
     const device = devices.find(({ minor }) => minor === before?.minor);
-    if (before === undefined || device === undefined) return PAUSE_MS;
+    const slice = before && dueSlice(before);
+    if (before === undefined || device === undefined || slice === undefined) return PAUSE_MS;
     const size = await sizeOf(ports, device);
     if ((await isAnyVerifying(ports, device)) || loop.stopped.aborted) return PAUSE_MS;
     const began = clock.now();
-    const result =
-      size > 0
-        ? await verifySlice(ports, device, nextSlice(before, size), loop.stopped)
-        : { failure: `cannot read the size of /dev/drbd${device.minor}` };
-    const after = afterSlice(before, result, size, clock.wall());
-    if (after.passed !== before.passed) log.info({}, `the copies of DRBD ${device.resource} are identical`);
+    const result = await compare(device, slice, size);
+    const after = afterSlice(before, slice, result, size, clock.wall());
+    reportResolved(context, before, resolvedBy(before, slice, result));
+    if (after.passed !== before.passed)
+      log.info(
+        {},
+        `the copies of DRBD ${device.resource} ${after.suspects?.length ? 'differ' : 'are identical'}`,
+      );
     await store(all.map((one) => (one === before ? after : one)));
     // A slow slice indicates busy disks.
     return PAUSE_MS * Math.min(10, Math.max(1, Math.round((clock.now() - began) / PAUSE_MS)));
@@ -117,14 +149,14 @@ export function createVerification(context: PartContext): Part<'verify'> {
       const offset = differsAt(one);
       return offset === undefined ? [] : condition('drbd.copies-differ', { ...one, offset });
     });
-    const late = all.filter((one) => differsAt(one) === undefined && isOverdue(one, interval, clock.wall()));
+    const late = all.filter((one) => isOverdue(one, interval, clock.wall()));
     if (late.length === 0) return differences;
     const resources = [...new Set(late.map(({ resource }) => resource))];
     const error = late.find(({ failure }) => failure !== undefined)?.failure?.cause;
     return [...differences, condition('drbd.verify-overdue', { resources, error })];
   }
 
-  return { methods: {}, start: () => void load().then(loop.start), stop: loop.stop, warnings };
+  return { methods, start: () => void load().then(loop.start), stop: loop.stop, warnings };
 }
 
 function isRecovering({ suspended, connections }: DrbdResource): boolean {

@@ -1,6 +1,8 @@
 /** The periodic verification on a model of DRBD 8.4. test/vm/witness-verify.test.ts uses the kernel. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
+import { differencesKey } from '#src/cluster/ledger/difference-records.ts';
+import type { PartContext } from '#src/reporting/part.ts';
 import { createVerification } from '#src/reporting/verify/part.ts';
 import { fakeContext } from '../fake-context.ts';
 
@@ -49,8 +51,15 @@ function host(self = 1) {
     parseStatusText(
       NAMES.map((name) => `${name} role:Primary\n  disk:UpToDate\n  peer ${kernel.peer}\n`).join(''),
     );
+  const events: string[] = [];
+  const emit: PartContext['emit'] = ({ name, message }) => void events.push(`${name}: ${message}`);
+  const write = vi.fn<PartContext['write']>(async (values) => {
+    for (const [key, value] of values) fake.ledger.set(key, { value });
+    return true;
+  });
+  Object.assign(fake.state, { isCoordinator: true });
   function start() {
-    const started = createVerification({ ...fake.context, self, drbd: { query } as never });
+    const started = createVerification({ ...fake.context, self, emit, write, drbd: { query } as never });
     started.start?.();
     return started;
   }
@@ -59,6 +68,9 @@ function host(self = 1) {
     ...fake,
     kernel,
     slices,
+    events,
+    write,
+    published: () => fake.ledger.get(differencesKey(self))?.value,
     restart() {
       part.stop?.();
       part = start();
@@ -95,7 +107,44 @@ test('a lasting difference is reported until it is repaired', async () => {
   expect(await after(15)).toContain('copies-differ');
   kernel.aborts = false;
   expect(await after(15)).toBe('');
-  expect(slices.at(-1)).toBe('web 2');
+  expect(slices).toContain('web 2');
+});
+
+test('a lasting difference stops neither this pass nor the next', async () => {
+  const { kernel, slices, events, after } = host();
+  kernel.bad = [8, 2.25 * GIB];
+  expect(await after(40)).toContain('byte 4096 ');
+  expect(slices.filter((one) => one === 'web 1')).toHaveLength(1);
+  expect(await after(DAY)).toContain('byte 4096 ');
+  expect(slices.filter((one) => one === 'web 1')).toHaveLength(2);
+  expect(events).toEqual([]);
+  kernel.bad.shift();
+  expect(await after(15)).toContain(`byte ${2.25 * 2 ** 30} `);
+});
+
+test('a difference in every slice starves neither the pass nor the confirmation', async () => {
+  const { kernel, texts, slices, after } = host();
+  texts.set('/sys/block/drbd0/size', String(40 * GIB));
+  kernel.bad = Array.from({ length: 40 }, (_, index) => index * GIB);
+  expect(await after(60)).toContain('copies-differ');
+  await after(120);
+  expect(slices).toContain('web 39');
+});
+
+test.each([
+  [1.5, 'cleared'],
+  [40, 'overwritten'],
+])('a difference that lasts %d minutes is published, and leaves an event', async (minutes, name) => {
+  const { kernel, events, write, published, restart, after } = host();
+  kernel.bad = [8, 80];
+  await after(minutes);
+  expect(published()).toEqual({ resources: ['web'] });
+  restart();
+  kernel.bad = [];
+  expect(await after(15)).toBe('');
+  expect(published()).toEqual({ resources: [] });
+  expect(write).toHaveBeenCalledTimes(2);
+  expect(events).toEqual([expect.stringMatching(`^drbd.difference-${name}: .*4096-8191, 40960-45055 `)]);
 });
 
 test('blocks that differ only briefly are not reported', async () => {

@@ -4,6 +4,7 @@ import type { ReadinessCause } from '#src/api/types/readiness.ts';
 import type { NodePlan, PlanResult } from '#src/api/types/reboots.ts';
 import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
 import { result } from '#src/cluster/base/result.ts';
+import { differenceWarnings } from '#src/cluster/ledger/difference-records.ts';
 import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
 import { unsyncedCopy } from '#src/cluster/ledger/rolling-progress.ts';
@@ -51,7 +52,7 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
 
 /** A guest that the plan moves at all may leave each tested node, as it does in a rolling reboot. */
 export function migrationRisks(
-  { unencrypted = [], oneWay = [], nodeName, ledger, coordinator }: RebootContext,
+  { unencrypted = [], oneWay = [], nodeName, config, ledger, coordinator }: RebootContext,
   nodes: readonly NodePlan[],
 ): readonly string[] {
   const moved = nodes.flatMap(({ migrate }) => migrate);
@@ -71,7 +72,10 @@ export function migrationRisks(
         : `${service} will probably fail to migrate to ${nodeName(id)}: ${found.cause}.`;
     });
   });
+  // The reboot of a standby causes a resync too, so services that stay are also affected.
+  const all = config().services.map(({ id }) => id);
   return [
+    ...differenceWarnings(config(), ledger(), all).map((warning) => `${warning}.`),
     ...new Set(devices),
     ...affected(oneWay).map((one) => `${oneWayText(one.services, nodeName(one.to), one)}.`),
     ...affected(unencrypted).map((one) => `${unencryptedText(one)}.`),

@@ -20,6 +20,9 @@ export interface FailbackMoves {
   failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined;
 }
 
+/** The end of a difference between DRBD copies causes no evaluation, so it is polled. */
+const RECHECK_MS: Millis = 60_000;
+
 export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMoves {
   const { index } = deps;
   const { runs, canMove, canMigrate, retryAt, moveRanks, move } = mover;
@@ -30,6 +33,7 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
       if (!runs(entry) || !canMove(service)) continue;
       const found = failbackMove(failbackInput(service, entry));
       if (found === undefined || isHeldBack(service, entry.owner, found.node)) continue;
+      if (copiesDiffer(service)) continue;
       move(service.id, { target: found.node, why: found.why });
       return;
     }
@@ -82,5 +86,14 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
     };
   }
 
-  return { failBack, failbackAt: (service, entry) => nextFailbackAt(failbackInput(service, entry)) };
+  function copiesDiffer(service: ServiceConfig): boolean {
+    return [service, ...index().together(service)].some((one) => deps.copiesDiffer?.(one));
+  }
+
+  function failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined {
+    const due = nextFailbackAt(failbackInput(service, entry));
+    return due !== undefined && copiesDiffer(service) ? Math.max(due, deps.clock.wall() + RECHECK_MS) : due;
+  }
+
+  return { failBack, failbackAt };
 }

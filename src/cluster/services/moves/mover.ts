@@ -27,6 +27,8 @@ export interface MovingDeps extends NodeFacts, Pick<NodeContext, 'clock' | 'conf
   readonly memberSince: ReadonlyMap<NodeId, Millis>;
   /** Since when the node has passed all checks that the service needs, wall-clock ms. */
   readonly healthySince: (node: NodeId, service: ServiceConfig) => Millis;
+  /** Whether the DRBD copies of the service differ, which postpones its failback. */
+  readonly copiesDiffer?: (service: ServiceConfig) => boolean;
   /**
    * Why the service would work better on `to` than on `from`, where it still runs. It then migrates live, and stays if
    * it cannot.
