@@ -124,7 +124,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   });
   const copies = createCopyTracker({ ...deps, known });
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
-  const disks = createStalledDisks({ ...deps, known, copies, claiming });
+  const disks = createStalledDisks({ ...deps, known, copies, claiming, kernelStatus });
   const connectionTimes = createConnectionTimes(clock);
   const missed = createMissedCalls({ ...deps, kernelStatus, callsOf: calls.of, open: openMissed });
   const allCopies = createUseAllData({

@@ -28,6 +28,8 @@ export interface DiskStack {
   readonly backing: readonly string[];
   /** The devices at the bottom of the stack. */
   readonly disks: readonly string[];
+  /** Whether DRBD reports that it is waiting for the backing devices. */
+  readonly isWaiting: boolean;
 }
 
 export interface Stall {
@@ -99,15 +101,26 @@ export function stallOf(
 ): Stall | undefined {
   const culprits = new Set(all.flatMap((one) => hungDisks(one, activities)));
   const hung = stack.disks.filter((disk) => culprits.has(disk));
-  if (hung.length > 0) return { fault: 'hung', disks: hung };
+  const isWorking =
+    hungDisks(stack, activities).length === 0 &&
+    !stack.backing.every((name) => isQuiet(activities.get(name)));
+  if (hung.length > 0 && !isWorking) return { fault: 'hung', disks: hung };
   const slow = stack.disks.filter((disk) => (activities.get(disk)?.slowFor ?? 0) >= SLOW_MS);
   return slow.length > 0 ? { fault: 'slow', disks: slow } : undefined;
 }
 
-/** The kernel does not count the requests that wait in a blocked queue, so a hung disk may appear idle. */
-function hungDisks({ backing, disks }: DiskStack, activities: Activities): readonly string[] {
+function isQuiet(activity: DiskActivity | undefined): boolean {
+  return (activity?.quietFor ?? 0) >= HUNG_MS;
+}
+
+function hungDisks(
+  { device, backing, disks, isWaiting }: DiskStack,
+  activities: Activities,
+): readonly string[] {
   const isStuck = (name: string): boolean => (activities.get(name)?.stuckFor ?? 0) >= HUNG_MS;
-  if (!backing.some(isStuck)) return [];
-  const quiet = disks.filter((name) => (activities.get(name)?.quietFor ?? 0) >= HUNG_MS);
-  return quiet.some(isStuck) ? quiet.filter(isStuck) : quiet;
+  // Kernels have leaked counts of requests in flight, so DRBD must confirm the wait.
+  if (!backing.some(isStuck) || !(isWaiting || isStuck(device))) return [];
+  if (disks.some(isStuck)) return disks.filter(isStuck);
+  // The kernel does not count the requests in a blocked queue, so a hung disk may appear idle. So does a spare.
+  return disks.every((name) => isQuiet(activities.get(name))) ? disks : [];
 }

@@ -1,11 +1,14 @@
-/** Finds the block devices under a DRBD resource, without any request to DRBD's kernel module or to a disk. */
-import type { Drbd, Files } from '#src/host/ports.ts';
+/** Finds the block devices under a DRBD resource, without any request that a hung disk could block. */
+import { type Drbd, type Files, readTextOrEmpty } from '#src/host/ports.ts';
+import { isClosing } from './decision.ts';
 import type { DiskStack } from './disk-activity.ts';
+import type { DrbdStatusCache } from './kernel-status.ts';
 
 /** Returns a function that never rejects. Each function looks up the minor numbers of a resource only once. */
 export function createStackReader(
   drbd: Pick<Drbd, 'minors'>,
-  files: Pick<Files, 'list'>,
+  files: Files,
+  kernelStatus: Pick<DrbdStatusCache, 'of'>,
 ): (resource: string) => Promise<readonly DiskStack[]> {
   const known = new Map<string, readonly string[]>();
   const below = (name: string): Promise<readonly string[]> =>
@@ -20,13 +23,26 @@ export function createStackReader(
     return found;
   }
 
+  /** The statistics of a DRBD device omit the peer's requests. DRBD 8.4 counts them as `lo`, and its commands may block. */
+  async function isWaiting(resource: string, minor: string): Promise<boolean> {
+    const text = await readTextOrEmpty(files, '/proc/drbd');
+    if (!text.startsWith('version: 9')) return new RegExp(`^ *${minor}: .*\\n.* lo:[1-9]`, 'm').test(text);
+    const found = await kernelStatus.of(resource);
+    return found !== undefined && !('problem' in found) && isClosing(found);
+  }
+
   return async (resource) => {
     const minors = known.get(resource) ?? (await drbd.minors(resource));
     if (minors.length > 0) known.set(resource, minors);
     return Promise.all(
       minors.map(async (minor) => {
         const backing = await below(`drbd${minor}`);
-        return { device: `drbd${minor}`, backing, disks: await bottomOf(backing) };
+        return {
+          device: `drbd${minor}`,
+          backing,
+          disks: await bottomOf(backing),
+          isWaiting: await isWaiting(resource, minor),
+        };
       }),
     );
   };

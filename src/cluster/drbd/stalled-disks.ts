@@ -26,6 +26,7 @@ import {
   stallOf,
 } from './disk-activity.ts';
 import { createStackReader } from './disk-stacks.ts';
+import type { DrbdStatusCache } from './kernel-status.ts';
 import { mayDetach, resetObstacle, type StallFacts } from './stall-rules.ts';
 
 type Known = KnownPrerequisite & { readonly name: string };
@@ -36,6 +37,7 @@ export interface StalledDisksDeps
   readonly self: { readonly id: NodeId; readonly name: string };
   readonly drbd: Pick<Drbd, 'minors' | 'detach'> | undefined;
   readonly files: Files;
+  readonly kernelStatus: DrbdStatusCache;
   readonly known: () => readonly Known[];
   readonly copies: Pick<CopyTracker, 'isAhead' | 'unready'>;
   readonly claiming: Pick<DrbdClaiming, 'yield' | 'mayYield'>;
@@ -91,7 +93,7 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
   /** While all disks work, the result is empty, and no program runs. */
   async function suspectStacks(): Promise<ReadonlyMap<string, readonly DiskStack[]>> {
     const isNeeded = drbd !== undefined && [...activities.values()].some(isSuspect);
-    readStacks = isNeeded ? (readStacks ?? createStackReader(drbd, files)) : undefined;
+    readStacks = isNeeded ? (readStacks ?? createStackReader(drbd, files, deps.kernelStatus)) : undefined;
     const stacks = new Map<string, readonly DiskStack[]>();
     if (readStacks !== undefined) for (const { name } of known()) stacks.set(name, await readStacks(name));
     return stacks;
