@@ -20,6 +20,8 @@ export interface Device {
 type Ports = PartContext['ports'];
 
 const POLL_MS: Millis = 5_000;
+const STAT_MS: Millis = 20;
+const STAT_SAMPLES = 250;
 /** DRBD ends at the reply for the stop sector, and may not log a difference whose reply arrives after that. */
 const OVERLAP = 4 * 2 ** 20;
 
@@ -65,6 +67,26 @@ export async function isAnyVerifying(ports: Ports, { version }: Device): Promise
   );
 }
 
+/**
+ * DRBD 8.4 drains the device before it verifies (drbd_adm_start_ov), and blocks all other commands meanwhile. A write that
+ * waits for a dead peer would therefore block the commands that are needed to resume it.
+ */
+async function isResponsive(
+  { files, clock }: Ports,
+  { minor }: Device,
+  cancel: AbortSignal,
+): Promise<boolean> {
+  let before = Infinity;
+  for (let sample = 0; sample < STAT_SAMPLES && !cancel.aborted; sample++) {
+    const stat = await readTextOrEmpty(files, `/sys/block/drbd${minor}/stat`);
+    const { 4: writes = 0, 8: inFlight = 0 } = stat.trim().split(/\s+/).map(Number);
+    if (inFlight === 0 || writes > before) return true;
+    before = writes;
+    await pause(clock, STAT_MS, cancel);
+  }
+  return false;
+}
+
 /** Returns the reason for a failure. */
 async function begin(
   ports: Ports,
@@ -89,6 +111,8 @@ export async function verifySlice(
 ): Promise<SliceResult> {
   const { minor, peers } = device;
   const { offset } = slice;
+  if (!(await isResponsive(ports, device, cancel)))
+    return { failure: `/dev/drbd${minor} is busy or stalled` };
   const failure = await begin(ports, device, slice);
   if (failure !== undefined) return { failure };
   do await pause(ports.clock, POLL_MS, cancel);
