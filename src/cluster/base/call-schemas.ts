@@ -239,6 +239,8 @@ export const OutdateResult = object({
   why: text(),
   /** Set if the copy stays UpToDate on a stalled disk. The result then applies only once the caller's mark is listed. */
   storedMarks: optional(list(number())),
+  /** Set if a refusal may end when the node's disk recovers. */
+  isStalled: optional(flag()),
 });
 
 const epoch = object({ number: number(), proposer: number(), incarnation });

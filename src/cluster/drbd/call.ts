@@ -18,6 +18,8 @@ export interface PeerReply {
   /** `silent`: the request failed. See PeerCopy and OutdateResult for the others. */
   readonly state: 'outdated' | 'connected' | 'refused' | 'silent' | 'healthier';
   readonly why: string;
+  /** Whether a stalled disk has caused this refusal or an earlier one. */
+  readonly isStalled?: boolean | undefined;
 }
 
 export interface DrbdCall {

@@ -7,7 +7,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { canTakeOver, whyUnhealthy } from '#src/cluster/fencing/host-rank.ts';
 import { lacksCarrier } from '#src/cluster/ledger/network-records.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { type Millis, pause } from '#src/host/ports.ts';
+import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import { committedLedger } from '#src/membership/ledger.ts';
 import type { Member, NodeId } from '#src/membership/types.ts';
 import type { DrbdCall, PeerReply } from './call.ts';
@@ -52,6 +52,13 @@ const PATIENCE_MS: Readonly<Partial<Record<PeerReply['state'], Millis>>> = {
   outdated: 30_000,
   silent: 5_000,
 };
+/**
+ * How long after DRBD's call a peer with a stalled disk is spared. With the 9 s that precede the call, it has as much time as
+ * with DRBD's default `ko-count`, which is enough for a SCSI timeout and a retry.
+ */
+const STALL_MS: Millis = 50_000;
+/** A node that cannot store the ledger has lost its view after this many deadtimes. */
+const PROBE_DEADTIMES = 6;
 
 interface Negotiation {
   /** The open calls, and whether this node is Primary for them. Each request covers all of them. */
@@ -95,7 +102,8 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       const found = Object.hasOwn(copies, name) ? copies[name] : undefined;
       if (found === undefined)
         return { state: 'refused', why: 'runs a release that cannot outdate its copy on request' };
-      if (found.state !== 'detached') return { state: found.state, why: found.why };
+      if (found.state !== 'detached')
+        return { state: found.state, why: found.why, isStalled: found.isStalled };
       if (!deps.isConfigured(name)) return { state: 'refused', why: found.why };
       const isBarred = found.storedMarks?.includes(deps.copies.announceAlone(name).since) ?? true;
       return isBarred
@@ -115,7 +123,9 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       if (call.loss !== loss || !needsReply(call) || deps.cancel.aborted) continue;
       const reply = replyFor(call.note.resource);
       const before = call.reply?.state === reply.state ? call.reply : undefined;
-      call.reply = { ...reply, since: before?.since ?? clock.now() };
+      // A peer whose disk has just recovered needs time to end a migration or to reconnect.
+      const isStalled = reply.isStalled ?? call.reply?.isStalled;
+      call.reply = { ...reply, isStalled, since: before?.since ?? clock.now() };
       isNewlyRefused ||= reply.state === 'refused' && before === undefined;
       if (reply.state === 'refused') deps.abortMigrations(call.note.resource, peer);
       if (reply.state === 'outdated') deps.copies.announceAlone(call.note.resource);
@@ -126,10 +136,11 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
   async function run(peer: NodeId, negotiation: Negotiation, isNewLoss: boolean): Promise<void> {
     const { calls } = negotiation;
     negotiation.isBusy = true;
+    const limit = PROBE_DEADTIMES * config().heartbeat.deadtime;
     // A node whose state disk hangs is about to be fenced, and the peer then needs its copies.
-    const probe = isNewLoss ? deps.probeStateDisk() : undefined;
+    const probe = isNewLoss ? waitAtMost(clock, limit, deps.probeStateDisk(), deps.cancel) : undefined;
     await pause(clock, isNewLoss ? SETTLE_MS : REPEAT_MS, deps.cancel);
-    await probe;
+    if ([...calls.keys()].some(({ note }) => deps.isConfigured(note.resource))) await probe;
     for (const call of calls.keys()) if (!needsReply(call)) calls.delete(call);
     const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === peer);
     const isPossible = member !== undefined && calls.size > 0 && !deps.cancel.aborted;
@@ -144,11 +155,12 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     copyOf(call, isPrimary) {
       if (!applies(call, isPrimary)) return undefined;
       if (call.reply === undefined) return { state: 'pending', why: 'is being asked to outdate its copy' };
-      const { state, why, since } = call.reply;
+      const { state, why, since, isStalled } = call.reply;
       if (state === 'healthier') return { state, why };
       if (state === 'outdated' && deps.copies.isAnnounced(call.note.resource)) return { state, why };
+      const isSpared = isPrimary && isStalled === true && clock.now() - call.askedAt < STALL_MS;
       return {
-        state: clock.now() - since < (PATIENCE_MS[state] ?? 0) ? 'pending' : 'refused',
+        state: isSpared || clock.now() - since < (PATIENCE_MS[state] ?? 0) ? 'pending' : 'refused',
         why: state === 'outdated' ? `${why}, which is not in the ledger yet` : why,
       };
     },

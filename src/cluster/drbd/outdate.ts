@@ -41,11 +41,13 @@ export function createOutdater({
 
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
     const found = (await drbd?.query()) ?? { problem: 'DRBD is not available' };
-    if ('problem' in found) return names.map(() => refusal(`cannot query DRBD (${found.problem})`));
+    if ('problem' in found)
+      return names.map(() => refusal(`cannot query DRBD (${found.problem})`, found.silent));
     const blocker = found.find((one) => requiresFence(one, names.includes(one.name)));
     // The survivor of that fence needs all of its copies to take over the services of the other node.
     const kept =
-      blocker && refusal(`keeps its copy, because ${blocker.name} cannot continue without a fence`);
+      blocker &&
+      refusal(`keeps its copy, because ${blocker.name} cannot continue without a fence`, isClosing(blocker));
     return names.map((name) => {
       const resource = found.find((one) => one.name === name);
       return stateOf(resource) ?? kept ?? (resource && stalledState(resource));
@@ -96,7 +98,7 @@ function requiresFence(resource: DrbdResource, isLost: boolean): boolean {
 function stateOf(resource: DrbdResource | undefined): OutdateResult | undefined {
   if (resource === undefined) return { state: 'detached', why: 'has taken its copy down' };
   const { role, disks, connections } = resource;
-  if (role === 'Primary') return refusal('is Primary too');
+  if (role === 'Primary') return refusal('is Primary too', isClosing(resource));
   if (connections.length > 1) return refusal('has more than one peer');
   if (connections.some(({ state }) => state === 'Connected')) return CONNECTED;
   const attached = disks.filter((disk) => !WITHOUT_DISK.has(disk));
@@ -106,6 +108,6 @@ function stateOf(resource: DrbdResource | undefined): OutdateResult | undefined 
     : { state: 'detached', why: 'has no disk' };
 }
 
-function refusal(why: string): OutdateResult {
-  return { state: 'refused', why };
+function refusal(why: string, isStalled = false): OutdateResult {
+  return { state: 'refused', why, ...(isStalled && { isStalled }) };
 }

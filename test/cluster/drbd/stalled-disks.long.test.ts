@@ -98,3 +98,27 @@ test('a host whose system disk hangs leaves the copies of its peer usable', asyn
   await pair.run(60_000);
   expect(pair.client.guests()).toMatchObject([{ servedBy: 2 }, { servedBy: 2, boots: 0 }]);
 });
+
+test.each([
+  ['a command', 50, 0],
+  ['a migration', 50, 0],
+  ['a migration', 65, 1],
+])('a stall that blocks %s for %i s causes %i fences', async (blocked, seconds, fences) => {
+  const { world, setSpeed, run, losses, client } = await started();
+  if (blocked === 'a migration') {
+    const guest = { service: 'service:guest1', node: 1 };
+    world.apply({ kind: 'behave', ...guest, operation: 'migrate', manner: 'slow' });
+    world.apply({ kind: 'operator', ...guest, verb: 'migrate', target: 2 });
+    await run(1_000);
+  }
+  setSpeed(2, 'hangs');
+  if (blocked === 'a command') world.drbd.disks.lock(2, 0);
+  await run(seconds * 1_000);
+  setSpeed(2, 'ok');
+  await run(25_000);
+  expect(losses()).toEqual([0, fences]);
+  expect(client.guests()).toMatchObject([
+    { servedBy: expect.any(Number), boots: 0 },
+    { servedBy: 2 - fences, boots: fences },
+  ]);
+});
