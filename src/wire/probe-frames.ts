@@ -51,9 +51,12 @@ export function decodeProbe(
   return { node, round: frame.readUIntBE(PAYLOAD + 2, 6), acknowledges: frame[PAYLOAD + 1] === 1 };
 }
 
-/** The IP and UDP headers are omitted, because a masquerading rule may rewrite them. */
+/**
+ * The source address is omitted, because a bond in the mode balance-tlb or balance-alb may rewrite it. A masquerading
+ * rule may rewrite the IP and UDP headers.
+ */
 function tagOf(frame: Buffer, key: string): Uint8Array {
-  const hmac = createHmac('sha256', key).update(frame.subarray(0, IP)).update(frame.subarray(PAYLOAD, TAG));
+  const hmac = createHmac('sha256', key).update(frame.subarray(0, 6)).update(frame.subarray(PAYLOAD, TAG));
   return hmac.digest().subarray(0, END - TAG);
 }
 

@@ -23,6 +23,14 @@ test('a probe is accepted only with its key and by its receiver', () => {
   });
 });
 
+test('a bond may replace the source address, but a probe cannot be redirected', () => {
+  const frame = Buffer.from(encodeProbe(FROM, TO, PROBE, 'key'));
+  frame.write('525400000001', 6, 'hex');
+  expect(decodeProbe(frame, TO, () => 'key')).toEqual(PROBE);
+  frame.write(FROM, 'hex');
+  expect(decodeProbe(frame, FROM, () => 'key')).toBeUndefined();
+});
+
 test('a damaged probe is rejected or keeps its meaning', () => {
   forAll(damagedBytes(encodeProbe(FROM, TO, PROBE, 'key')), (frame) => {
     expect(decodeProbe(frame, TO, () => 'key') ?? PROBE).toEqual(PROBE);
