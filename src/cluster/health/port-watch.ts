@@ -13,7 +13,7 @@ import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeAddress } from '#src/config/model.ts';
-import { type Address, type Blocked, isBlocked, type Millis, type Probes } from '#src/host/ports.ts';
+import { type Address, type Blocked, isBlocked, type Millis, type Probes, pause } from '#src/host/ports.ts';
 import { isHeard } from '#src/membership/peer-machine.ts';
 import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -55,6 +55,7 @@ const HEALTHY_INTERVAL_MS: Millis = 15_000;
 const TIMEOUT_MS: Millis = 3_500;
 /** `picket doctor` waits for all attempts. */
 const REQUESTED_TIMEOUT_MS: Millis = 2_000;
+const POLL_MS: Millis = 100;
 /** The number of consecutive failures that make a fault. */
 const FAILURES = 3;
 /** ICMP errors are rate-limited, so a rejection is remembered for this long. */
@@ -80,6 +81,17 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
     if (!isBlocked(result)) path.result = undefined;
     // ICMP errors are rate-limited, so a rejected connection sometimes times out instead.
     else if (result !== 'timed-out' || path.result === undefined) path.result = result;
+  }
+
+  /** Waits for the next heartbeat, because a daemon that has just exited also refuses connections. */
+  async function isHeardAgain({ node, link }: Path): Promise<boolean> {
+    const since = clock.now();
+    while (clock.now() - since < REQUESTED_TIMEOUT_MS) {
+      await pause(clock, POLL_MS);
+      const silentFor = deps.peers().find(({ id }) => id === node)?.links[link]?.silentFor ?? Infinity;
+      if (silentFor < clock.now() - since) return true;
+    }
+    return false;
   }
 
   function countRejections(path: Path, silentFor: Millis): void {
@@ -195,6 +207,7 @@ export function createPortWatch(deps: PortWatchDeps): PortWatch {
         for (let attempt = 0; attempt < FAILURES; attempt++) {
           await probe(path, REQUESTED_TIMEOUT_MS);
           if (path.failures === 0 || path.failures >= FAILURES) break;
+          if (attempt === 0 && !(await isHeardAgain(path))) break;
         }
       });
       await Promise.all(tests);

@@ -92,6 +92,19 @@ describe('the periodic probe', () => {
     expect(nodes.flatMap(({ events }) => events)).toEqual([]);
   });
 
+  test.each([true, false])('a requested probe blames a firewall only if the peer runs: %s', async (runs) => {
+    const { state, nodes, run, clock } = pair();
+    await run(5);
+    Object.assign(state, { result: 'refused', heardAt: runs ? Infinity : clock.now() });
+    const refreshed = nodes[0]?.watch.refresh();
+    for (let step = 0; step < 3; step++) {
+      await new Promise(setImmediate);
+      clock.advance(1_000);
+    }
+    await refreshed;
+    expect(nodes[0]?.events).toHaveLength(Number(runs));
+  });
+
   test('both nodes report rejected heartbeats on a link that is up', async () => {
     const { state, run, warnings } = pair();
     state.rejects = true;
