@@ -223,9 +223,14 @@ export const CALLS = {
     }),
     45_000,
   ),
-  /** See health/stream-ports.ts. `port` is set if the member listens. `diagnose` closes, and detects the firewall. */
+  /** See health/stream-ports.ts. `port` is set if the member listens. `diagnose` closes that port, and detects the firewall. */
   'migration-port': member(
-    object({ host: text(), end: oneOf(['first', 'last']), step: oneOf(['listen', 'close', 'diagnose']) }),
+    object({
+      host: text(),
+      end: oneOf(['first', 'last']),
+      step: oneOf(['listen', 'close', 'diagnose']),
+      port: optional(number()),
+    }),
     object({ range: text(), port: optional(number()), firewall: v.optional(text()) }),
     5_000,
   ),

@@ -29,6 +29,8 @@ export interface StreamPorts {
   test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'>;
 }
 
+const MAX_SKIPPED = 32;
+
 export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
   const { self, ports, nodeName } = deps;
   const sockets = createPortResponder(deps.probes, deps.clock, async () => ({}));
@@ -47,6 +49,14 @@ export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
     return [setting('min') || MIGRATION_PORTS[0], setting('max') || MIGRATION_PORTS[1]];
   }
 
+  /** Skips the ports that are in use, as libvirt does. GlusterFS, for example, has the same range. */
+  async function listen(host: string, from: number, first: number, last: number): Promise<{ port?: number }> {
+    const highest = Math.min(last, from + MAX_SKIPPED, 65_535);
+    for (let port = from; port <= highest && from >= first + arrivals(self); port++)
+      if ((await sockets({ step: 'listen', at: { host, port } })).isListening === true) return { port };
+    return {};
+  }
+
   const test: StreamPorts['test'] = async (to, data, end) => {
     // Picket never resolves host names.
     const host = canonicalIp(URL.parse(data)?.hostname.replaceAll(/[[\]]/g, '') ?? '');
@@ -57,7 +67,7 @@ export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
     const { result = 'untested' } = await sockets({ step: 'connect', at: { host, port }, from: undefined });
     const closed = await deps
       .rpc()
-      .ask(to, 'migration-port', { host, end, step: isBlocked(result) ? 'diagnose' : 'close' });
+      .ask(to, 'migration-port', { host, end, port, step: isBlocked(result) ? 'diagnose' : 'close' });
     if (!isBlocked(result)) return result;
     // The target may have stopped in the meantime.
     if (closed instanceof Error) return 'untested';
@@ -76,17 +86,12 @@ export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
 
   return {
     test: (...args) => inTurn(() => test(...args)),
-    async answer({ host, end, step }) {
+    async answer({ host, end, step, port }) {
       const [first, last] = await range();
-      const at = { host, port: end === 'first' ? first : last };
       const reply = { range: `${first}-${last}` };
-      if (step === 'listen') {
-        const isFree = at.port <= 65_535 && at.port >= first + arrivals(self);
-        return isFree && (await sockets({ step, at })).isListening === true
-          ? { ...reply, port: at.port }
-          : reply;
-      }
-      await sockets({ step: 'close', at });
+      if (step === 'listen')
+        return { ...reply, ...(await listen(host, end === 'first' ? first : last, first, last)) };
+      if (port !== undefined) await sockets({ step: 'close', at: { host, port } });
       return step === 'close' ? reply : { ...reply, firewall: await detectFirewall(ports.commands) };
     },
   };

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
-import type { Address } from '#src/host/ports.ts';
+import { type Address, HostError } from '#src/host/ports.ts';
 import { createClock, createTimeline } from '#src/sim/clock.ts';
 import { clusterConfig } from '#src/sim/cluster-config.ts';
 import { ledgerOf, record } from '#test/membership/support/samples.ts';
@@ -53,6 +53,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
       },
       probes: {
         async listen({ port }: Address) {
+          if (host.listening.has(port)) throw new HostError('EADDRINUSE', 'in use');
           host.listening.add(port);
           return () => host.listening.delete(port);
         },
@@ -191,6 +192,15 @@ test('the port of a running migration is not tested, and the last result stays',
   Object.assign(host, { state: 'migrating', probed: [] });
   expect(await watch.refresh()).toHaveLength(1);
   expect(host.probed).toEqual([]);
+});
+
+test('another program on the first port hides no firewall, and gets no connection', async () => {
+  const { host, watch } = watching();
+  host.listening.add(49152);
+  host.isAllowed = () => false;
+  expect(await watch.refresh()).toHaveLength(1);
+  expect(host.probed).toEqual([49153]);
+  expect([...host.listening]).toEqual([49152]);
 });
 
 test("the range in the target's qemu.conf applies", async () => {
