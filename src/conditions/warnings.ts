@@ -653,6 +653,15 @@ export const WARNINGS = {
     meaning: 'No heartbeats pass on a link.',
     render: blockedLink,
   },
+  'link.port-blocked': {
+    area: 'links',
+    meaning:
+      'A TCP port of DRBD or the lock manager is blocked. In `picket doctor`, also a port of live migration.',
+    render: (facts: BlockedPort & { user: string; firewall: string | undefined }) => ({
+      summary: `${cannotConnect(facts)}, which ${facts.user} needs`,
+      remedies: [allowPort({ ...facts, node: facts.to, protocol: 'tcp' })],
+    }),
+  },
   'link.tcp-blocked': {
     area: 'links',
     meaning: "Heartbeats pass, but new connections to a node's TCP port fail.",
@@ -831,6 +840,13 @@ export const WARNINGS = {
     title: ({ resource }) => `guest ${resource} is down, because its rollback was interrupted`,
     impact: () => 'it cannot start and is not backed up',
     render: interruptedRollback,
+  },
+  'guest.drbd-unused': {
+    area: 'guests',
+    meaning: 'None of the disks of a running guest is on a DRBD resource that its service promotes.',
+    render: ({ guest, cause, fix }: Guest & Named<'cause' | 'fix'>) => ({
+      summary: `${guest} may lose data in a failover: ${cause}. To fix this, ${fix}`,
+    }),
   },
   'guest.host-unfit': {
     area: 'guests',
@@ -1119,7 +1135,7 @@ export const WARNINGS = {
   },
   'clock.skew': {
     area: 'clocks',
-    meaning: 'The clocks of two nodes differ by 10 s or more.',
+    meaning: 'The clocks of two nodes differ by 10 s or more, or `picket doctor` has measured at least 1 s.',
     render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
       // Either clock may be wrong, and enabling NTP on both nodes is harmless.
       const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));

@@ -132,3 +132,10 @@ export function strayCopy(
 export function silentMember(node: string, problem: string): HostProblem {
   return hostProblem('check.unavailable', node, problem, [run(node, 'systemctl', 'status', 'picket')]);
 }
+
+/** The tolerated clock difference. Picket does not depend on synchronized clocks, but comparing logs does. */
+const CLOCKS_DIFFER_MS = 1_000;
+
+export function clocksDiffer({ ahead, unsure }: Readonly<Record<'ahead' | 'unsure', number>>): boolean {
+  return Math.abs(ahead) - unsure >= CLOCKS_DIFFER_MS;
+}

@@ -147,8 +147,8 @@ describe('a node', () => {
     ],
     [
       'has little free space',
-      { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 1 } },
-      'warning node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
+      { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 2 ** 34 } },
+      'error node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
     ],
     [
       'has a read-only disk',
@@ -188,7 +188,7 @@ describe('a node', () => {
     const clock = { synchronised: false, by: '', mend: ['timedatectl', 'set-ntp', 'true'] };
     const loose = { ...FIRST, look: diagnostics({ host: { ...HOST, clock } }) };
     expect(judged(loose, second({}, 5_000))).toContain(
-      'warning node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
+      'error node1: the clock of node2 is 5.0 s ahead of node1 | on node1: timedatectl set-ntp true',
     );
   });
 

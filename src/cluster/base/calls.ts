@@ -282,6 +282,12 @@ export const CALLS = {
     10_000,
   ),
   'host-summary': member(object({ reinspect: flag() }), schemas.HostSummary, 5_000),
+  /** Returns the member's time, and the size of a disk in bytes. */
+  'host-measure': member(
+    object({ disk: optional(text()) }),
+    object({ wall: index, size: optional(index) }),
+    5_000,
+  ),
   /** Checks the fence devices now, and lists the checks that timed out. */
   'check-devices': member(none, object({ silent: texts }), 11_000),
   ports: member(schemas.PortRequest, schemas.PortReply, 7_000),

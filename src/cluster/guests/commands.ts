@@ -36,12 +36,19 @@ import {
   type HostFits,
   type HostGuest,
   type HostGuests,
+  type SizeDifference,
   warning,
 } from '#src/preflight/guests/guest-types.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
-import { definedBy, judge, type NodeFits, withHostWarnings } from '#src/preflight/guests/judge.ts';
-import { managedVerdict } from '#src/preflight/guests/verdict.ts';
+import {
+  definedBy,
+  judge,
+  type NodeFits,
+  sizeDifferences,
+  withHostWarnings,
+} from '#src/preflight/guests/judge.ts';
+import { type ManagedFacts, managedVerdict } from '#src/preflight/guests/verdict.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
@@ -74,6 +81,8 @@ export interface GuestCommands
   waits(): readonly Condition[];
 }
 
+/** A reporter that hangs must not delay the report for long. */
+const RAISE_MS = 4_000;
 const NO_DEVICES: GuestDevices = { running: false, disks: [], addresses: [] };
 
 export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
@@ -86,6 +95,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     if (!services.flatMap(startOrder).some(({ type }) => type === 'drbd')) return found;
     const { text } = deps.configManager().localConfig.current;
     const problems = await deps.node.checkHost?.({ text, name: 'cluster.xml', only: 'drbd' }, services);
+    const hasFault = problems?.some((one) => one.severity === 'error' || one.preventsFailover) === true;
+    await deps.reports.query(
+      'diagnostics',
+      (part) => part.refreshChecks(hasFault),
+      () => undefined,
+      RAISE_MS,
+    );
     return [...found, ...asFindings(problems ?? [])];
   }
 
@@ -193,6 +209,17 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       conflicts.set(name, await checkDisks(name, definition, earlier));
       if (added !== undefined) earlier.set(name, definition);
     }
+    const differences: SizeDifference[] = [];
+    function verdictOn(report: GuestReport, known: ManagedFacts): GuestReport {
+      // An operator who names a disabled guest needs to know whether it could start.
+      const isTurnedOff = known.isTurnedOff && names.length === 0;
+      const digest = guestRecord(deps.ledger(), report.name)?.digest;
+      const sizes = sizeDifferences(report, fits).filter(({ disks }) =>
+        known.eligible.includes(disks[0].node),
+      );
+      if (!known.isTurnedOff) differences.push(...sizes.map((one) => ({ ...one, digest })));
+      return managedVerdict(report, { ...known, isTurnedOff }, sizes);
+    }
     async function reportOn(name: string): Promise<GuestReport> {
       const { definition = '', runningCpu = '' } = definedBy(name, hosts) ?? {};
       const alone = judge(
@@ -207,7 +234,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
       const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
       return {
-        ...(facts && services.has(name) ? managedVerdict(report, facts.of(name, runningCpu)) : report),
+        ...(facts && services.has(name) ? verdictOn(report, facts.of(name, runningCpu)) : report),
         ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
         ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
         ...(onlyWarns && domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
@@ -216,6 +243,13 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     // Concurrent predictions for many guests would make the reporter appear to hang.
     const reports: GuestReport[] = [];
     for (const name of wanted) reports.push(await reportOn(name));
+    if (facts !== undefined)
+      await deps.reports.query(
+        'diagnostics',
+        (part) => part.raiseSizes(wanted, differences),
+        () => undefined,
+        RAISE_MS,
+      );
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,

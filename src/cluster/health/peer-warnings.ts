@@ -9,7 +9,7 @@ import type { PeerView } from '#src/membership/peer-view.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 /** Clocks synchronized by NTP differ by far less, and a heartbeat is never this late. */
-const MAX_SKEW_MS: Millis = 10_000;
+export const MAX_SKEW_MS: Millis = 10_000;
 /** How long a stall is reported. */
 const STALL_WARNING_MS: Millis = 60 * 60_000;
 

@@ -2,7 +2,9 @@
  * Watches the disk that holds the state directory. An idle node writes nothing, so it writes a small file periodically.
  * Mount options and access(2) are no substitute: after an error, ext4 refuses writes but remains mounted read-write.
  */
+
 import { condition } from '#src/conditions/catalog.ts';
+import { lowSpace } from '#src/conditions/low-space.ts';
 import { largeFiles } from '#src/conditions/remedies.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { type Clock, type DiskSpace, type Files, HostError, type Millis } from '#src/host/ports.ts';
@@ -26,10 +28,6 @@ const INTERVAL_MS: Millis = 10_000;
 /** A failed write does not wear the disk, and a repair should be detected promptly. */
 const FAILING_INTERVAL_MS: Millis = 2_000;
 const MEBIBYTE = 1024 * 1024;
-/** A runaway log can use this much space in minutes. */
-const LOW_BYTES = 512 * MEBIBYTE;
-/** A relative threshold, so that a small file system is not always reported as low on space. */
-const LOW_PART = 0.1;
 /** The warning clears at this multiple of the threshold, so that a rotating log does not make it flap. */
 const CLEARS_AT = 1.25;
 /** A disk with less space is full even if the probe fits, because ext4 leaves a few blocks that large writes cannot use. */
@@ -57,7 +55,7 @@ export function watchStateDisk({ node, directory, files, space, clock, checked }
   async function check(): Promise<void> {
     const error = await probe();
     const { available = Infinity, size = 0, mount = path } = (await space(path)) ?? {};
-    const low = Math.min(LOW_BYTES, size * LOW_PART);
+    const low = lowSpace(size);
     const isFull = isDiskFull(error) || available < low * FULL_PART_OF_LOW;
     const isLow = isFull || available < low * (since === undefined ? 1 : CLEARS_AT);
     since = isLow ? (since ?? clock.wall()) : undefined;

@@ -2,6 +2,7 @@
  * Everything that passes between the core and the reporting parts (src/reporting). On a host, the parts run in another
  * process, so all arguments and results must be plain data.
  */
+
 import type { HandlersOf } from '#src/api/operations.ts';
 import type { BackupsStatus } from '#src/api/types/backups.ts';
 import type { StrayCopy, UnencryptedMigration } from '#src/api/types/doctor.ts';
@@ -24,7 +25,12 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
-import type { FitQuestion, GuestFinding, HostFits } from '#src/preflight/guests/guest-types.ts';
+import type {
+  FitQuestion,
+  GuestFinding,
+  HostFits,
+  SizeDifference,
+} from '#src/preflight/guests/guest-types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
@@ -57,7 +63,16 @@ export const PARTS = {
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
     feature: 'diagnostics (doctor and report)',
-    calls: ['doctor', 'doctor-publish', 'host-summary', 'check-devices', 'ports', 'notify-test', 'report'],
+    calls: [
+      'doctor',
+      'doctor-publish',
+      'host-summary',
+      'host-measure',
+      'check-devices',
+      'ports',
+      'notify-test',
+      'report',
+    ],
   },
   backups: {
     feature: 'backup tracking',
@@ -111,7 +126,14 @@ interface OwnMethods {
   readonly networks: object;
   readonly alerts: object;
   readonly diagnostics: HandlersOf<'doctor'> &
-    HandlersOf<'report'> & { readonly notifyTest: HandlersOf<'notifyTest'>; refreshStrays(): Promise<void> };
+    HandlersOf<'report'> & {
+      readonly notifyTest: HandlersOf<'notifyTest'>;
+      refreshStrays(): Promise<void>;
+      /** Repeats the host checks if they have a fault now, or had one before. */
+      refreshChecks(hasFault: boolean): Promise<void>;
+      /** Replaces the known differences of these guests. */
+      raiseSizes(guests: readonly string[], found: readonly SizeDifference[]): Promise<void>;
+    };
   readonly backups: HandlersOf<'backups'> & {
     /** `backups` is undefined if the cluster has no record of any backup. */
     shown(): { readonly backups: BackupsStatus | undefined; readonly warnings: readonly Condition[] };

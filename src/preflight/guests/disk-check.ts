@@ -217,7 +217,7 @@ function drbdFindings(
   });
 }
 
-/** This prevents no start, and also matches a volume that is stacked on DRBD, so only a new guest is refused for it. */
+/** This prevents no start, and also matches a volume that is stacked on DRBD, so a managed guest needs `bypassedDrbd`. */
 export function unusedDrbd(
   disks: readonly HostDisk[],
   resources: readonly string[],
@@ -226,6 +226,37 @@ export function unusedDrbd(
   return resources
     .filter((name) => !disks.some(({ identity }) => identity.startsWith(`DRBD ${name} volume`)))
     .map((name) => error(`none of the guest's disks is on DRBD resource ${name}`, fix));
+}
+
+/** Confirms `unusedDrbd` on the host that runs the guest, where the devices below its disks are active. */
+export async function bypassedDrbd(
+  ports: HostPorts,
+  disks: readonly HostDisk[],
+  resources: readonly string[],
+): Promise<readonly GuestFinding[]> {
+  const suspects = resources.filter((name) => unusedDrbd(disks, [name]).length > 0);
+  const paths = disks.flatMap(({ source, identity }) =>
+    source.startsWith('/') && identity !== 'read only' ? source : [],
+  );
+  if (suspects.length === 0 || paths.length === 0) return [];
+  const numbers = async (options: string, of: readonly string[]): Promise<readonly string[] | undefined> =>
+    (await run(ports, 'lsblk', [options, 'MAJ:MIN', '--', ...of]))?.match(/\d+:\d+/g) ?? undefined;
+  const below = await numbers('-snro', paths);
+  if (below === undefined) return [];
+  const bypassed: string[] = [];
+  for (const name of suspects) {
+    const devices = (await run(ports, 'drbdadm', ['sh-dev', name]))?.match(/\S+/g);
+    const own = devices && (await numbers('-dnro', devices));
+    if (own?.every((one) => !below.includes(one))) bypassed.push(name);
+  }
+  return unusedDrbd(disks, bypassed);
+}
+
+/** Returns the size of a file or a block device in bytes, or undefined if it is unknown. Never rejects. */
+export async function sizeOf(ports: HostPorts, path: string): Promise<number | undefined> {
+  const stat = await ports.files.stat(path).catch(() => undefined);
+  if (stat?.kind !== 'other') return stat?.size;
+  return Number(await run(ports, 'lsblk', ['-bdnro', 'SIZE', '--', path])) || undefined;
 }
 
 async function readLine({ files }: HostPorts, path: string): Promise<string> {

@@ -43,7 +43,9 @@ export interface FitQuestion {
     /** See KeptGuest. Absent from older versions. */
     readonly volumes?: readonly string[];
     /** What a planned cluster.xml provides (see Provided). The result is then not published. */
-    readonly planned?: 'anything' | (Record<'volumes' | 'directories', readonly string[]> & { addresses?: readonly string[] });
+    readonly planned?:
+      | 'anything'
+      | (Record<'volumes' | 'directories', readonly string[]> & { addresses?: readonly string[] });
     /** The nodes and their libvirt URIs for migration. Older versions neither send nor test `fallbacks`. */
     readonly peers: readonly {
       readonly node: string;
@@ -182,3 +184,14 @@ export interface GuestNode {
   readonly omitted?: readonly string[];
   readonly findings: readonly GuestFinding[];
 }
+
+/** A disk whose size on the first node differs from that on the second, which runs the guest. */
+export interface SizeDifference {
+  readonly guest: string;
+  /** The digest of the recorded definition. */
+  readonly digest?: string | undefined;
+  readonly text: string;
+  readonly disks: readonly [NodeDisk, NodeDisk];
+}
+
+type NodeDisk = Readonly<Record<'node' | 'source', string>>;

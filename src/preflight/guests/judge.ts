@@ -16,6 +16,7 @@ import {
   type HostGuest,
   type HostGuests,
   nameConflicts,
+  type SizeDifference,
   warning,
 } from './guest-types.ts';
 import { cpuText } from './verdict.ts';
@@ -266,6 +267,24 @@ function compare(own: GuestFit, first: GuestFit, reference: string | undefined):
       fix: 'give the guest a CPU model that both hosts support (mode="custom"), or live migration may fail',
     });
   return found;
+}
+
+/** The cluster's records have no sizes, so only a comparison of the replies finds these faults. */
+export function sizeDifferences(
+  { name: guest, on }: GuestReport,
+  fits: readonly NodeFits[],
+): readonly SizeDifference[] {
+  const reference = (on.find(({ state }) => state !== 'off') ?? on[0])?.node;
+  const all = fits.flatMap(({ node, guests }) =>
+    (guests?.find(({ name }) => name === guest)?.disks ?? []).map((disk) => ({ ...disk, node })),
+  );
+  return all.flatMap((own): readonly SizeDifference[] => {
+    const first = all.find(({ node, target }) => node === reference && target === own.target);
+    if (first === undefined || own.size === first.size) return [];
+    return compareDisks(own, first, reference)
+      .filter(({ severity }) => severity === 'error')
+      .map(({ text }) => ({ guest, text, disks: [own, first] }));
+  });
 }
 
 function compareDisks(

@@ -3,7 +3,14 @@
  * publishes, and the faults of the migrations. Whatever the cluster does not currently depend on is a warning.
  */
 import { commonCpuRemedy } from '#src/conditions/cpu-text.ts';
-import { asWarning, error, type GuestFinding, type GuestNode, type GuestReport } from './guest-types.ts';
+import {
+  asWarning,
+  error,
+  type GuestFinding,
+  type GuestNode,
+  type GuestReport,
+  type SizeDifference,
+} from './guest-types.ts';
 
 export interface ManagedFacts {
   /** The nodes that the guest's failover domain allows. */
@@ -20,6 +27,7 @@ export interface ManagedFacts {
 export function managedVerdict(
   report: GuestReport,
   { eligible, isTurnedOff, hasCpuModel, faults }: ManagedFacts,
+  raised: readonly SizeDifference[] = [],
 ): GuestReport {
   function findingOf({ from, cause, fix, isCpu }: ManagedFacts['faults'][number]): GuestFinding {
     if (!isCpu) return error(cause, fix, 'migration');
@@ -30,10 +38,17 @@ export function managedVerdict(
   function ofNode(host: GuestNode): GuestNode {
     const migration = faults.filter(({ to }) => to === host.node).map(findingOf);
     const isNeeded = !isTurnedOff && eligible.includes(host.node);
+    const sizes = raised.flatMap(({ text, disks }) => (disks[0].node === host.node ? text : []));
     const own = host.findings
+      .map((one) => (sizes.includes(one.text) ? error(one.text, one.fix) : one))
       .filter(({ text }) => !migration.some((one) => one.text === text))
       .map((one) => (isNeeded || one.unknown ? one : asWarning(one)));
-    return { ...host, migrates: host.migrates && migration.length === 0, findings: [...own, ...migration] };
+    return {
+      ...host,
+      starts: host.starts && sizes.length === 0,
+      migrates: host.migrates && migration.length + sizes.length === 0,
+      findings: [...own, ...migration],
+    };
   }
 
   const isIdle = isTurnedOff && report.on.every(({ state, autostart }) => state === 'off' && !autostart);

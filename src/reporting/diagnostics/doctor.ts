@@ -4,13 +4,13 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ClockDifference, DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
+import type { ClockDifference, DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import type { PortReply, PortRequest } from '#src/cluster/base/call-schemas.ts';
+import type { PortReply } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import { detectFirewall } from '#src/cluster/health/firewall.ts';
-import { createPortResponder, testPorts } from '#src/cluster/health/port-tests.ts';
+import { createPortResponder } from '#src/cluster/health/port-tests.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { drbdResourcesOf, guestsOf } from '#src/config/guests.ts';
 import { mapTexts } from '#src/config/safe-text.ts';
@@ -18,8 +18,11 @@ import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { type Millis, pause, waitAtMost } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
+import { clocksDiffer } from '#src/preflight/host-problems.ts';
 import type { PartContext } from '../part.ts';
+import { blockedStoragePorts } from './follow-ups.ts';
 import { type HostWatch, INSPECTION_MS, STRAY_SCAN_MS } from './host-watch.ts';
+import { testMemberPorts } from './member-ports.ts';
 
 type NodeDoctor = HandlersOf<'doctor'> &
   CallHandlers<'doctor' | 'doctor-publish' | 'check-devices' | 'ports'>;
@@ -115,7 +118,11 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
-    const connections = waitAtMost(clock, DEVICES_MS, core.refreshConnections());
+    const connections = waitAtMost(
+      clock,
+      DEVICES_MS,
+      Promise.all([core.refreshConnections(), watch.checkRepairs()]),
+    );
     const silent = (await core.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
@@ -153,19 +160,6 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
     return { needed: [...sessions, ...others], firewall };
   }
 
-  async function portsOfMembers(): Promise<Pick<DoctorResult, 'ports'>> {
-    const members = node.view?.members ?? [];
-    if (probes === undefined || members.length < 2) return {};
-    const byName = new Map(members.map((member) => [deps.nodeName(member.id), member.id]));
-    async function askMember(name: string, request: PortRequest): Promise<PortReply | undefined> {
-      const reply = await deps.rpc().ask(byName.get(name) ?? self, 'ports', request);
-      if (!(reply instanceof Error)) return reply;
-      return reply.kind === 'too-old' ? {} : undefined;
-    }
-    const isMigrating = deps.status().services.some(({ state }) => state === 'migrating');
-    return { ports: await testPorts([...byName.keys()], askMember, isMigrating) };
-  }
-
   return {
     doctor: answer,
     async 'doctor-publish'({ silent }) {
@@ -186,12 +180,18 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
         Promise.all(
           all.map(async ({ id, name }, index) => withSilentDevices(await ask(id, name), silent[index])),
         ),
-        portsOfMembers(),
+        testMemberPorts(deps),
       ]);
+      await watch.followUps.ports.raise(blockedStoragePorts(ports));
+      await watch.followUps.clocks.raise(
+        nodes.flatMap((one) =>
+          one.clock && clocksDiffer(one.clock) ? { ...one.clock, node: one.node } : [],
+        ),
+      );
       const alerts = deps.config().alerts?.length ?? 0;
       // Only the second pass finds the warnings that the other members have published in the first.
       const current = await published(nodes).then(published);
-      return { nodes: current, guests: guestsOf(deps.config()).size, alerts, ...ports };
+      return { nodes: current, guests: guestsOf(deps.config()).size, alerts, ...(ports && { ports }) };
     },
   };
 }

@@ -30,6 +30,7 @@ import {
 } from '#src/preflight/host-problems.ts';
 import { diskDifferences, drbdProblems } from '#src/preflight/storage-problems.ts';
 import type { PartContext } from '../part.ts';
+import { createFollowUps, type FollowUps } from './follow-ups.ts';
 import { CONFIRM_MS, createInspection, type Inspection, type InspectionRules } from './inspection.ts';
 
 const MINUTE: Millis = 60_000;
@@ -51,6 +52,9 @@ export interface HostWatch extends Loop {
   readonly drbd: Inspection<DrbdFacts>;
   readonly checks: Inspection<{ readonly problems: MemberLook['problems']; readonly isLate: boolean }>;
   readonly strays: Inspection<Awaited<ReturnType<Actions['findStrays']>>>;
+  readonly followUps: FollowUps;
+  /** Repeats the follow-ups, because doctor may now run on another member. */
+  checkRepairs(): Promise<unknown>;
   /** Compares this host with its peers now. The members in `silent` have just failed to respond to doctor. */
   compare(silent: readonly Peer[]): Promise<void>;
   readonly summary: CallHandlers<'host-summary'>['host-summary'];
@@ -193,7 +197,9 @@ export function createHostWatch(deps: PartContext): HostWatch {
     );
   }
 
-  const own = [system, key, drbd, checks, strays, disks];
+  const followUps = createFollowUps(deps, inspection);
+  const followed = [followUps.clocks, followUps.ports, followUps.sizes];
+  const own = [system, key, drbd, checks, strays, disks, ...followed];
 
   async function round(): Promise<Millis> {
     // These operations pass through states that would otherwise be faults.
@@ -221,6 +227,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
     drbd,
     checks,
     strays,
+    followUps,
+    checkRepairs: () => Promise.all(followed.map((one) => one.run(false))),
     async compare(silent) {
       silentForDoctor = silent;
       await peers.run(true);

@@ -100,7 +100,7 @@ export async function fitsHere(
         : [
             ...machineFindings(capable).map(asWarning),
             ...(disks.length === domain.disks.length ? unusedDrbd(disks, guest.drbd).map(asWarning) : []),
-          ];
+          ].filter(({ text }) => !findings.some((one) => one.text === text));
     fits.push({
       name,
       findings: [...findings, ...advice, ...unverifiedBy(name, verdict)],

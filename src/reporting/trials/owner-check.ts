@@ -2,6 +2,7 @@
  * Determines whether the guests that run on this host could start here again, with the direct checks of a standby. The
  * findings are only warnings, because a failover does not depend on them.
  */
+
 import type { FitnessFinding } from '#src/cluster/ledger/fitness-records.ts';
 import { guestRecord } from '#src/cluster/ledger/guest-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -9,7 +10,9 @@ import { condition } from '#src/conditions/catalog.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { startOrder } from '#src/config/resources/order.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { bypassedDrbd } from '#src/preflight/guests/disk-check.ts';
 import { asWarning, error, type GuestFinding, unverified } from '#src/preflight/guests/guest-types.ts';
 import type { PartContext } from '../part.ts';
 import {
@@ -35,11 +38,16 @@ export interface OwnerCheck {
 interface Result {
   readonly direct?: Checked | undefined;
   readonly findings: readonly GuestFinding[];
+  readonly bypassed?: readonly GuestFinding[];
+  /** When `bypassed` becomes a condition. */
+  readonly confirmedAt?: Millis | undefined;
   readonly digest: string | undefined;
   readonly at: Millis;
 }
 
 const INTERVAL: Millis = 5 * 60_000;
+/** Attaching or detaching a disk changes cluster.xml and the guest one after the other. */
+const CONFIRM_MS: Millis = 60_000;
 
 export function createOwnerCheck(
   deps: Pick<PartContext, 'self' | 'config' | 'ledger' | 'ports' | 'nodeName'>,
@@ -60,6 +68,15 @@ export function createOwnerCheck(
     return runsHere;
   }
 
+  /** Any other resource of the service, except for an address, may be the user of a DRBD resource. */
+  function ownDrbd(guest: string): readonly string[] {
+    const { service, drbd = [] } = guestsOf(config()).get(guest) ?? {};
+    const all = config()
+      .services.filter(({ id }) => id === service)
+      .flatMap(startOrder);
+    return all.filter(({ type }) => type !== 'drbd' && type !== 'ip').length === 1 ? drbd : [];
+  }
+
   async function check(input: CheckInput, isRequested: boolean): Promise<Examination> {
     const { guest, digest, devices } = input;
     const last = results.get(guest)?.direct;
@@ -70,8 +87,15 @@ export function createOwnerCheck(
       ...devices,
       ...(typeof checked === 'string' ? [unverified('the guest', checked)] : []),
     ];
-    results.set(guest, { direct, findings, digest, at: clock.now() });
-    return { findings, disks: direct?.disks ?? [], omitted: direct?.omitted ?? [] };
+    const bypassed = await bypassedDrbd(deps.ports, direct?.disks ?? [], ownDrbd(guest));
+    const due = isRequested ? 0 : (results.get(guest)?.confirmedAt ?? clock.now() + CONFIRM_MS);
+    const confirmedAt = bypassed.length > 0 ? due : undefined;
+    results.set(guest, { direct, findings, bypassed, confirmedAt, digest, at: clock.now() });
+    return {
+      findings: [...findings, ...bypassed],
+      disks: direct?.disks ?? [],
+      omitted: direct?.omitted ?? [],
+    };
   }
 
   return {
@@ -82,7 +106,11 @@ export function createOwnerCheck(
       // The start or the migration has just proven this host.
       const last = results.get(guest) ?? { findings: [], digest, at: clock.now() };
       results.set(guest, last);
-      return preventsStart(last.findings) || last.digest !== digest || clock.now() - last.at >= INTERVAL;
+      return (
+        preventsStart([...last.findings, ...(last.bypassed ?? [])]) ||
+        last.digest !== digest ||
+        clock.now() - last.at >= INTERVAL
+      );
     },
     check: async (input) => void (await check(input, false)),
     refresh: (input) => check(input, true),
@@ -97,7 +125,12 @@ export function createOwnerCheck(
       const faults = [...results].flatMap(([guest, { findings }]) =>
         findings.filter((one) => preventsStart([one]) && isOwner(guest)).map((one) => ({ ...one, guest })),
       );
-      return [...Map.groupBy(faults, ({ text }) => text)].map(([text, same]) =>
+      const unreplicated = [...results].flatMap(([guest, result]): readonly Condition[] => {
+        const first = result.bypassed?.[0];
+        if (first === undefined || result.at < (result.confirmedAt ?? 0) || !isOwner(guest)) return [];
+        return [condition('guest.drbd-unused', { guest, node, cause: first.text, fix: first.fix })];
+      });
+      const unfit = [...Map.groupBy(faults, ({ text }) => text)].map(([text, same]) =>
         condition('guest.host-unfit', {
           guest: firstOf(same.map(({ guest }) => guest).toSorted(), 3),
           node,
@@ -106,6 +139,7 @@ export function createOwnerCheck(
           canStart: false,
         }),
       );
+      return [...unfit, ...unreplicated];
     },
   };
 }

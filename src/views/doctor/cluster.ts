@@ -85,7 +85,7 @@ function hasOwnFinding(
   all: readonly StatusDocument[],
 ): boolean {
   if (hasCode(one, 'node.has-errors')) return all.some(({ node }) => node === one.node);
-  if (hasCode(one, 'clock.skew')) return all.length > 1;
+  if (hasCode(one, 'clock.skew', 'link.port-blocked')) return all.length > 1;
   // Each node reports that its peer uses a different version.
   if (hasCode(one, 'config.version-differs')) return reporter.node !== queried.node;
   if (hasCode(one, 'fence.device-failed'))

@@ -1,7 +1,7 @@
 /** The findings of `picket doctor`: their type, their order, and the command line that each one suggests. */
 
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { type Code, hasCode } from '#src/conditions/catalog.ts';
+import { type Code, classify, hasCode } from '#src/conditions/catalog.ts';
 import { isError } from '#src/conditions/derived/errors.ts';
 import type { FINDINGS } from '#src/conditions/findings.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -72,6 +72,11 @@ export function codeOf({ code }: Condition): Finding['code'] {
 
 export function severityOf(one: Condition, status?: StatusDocument): Finding['severity'] {
   return isError(one, status) ? 'error' : 'warning';
+}
+
+/** For a finding that repeats a condition in more detail, also if an older daemon does not raise that condition. */
+export function severityOfCode(code: Code): Finding['severity'] {
+  return classify(code).severity === 'error' ? 'error' : 'warning';
 }
 
 export function problemFinding(one: HostProblem): Finding {

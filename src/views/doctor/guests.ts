@@ -12,7 +12,7 @@ import {
   type GuestReport,
   whyUnchecked,
 } from '#src/preflight/guests/guest-types.ts';
-import { asStep, type Finding, type HealthyArea, type Note, withRemedy } from './finding.ts';
+import { asStep, type Finding, type HealthyArea, type Note, severityOfCode, withRemedy } from './finding.ts';
 
 /** `responsive` lists the nodes that have responded to the host checks. */
 export function guestFindings(
@@ -59,7 +59,7 @@ function unavailable(node: string, problem: string): Finding {
   return {
     code: 'check.unavailable',
     area: 'guests',
-    severity: 'error',
+    severity: severityOfCode('check.unavailable'),
     nodes: [node],
     text: problem,
     steps,

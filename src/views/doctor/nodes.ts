@@ -1,15 +1,16 @@
 /** Lists the problems of each host, and adds advice about its daemon, clock and disk. */
 
 import type { DoctorNode, DoctorResult, MemberLook } from '#src/api/types/doctor.ts';
-import { concerns, hasCode } from '#src/conditions/catalog.ts';
 import { bytes, listed, times } from '#src/conditions/format.ts';
-import { conditionsOf, legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
+import { legacy, legacyKeyProblem, legacyProblem } from '#src/conditions/legacy.ts';
+import { lowSpace } from '#src/conditions/low-space.ts';
 import type { Area } from '#src/conditions/types.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { duration, took } from '#src/config/elapsed-time.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import {
+  clocksDiffer,
   failedCheck,
   isUsableKey,
   keyProblems,
@@ -19,7 +20,7 @@ import {
 } from '#src/preflight/host-problems.ts';
 import { diskDifferences } from '#src/preflight/storage-problems.ts';
 import { clockTime } from '../../conditions/times.ts';
-import { asStep, type Finding, type HealthyArea, problemFinding, severityOf } from './finding.ts';
+import { asStep, type Finding, type HealthyArea, problemFinding, severityOfCode } from './finding.ts';
 import { unencryptedFindings } from './guests.ts';
 import { drbdFindings, healthyDrbd, uncomparedFindings } from './storage.ts';
 
@@ -28,8 +29,6 @@ interface NodeReport {
   readonly look: MemberLook;
 }
 
-/** The tolerated clock difference. Picket does not depend on synchronized clocks, but comparing logs does. */
-const CLOCKS_DIFFER: Millis = 1_000;
 /** Enough space for the ledger and several days of events and logs. */
 const MIN_FREE_BYTES = 100 * 1024 ** 2;
 const SLOW_WRITE: Millis = 1_000;
@@ -98,10 +97,12 @@ export function hostFindings(node: string, facts: HostFacts, now: Millis): reado
     const text = `picketd exited with an error and was restarted ${times(unit.restarts)}${last}`;
     advise('daemon.crashed', 'daemon', text, 'journalctl -u picket -p warning -n 50');
   }
-  // The daemon raises the error for a disk that is nearly full, with a limit that suits its size.
   if (disk?.readOnly === false && disk.free < MIN_FREE_BYTES) {
     const text = `only ${bytes(disk.free)} free for ${disk.path} (${disk.mount}); at least ${bytes(MIN_FREE_BYTES)} is recommended`;
-    advise('disk.low', 'disk', text, ['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount]);
+    // A small file system of its own can be mostly empty, and the daemon then raises no condition.
+    const severity = disk.free < lowSpace(disk.size) ? severityOfCode('disk.low') : 'warning';
+    const steps = [asStep(['du', '-xh', '--max-depth=2', '--threshold=1M', disk.mount], node)];
+    found.push({ code: 'disk.low', area: 'disk', severity, nodes: [node], text, steps });
   }
   if (slowest !== undefined && slowest.ms > SLOW_WRITE) {
     const text = `the disk that holds ${disk?.path ?? '/var/lib/picket'} is slow: a write took ${took(slowest.ms)}, and every cluster decision requires a write`;
@@ -134,7 +135,7 @@ function clockFindings(
   all: readonly DoctorNode[],
 ): readonly Finding[] {
   const here = all.find((one) => one.look !== null && one.clock === null);
-  if (clock === null || here === undefined || Math.abs(clock.ahead) - clock.unsure < CLOCKS_DIFFER) return [];
+  if (clock === null || here === undefined || !clocksDiffer(clock)) return [];
   // If only one clock is unsynchronized, that one is wrong.
   const isOurs =
     diagnostics?.host.clock?.synchronised === true && here.look?.host.clock?.synchronised === false;
@@ -143,10 +144,7 @@ function clockFindings(
   const side = clock.ahead > 0 ? 'ahead of' : 'behind';
   const text = `the clock of ${node} is ${took(Math.abs(clock.ahead))} ${side} ${here.node}`;
   const steps = [asStep(fix, wrong.node)];
-  const skew =
-    here.look &&
-    conditionsOf(here.look.status).find((one) => hasCode(one, 'clock.skew') && concerns(one, node));
-  const severity = skew ? severityOf(skew) : 'warning';
+  const severity = severityOfCode('clock.skew');
   return [{ code: 'clock.skew', area: 'clocks', severity, nodes: [wrong.node], text, steps }];
 }
 

@@ -15,7 +15,7 @@ import {
   type HealthyArea,
   NOT_REPLICATED,
   type Symptom,
-  severityOf,
+  severityOfCode,
 } from './finding.ts';
 
 const RANGE = MIGRATION_PORTS.join('-');
@@ -31,17 +31,16 @@ export function portFindings({ tests }: PortReport): readonly Finding[] {
 }
 
 /**
- * A blocked port is an error only as the cause of a condition. Otherwise nothing uses it at present, as with a disabled
- * service or another migration range. The ports of DRBD and the lock manager are never tested in the background, because
- * a test could collide with their start.
+ * The daemon raises a condition for every blocked port of DRBD or the lock manager. It tests the other ports itself, so
+ * one without a condition is not in use, as with another migration range.
  */
 export function explainedPorts(report: PortReport, all: readonly StatusDocument[]): readonly Finding[] {
   const shown = all.flatMap((status) => [...conditionsOf(status), ...statesOf(status)]);
   const isCause = ({ purpose, from }: PortTest): boolean =>
+    purpose === 'drbd' ||
+    purpose === 'dlm' ||
     shown.some((one) => {
       if (purpose === 'sessions') return hasCode(one, 'link.tcp-blocked');
-      if (purpose === 'drbd' || purpose === 'dlm')
-        return severityOf(one) === 'error' || hasCode(one, 'drbd.copy-unusable');
       return hasCode(one, 'migration.unreachable') && one.node === from;
     });
   const idle = portFindings({ ...report, tests: report.tests.filter((test) => !isCause(test)) });
@@ -72,10 +71,10 @@ function findingOf(first: PortTest, all: readonly PortTest[]): Finding {
   const blocked = { from, to, port, attempts };
   if (purpose === 'sessions') {
     const { summary = '' } = condition('link.tcp-blocked', { ...blocked, firewall });
-    return { ...about, severity: 'error', text: summary };
+    return { ...about, severity: severityOfCode(about.code), text: summary };
   }
   // libvirt uses the lowest free port, so a firewall that allows only the start of the range rarely matters.
-  const severity = port === MIGRATION_PORTS[1] ? 'warning' : 'error';
+  const severity = port === MIGRATION_PORTS[1] ? 'warning' : severityOfCode(about.code);
   const range = purpose === 'migration-data' ? ` (ports ${RANGE})` : '';
   return { ...about, severity, text: `${cannotConnect(blocked)}, which ${userOf(first)} needs${range}` };
 }
@@ -117,6 +116,14 @@ export function witnessFindings({ node, witness }: StatusDocument): readonly Fin
   const steps = [asStep(['ss', '-lunp', `sport = :${port}`], address)];
   const symptom = { kind: 'unreachable', from: node, effect: `${node} cannot reach the witness` } as const;
   return [
-    { code: 'witness.unreachable', area: 'quorum', severity: 'error', nodes: [node], text, steps, symptom },
+    {
+      code: 'witness.unreachable',
+      area: 'quorum',
+      severity: severityOfCode('witness.unreachable'),
+      nodes: [node],
+      text,
+      steps,
+      symptom,
+    },
   ];
 }

@@ -63,7 +63,8 @@ const COMMANDS: Readonly<Record<string, Command>> = {
 const QUERIES: Readonly<Record<string, (shown: Shown) => string>> = {
   'sh-resources': ({ name }) => name,
   'sh-minor': ({ minor }) => String(minor),
-  'sh-dev': ({ minor }) => `/dev/drbd${minor}`,
+  // The loop device also serves as the DRBD device that the guests open.
+  'sh-dev': ({ device }) => device,
   'sh-ll-dev': ({ device }) => device,
   role: ({ side }) => (side.up ? `${side.role}/${side.peerRole}` : 'Unconfigured'),
   cstate: ({ side }) => connectionState(side),

@@ -5,7 +5,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import type { CommandOutcome, FileStat } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
-import { disksHere } from '#src/preflight/guests/disk-check.ts';
+import { bypassedDrbd, disksHere } from '#src/preflight/guests/disk-check.ts';
 import { judge } from '#src/preflight/guests/judge.ts';
 import { leaseNotes } from '#src/views/doctor/guests.ts';
 
@@ -150,4 +150,17 @@ test('the remedy for a missing image that Picket copies to each node is a rebuil
   const domain = guest(file('/var/lib/libvirt/images/picket/web/cloud-init.iso'));
   const { findings } = await disksHere(host({}), noVolumes, domain, [], [], 'node2');
   expect(findings.map(({ fix }) => fix)).toEqual(['copy it from a peer with: picket node rebuild node2']);
+});
+
+test.each([
+  ['a volume on DRBD', '253:1\n147:0\n8:16\n', 0],
+  ['the backing device of DRBD', '8:16\n', 1],
+  ['an unknown device', '', 0],
+])('the devices below the disk of a managed guest are checked: %s', async (_, below, errors) => {
+  const outputs: Record<string, string> = { '-snro': below, 'sh-dev': '/dev/drbd0\n', '-dnro': '147:0\n' };
+  const commands = {
+    run: async ({ args }: { args: [string] }) => ({ kind: 'exited', code: 0, stdout: outputs[args[0]] }),
+  };
+  const used = [{ target: 'vda', source: '/dev/a', identity: '', size: 1 }];
+  expect(await bypassedDrbd({ commands } as never, used, ['r0'])).toHaveLength(errors);
 });

@@ -1,7 +1,13 @@
 /** Problems that require comparing hosts: different disks at one path, different guests with one name, duplicates. */
 import { describe, expect, test } from 'vitest';
 import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
-import { judge, type NodeFits, type NodeGuests, withHostWarnings } from '#src/preflight/guests/judge.ts';
+import {
+  judge,
+  type NodeFits,
+  type NodeGuests,
+  sizeDifferences,
+  withHostWarnings,
+} from '#src/preflight/guests/judge.ts';
 import { type ManagedFacts, managedVerdict } from '#src/preflight/guests/verdict.ts';
 
 const WEB: HostGuest = {
@@ -35,7 +41,13 @@ function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {},
   ];
   const report = judge('web', 'vm:web', hosts, fits);
   const on = report.nodes.find(({ node }) => node === 'n2');
-  return { report, starts: on?.starts, migrates: on?.migrates, output: on?.findings.map(({ text }) => text) };
+  return {
+    report,
+    fits,
+    starts: on?.starts,
+    migrates: on?.migrates,
+    output: on?.findings.map(({ text }) => text),
+  };
 }
 
 test('a guest that no libvirt has is judged by its stored definition', () => {
@@ -217,6 +229,15 @@ describe('a managed guest', () => {
     expect(onN2({ isPublished: true, findings: [missing], ...vda({ size: 99 }) })?.findings).toMatchObject([
       missing,
       { severity: 'warning' },
+    ]);
+  });
+
+  test('has an error for a disk of another size', () => {
+    const { report, fits } = judged({}, { isPublished: true, ...vda({ size: 99 }) });
+    const facts = { eligible: ['n1', 'n2'], isTurnedOff: false, hasCpuModel: true, faults: [] };
+    expect(managedVerdict(report, facts, sizeDifferences(report, fits)).nodes).toMatchObject([
+      { starts: true, findings: [] },
+      { starts: false, findings: [{ severity: 'error' }] },
     ]);
   });
 

@@ -225,6 +225,20 @@ test('no warning or wait of one member is an error in doctor while a status is O
   expect(failing.length).toBeGreaterThan(codes.length / 2);
 });
 
+test('a small clock difference is in every status from doctor until its repair', async () => {
+  const pair = await startPair();
+  for (const repair of [() => pair.world.run(70_000), () => pair.errors(2)]) {
+    pair.world.host(2).jump(3_000);
+    expect(await pair.errors()).toEqual(['clock.skew']);
+    expect(pair.verdicts()).toEqual(['WARNING', 'WARNING']);
+    await pair.world.run(2 * MINUTE);
+    expect(pair.codes()).toEqual(['clock.skew']);
+    pair.world.host(2).jump(-3_000);
+    await repair();
+    expect(pair.verdicts()).toEqual(['OK', 'OK']);
+  }
+});
+
 test('a long migration is no error', async () => {
   const pair = await startPair();
   const since = statusOf(pair.world, 2).at - 30 * MINUTE;
@@ -234,10 +248,8 @@ test('a long migration is no error', async () => {
 });
 
 test('the views of doctor take the severity of an error from a condition', () => {
-  // The verdict about the guests and the port tests decide whether their findings are errors.
-  const exempt = ['guests.ts', 'ports.ts'];
   const deciding = readdirSync('src/views/doctor').filter((name) =>
     /(?<![=!]== )'error'/.test(readFileSync(`src/views/doctor/${name}`, 'utf8')),
   );
-  expect(deciding.filter((name) => !exempt.includes(name))).toEqual(['finding.ts']);
+  expect(deciding).toEqual(['finding.ts']);
 });
