@@ -147,7 +147,15 @@ describe('a node', () => {
     ],
     [
       'has little free space',
-      { disk: { path: '/var/lib/picket', mount: '/var', readOnly: false, free: 12 * 1024 ** 2, size: 2 ** 34 } },
+      {
+        disk: {
+          path: '/var/lib/picket',
+          mount: '/var',
+          readOnly: false,
+          free: 12 * 1024 ** 2,
+          size: 2 ** 34,
+        },
+      },
       'error node2: only 12 MiB free for /var/lib/picket (/var); at least 100 MiB is recommended | on node2: du -xh --max-depth=2 --threshold=1M /var',
     ],
     [
