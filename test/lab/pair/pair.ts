@@ -1,5 +1,6 @@
 /** The reference pair: two hosts that are wired as in examples/guest-per-drbd, with the guests of guest.ts on DRBD. */
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { GUESTS } from './guest.ts';
 
 export const HOSTS: readonly string[] = ['n1', 'n2'];
 
@@ -31,8 +32,8 @@ export interface Pair {
 
 export const peerOf = (host: string): string => HOSTS.find((other) => other !== host) ?? host;
 
-/** The guests for which libvirt has a QEMU process on the host. */
+/** The guests for which libvirt has a QEMU process on the host. The stand-in of a trial start is omitted. */
 export async function guestsOn(pair: Pair, host: string): Promise<readonly string[]> {
   const files = await pair.shell(host, 'ls /run/libvirt/qemu');
-  return (files.match(/^\S+(?=\.pid$)/gm) ?? []).filter((name) => name !== 'driver');
+  return (files.match(/^\S+(?=\.pid$)/gm) ?? []).filter((name) => name in GUESTS);
 }
