@@ -154,7 +154,9 @@ export async function advanceRollingReboot(context: RebootContext): Promise<void
     context.operations.objection('rolling-reboot', ({ kind }) => kind === 'rolling-reboot') ??
     strictObjection(context, next.id);
   const isUncertain =
-    objection !== undefined || readiness === 'unavailable' || readiness.state === 'checking';
+    objection !== undefined ||
+    readiness === 'unavailable' ||
+    ['checking', 'unknown'].includes(readiness.state);
   if (begun > 0 && isUncertain && elapsed('checks') < FIRST_CHECKS_MS) return;
   if (objection !== undefined) return fail(`cannot reboot ${node}: ${objection}`);
   // The step is stored first, because an empty coordinator leaves as soon as it has the directive.
