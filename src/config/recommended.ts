@@ -16,6 +16,7 @@ export const RECOMMENDED_ATTRIBUTES = {
   watchdog: { timeout: '5s', lease: '8s' },
   /** Without `read_as`, a later `priority` or `depend` would cause a warning about its meaning in rgmanager. */
   rm: { overcommit: '1.0', on_network_loss: 'migrate', trial_interval: '6h', read_as: 'picket' },
-  /** These belong in `<rm>` too. The importers omit them, because existing DRBD resources may lack a `verify-alg`. */
-  newDisks: { verify_interval: '720h' },
 } as const;
+
+/** These belong in `<rm>` too. The importers omit them, because existing DRBD resources may lack a `verify-alg`. */
+export const RECOMMENDED_FOR_NEW_DISKS = { verify_interval: '720h' } as const;

@@ -1,11 +1,11 @@
 /** Suggests the periodic comparison of the DRBD copies for a cluster that was set up without it. */
 import type { DoctorResult } from '#src/api/types/doctor.ts';
-import { RECOMMENDED_ATTRIBUTES } from '#src/config/recommended.ts';
+import { RECOMMENDED_FOR_NEW_DISKS } from '#src/config/recommended.ts';
 import type { Note } from './finding.ts';
 
 export function verificationNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly Note[] {
   if (!nodes.some(({ look }) => look?.noPeriodicVerify)) return [];
-  const interval = RECOMMENDED_ATTRIBUTES.newDisks.verify_interval;
+  const interval = RECOMMENDED_FOR_NEW_DISKS.verify_interval;
   return [
     {
       area: 'storage',
