@@ -31,7 +31,9 @@ function talkative(): (command: Command) => Promise<CommandOutcome> {
     const first = calls++ % Math.max(1, variables.length);
     const rest = Object.fromEntries([...variables.slice(first), ...variables.slice(0, first)]);
     const all = JSON.stringify({ rest, args, input, env });
-    return { kind: 'exited', code: 1, stdout: all, stderr: `ocf-exit-reason:${all}` };
+    // A long reason is redacted before it is cut, so only a short one tests the wrapper.
+    const reason = calls % 2 === 1 && variables.length > 0 ? JSON.stringify(variables[first]) : all;
+    return { kind: 'exited', code: 1, stdout: all, stderr: `ocf-exit-reason:${reason}` };
   };
 }
 

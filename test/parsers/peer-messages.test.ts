@@ -32,6 +32,7 @@ const STRICT_VALUES = [
   'listen',
   'look',
   'storage',
+  'neighbor',
   'a'.repeat(64),
 ];
 
