@@ -68,7 +68,7 @@ export async function isAnyVerifying(ports: Ports, { version }: Device): Promise
 }
 
 /**
- * DRBD 8.4 drains the device before it verifies (drbd_adm_start_ov), and blocks all other commands meanwhile. A write that
+ * DRBD 8.4 drains the device before it verifies (drbd_adm_start_ov), and blocks all other commands until then. A write that
  * waits for a dead peer would therefore block the commands that are needed to resume it.
  */
 async function isResponsive(
