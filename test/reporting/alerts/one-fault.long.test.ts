@@ -12,6 +12,7 @@ import { type AlertedPair, MINUTE, startAlertedPair } from './alerted-pair.ts';
 
 const FAILOVER = /^NODE (stopped responding|is lost)/;
 const BMC = /^fence device bmc\d of NODE does not work|^NODE: cannot feed the BMC's timer/;
+const DATA_DISK = /the data disk \S+ of NODE/;
 
 /** The title of the first alert. `undefined` means that no alert is due. */
 const CAUSES: Readonly<Record<string, RegExp | undefined>> = {
@@ -31,6 +32,9 @@ const CAUSES: Readonly<Record<string, RegExp | undefined>> = {
   'a BMC hangs': BMC,
   'a BMC loses its cable': BMC,
   'a data disk fails': /on NODE: DRBD \w+ is Diskless/,
+  'a data disk hangs': DATA_DISK,
+  'a data disk stalls for 90 s': DATA_DISK,
+  'a data disk crawls': DATA_DISK,
   'a system disk is read-only': /^NODE cannot write .*read-only file system/,
   'a system disk is full': /is full.* on NODE/,
   'picketd is killed': /^picketd on NODE exited unexpectedly/,
