@@ -26,11 +26,13 @@ function heardPeers({ membership }: Deps): readonly PeerView[] {
 export function hasMajorityWithHeld(deps: Deps): boolean {
   const { activeView, ledger } = deps.membership().agreement;
   // A view without quorum cannot record a hold, and a peer whose disk was repaired needs a moment to rejoin.
-  const held = heardPeers(deps).filter(
-    ({ id, heartbeat }) =>
-      heartbeat?.unwritable === true ||
-      (nodeRecord(ledger, id).standing === 'held' && heartbeat?.view === undefined),
-  );
+  const held = heardPeers(deps).filter(({ id, heartbeat, incarnation }) => {
+    const record = nodeRecord(ledger, id);
+    const mayRejoin =
+      record.standing === 'held' ||
+      (record.standing === 'member' && record.incarnation?.boot === incarnation?.boot);
+    return heartbeat?.unwritable === true || (mayRejoin && heartbeat?.view === undefined);
+  });
   if (activeView === undefined || held.length === 0) return false;
   const nodes = new Set([...activeView.members, ...held].map(({ id }) => id));
   return judgeQuorum(votesOf(deps.config()), [...nodes]).quorate;
