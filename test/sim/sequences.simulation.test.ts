@@ -56,6 +56,10 @@ test.each([
   ['recommended 1 load data-disk:1 +0.2 cable', ['storage-fence']],
   ['recommended 1 load migrate:1 +4 cords:1 blackout', ['unproven-copy']],
   ['recommended 69 disk-read-only:1 +20 cable +10 cords:1', []],
+  [
+    'recommended 3 +64.2 disk-read-only:2 +0.8 daemon:1/10.4 +13.4 leave:1/13',
+    ['unfenceable-host', 'unproven-copy', 'split-brain'],
+  ],
   ['no-witness 56 disk-read-only:1 +20 reset:2', ['unfenceable-host', 'lone-start']],
   ['recommended 1 cable +20 data-hangs:1', ['stale-copy', 'requested-fence', 'split-brain']],
   ['recommended 1 cable +40 switch/20', ['isolated-host']],

@@ -145,6 +145,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
       yieldToPeer({ ...deps, self: deps.self.id, clock, lastGrantTo: watch.lastGrantTo, cutOff }),
     isTakingOver: () => watchdog?.isTakingOver() === true,
     hasFeeder: () => watchdog?.hasFeeder() === true,
+    runsAnything,
   });
   const ping = createPingWatch({ config, commands, clock, emit });
   const reachesWitness = (): boolean => watch.status()?.reachable === true;

@@ -11,8 +11,12 @@ export interface StartUpFenceFacts {
   readonly self: NodeId;
   /** The members of the last view that had the vote, according to the witness. */
   readonly holders: readonly NodeId[];
+  /** This node runs no services, so it loses none by waiting without a view. */
+  readonly isIdle: boolean;
   /** Whether a fence could hit working services. */
   readonly mayBeServing: (node: NodeId) => boolean;
+  /** Whether the node cannot write its ledger, but its services work. */
+  readonly servesWithoutLedger: (node: NodeId) => boolean;
   /** See MissingDaemons. */
   readonly keeperBoot: (node: NodeId) => string | undefined;
 }
@@ -22,7 +26,9 @@ export function allowsStartUpFence({
   ledger,
   self,
   holders,
+  isIdle,
   mayBeServing,
+  servesWithoutLedger,
   keeperBoot,
 }: StartUpFenceFacts): boolean {
   const { nodes, quorum, services } = config;
@@ -38,7 +44,9 @@ export function allowsStartUpFence({
     const boot = keeperBoot(id);
     return boot !== undefined && boot !== nodeRecord(ledger, id).incarnation?.boot;
   });
-  const isServingAlone = hasUnknownView || (hasRunAlone && peers.some(mayBeServing));
+  // A peer that cannot write forms no view, so nothing records that it has continued without this node.
+  const isSpared = isIdle && peers.some(servesWithoutLedger);
+  const isServingAlone = hasUnknownView || isSpared || (hasRunAlone && peers.some(mayBeServing));
   if (!isServingAlone) return true;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');
 }

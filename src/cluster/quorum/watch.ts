@@ -39,6 +39,7 @@ export interface QuorumWatchDeps
   readonly isTakingOver: () => boolean;
   /** Whether a feeder process holds the watchdog. Its lease can be shorter than the time between two views. */
   readonly hasFeeder: () => boolean;
+  readonly runsAnything: () => boolean;
   readonly watches?: () => {
     readonly hosts: Pick<HostWatch, 'answering'>;
     readonly powerUp: Pick<PowerUp, 'reading' | 'bootTimeLeft'>;
@@ -169,7 +170,12 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       ledger: deps.membership().agreement.ledger,
       self: self.id,
       holders: client?.state.holders ?? [],
+      isIdle: !deps.runsAnything(),
       mayBeServing,
+      servesWithoutLedger(node) {
+        const { state, heartbeat } = deps.membership().peer(node) ?? {};
+        return isHeard(state) && heartbeat?.unwritable === true && heartbeat.servesNothing !== true;
+      },
       keeperBoot: deps.membership().keeperBoot,
     });
   }

@@ -33,7 +33,10 @@ export function judgeOutage(site: Site, device: Device): Outage {
   const peer = world.host(3 - best);
   // A host whose daemon responds is neither fenced by timeout nor confirmed down.
   const responds = world.history.areLinked() && isManaged(peer);
-  const canFence = hasFenceDevice(site, peer.id) && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
+  // L2 forbids the fence of a peer whose working guest has no current copy on the returning host.
+  const isSpared = !canStore(peer) && !world.history.hasMetPeer(best) && runsOnlyCopy(site, peer.id);
+  const canFence =
+    hasFenceDevice(site, peer.id) && !isSpared && obstacle !== 'no-quorum' && obstacle !== 'lone-start';
   const needsFence =
     !canStore(peer) ||
     (hangs(peer.id) && copy(peer.id).role === 'Primary') ||
@@ -49,6 +52,13 @@ export function judgeOutage(site: Site, device: Device): Outage {
     return { exemption: 'unreachable-guest', powerOff: peer.id };
   if (obstacles.includes(undefined)) return { exemption: undefined };
   return { exemption: obstacle, remedyOn: best };
+}
+
+function runsOnlyCopy({ world: { drbd } }: Site, node: number): boolean {
+  return drbd.devices.some(
+    (one) =>
+      drbd.isUsed(one, node) && !drbd.side(one, node).frozen && drbd.side(one, 3 - node).data < one.written,
+  );
 }
 
 /** Whether the node runs the guest without its LAN, or without access to any copy. */
