@@ -67,7 +67,7 @@ describe('random scenarios', () => {
     const ended = await sim(
       '--sequences',
       '--seeds',
-      thorough ? '220' : '24',
+      thorough ? '220' : '48',
       '--from',
       FIRST,
       '--jobs',
