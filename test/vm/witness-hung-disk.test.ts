@@ -41,7 +41,16 @@ async function createPair(): Promise<VirtualPair> {
     for (const host of HOSTS) await pair.lab.throttleDisk(host, {});
     await replaceTimeout(pair, PEER_TIMEOUT, LAB_TIMEOUT);
   }
-  return { ...pair, destroy: () => destroy().finally(pair.destroy) };
+  return {
+    ...pair,
+    async destroy() {
+      try {
+        await destroy();
+      } finally {
+        await pair.destroy();
+      }
+    },
+  };
 }
 
 defineRowTests<VirtualPair>(
