@@ -882,12 +882,13 @@ export const WARNINGS = {
   },
   'drbd.copies-differ': {
     area: 'storage',
-    meaning: 'The same blocks of a DRBD resource have differed in three consecutive comparisons.',
+    meaning:
+      'The same blocks of a DRBD resource have differed in three consecutive comparisons, or in `picket disk verify`.',
     title: ({ resource }) => `The copies of DRBD ${resource} differ`,
     impact: () =>
       'the next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy',
     render: ({ resource, minor, offset }: Named<'resource'> & { minor: number; offset: number }) => ({
-      cause: `repeated comparisons found a difference at byte ${offset} of /dev/drbd${minor}`,
+      cause: `the last comparison found a difference at byte ${offset} of /dev/drbd${minor}`,
       remedies: [
         advise`follow "Repair blocks that differ" in the manual, starting with: ${picket('disk', 'verify', resource)}`,
       ],

@@ -165,7 +165,8 @@ describe('disk verify', () => {
   test('reports an aborted verification, even if the log shows an earlier success', async () => {
     const world = await populatedWorld();
     await succeed(world, diskVerify('web'));
-    const observe = () => (world.hosts[0].resources.get('web')?.verified ?? 0) > 50 && cutLink(world);
+    const observe = () =>
+      world.hosts.some(({ resources }) => (resources.get('web')?.verified ?? 0) > 50) && cutLink(world);
     expect(await run(world, diskVerify('web'), { observe })).toMatchObject({
       ok: false,
       message: expect.stringContaining('the verification was aborted'),
@@ -177,6 +178,13 @@ describe('disk verify', () => {
     for (const host of world.hosts) replicaOf(world, host, 'web').resource.verified = 99;
     const { changes } = await succeed(world, diskVerify('web'));
     expect(changes.join()).toContain('--start=0');
+  });
+
+  test('starts on the Secondary', async () => {
+    const world = await populatedWorld();
+    await succeed(world, diskVerify('web'));
+    const sources = world.hosts.filter(({ kernelLog }) => kernelLog.join().includes('Online verify'));
+    expect(sources.map(({ resources }) => resources.get('web')?.role)).toEqual(['Secondary']);
   });
 
   test('skips disconnected copies', async () => {

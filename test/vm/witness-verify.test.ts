@@ -1,14 +1,18 @@
-/** The periodic comparison of the copies with the kernel's DRBD, and the repair that the manual describes. */
+/** The comparison of the copies with the kernel's DRBD, and the repair that the manual describes, while both guests write. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
-import { guestsOn, peerOf } from '#test/lab/pair/pair.ts';
+import { guestsOn, HOSTS } from '#test/lab/pair/pair.ts';
+import { describeOutcome, failoverReady, runTrial } from '#test/lab/pair/trial.ts';
 import { asOperator } from './bare-hosts.ts';
 import { statusWhen } from './cluster.ts';
 import { obtainVirtualPair, type VirtualPair } from './virtual-pair.ts';
 
-const BLOCK = 1_500;
-/** Three comparisons, which alternate with those of the other disk. */
-const WITHIN = 15 * 60_000;
+/** The client's records do not reach this block, and its recheck stops before the end of the disk. */
+const BLOCK = 1_000;
+const WITHIN = 8 * 60_000;
+const IDLE = `timeout 300 sh -c 'while grep cs: /proc/drbd | grep -qv cs:Connected; do sleep 2; done'`;
+const DIAGNOSTICS =
+  'set +e; exec 2>&1; cat /proc/drbd /var/lib/picket/verify.json; dmesg | grep drbd | tail -60; journalctl -u picket -n 40; picket status; true';
 let pair: VirtualPair;
 
 beforeAll(async () => {
@@ -16,81 +20,72 @@ beforeAll(async () => {
 }, 3_600_000);
 afterAll(() => pair?.destroy());
 
-const ownerOfWeb = async () => ((await guestsOn(pair, 'n1')).includes('web0') ? 'n1' : 'n2');
-const findings = ({ conditions = [] }: StatusDocument) =>
-  conditions.filter(({ code }) => code.startsWith('drbd.') || code === 'guest.io-fault');
-const isHealthy = (status: StatusDocument) =>
-  status.readiness?.state === 'ready' && findings(status).length === 0;
-const healthy = () => statusWhen(pair.lab, 'n2', 'a healthy pair', isHealthy, WITHIN);
+const differences = ({ conditions = [] }: StatusDocument) =>
+  conditions.filter(({ code }) => code === 'drbd.copies-differ');
 
-function setVerifyInterval(interval: string) {
-  return pair.shell(
-    'n1',
-    `version=$(sed -En 's/.*config_version="([0-9]+)".*/\\1/p' /etc/picket/cluster.xml)
-     sed -E 's/ verify_interval="[^"]*"//; s/<rm /&verify_interval="${interval}" /; s/(config_version=")[0-9]+/\\1'$((version + 1))/ /etc/picket/cluster.xml >/run/next.xml
-     picket config push /run/next.xml`,
+async function damageAndRepair(guest: string) {
+  const offset = BLOCK * 4096;
+  await pair.shell(
+    'n2',
+    `dd if=/dev/urandom of="$(drbdadm sh-ll-dev ${guest})" bs=4k seek=${BLOCK} count=1 oflag=direct`,
   );
+  const output = await asOperator(pair.lab, 'picket disk verify --yes 2>&1 || true');
+  expect(output).toContain(`${guest}: the copies differ in 4 KiB (4 KiB at byte ${offset})`);
+  expect.soft(output).toContain('the copies are identical');
+  const status = await statusWhen(
+    pair.lab,
+    'n2',
+    'the difference',
+    (one) => differences(one).length > 0,
+    WITHIN,
+  );
+  expect.soft(differences(status)).toMatchObject([{ cause: expect.stringContaining(`byte ${offset} `) }]);
+  // n1 has confirmed the difference with a slice, which it must have started on the Secondary.
+  expect
+    .soft(await pair.shell('n2', 'dmesg | tail -200'))
+    .toContain(`Starting Online Verify from sector ${BLOCK * 8}`);
+  await pair.shell('n2', `drbdadm disconnect ${guest} && drbdadm connect ${guest}`);
+  await statusWhen(pair.lab, 'n2', 'the repair', (one) => differences(one).length === 0, WITHIN);
+  await failoverReady(pair);
 }
 
-test(
-  'a damaged copy is reported until it is repaired',
-  async () => {
-    await healthy();
-    const standby = peerOf(await ownerOfWeb());
-    await setVerifyInterval('60s');
-    try {
-      await pair.shell(
-        standby,
-        `dd if=/dev/urandom of="$(drbdadm sh-ll-dev web0)" bs=4k seek=${BLOCK} count=1 oflag=direct`,
-      );
-      try {
-        const status = await statusWhen(
-          pair.lab,
-          'n2',
-          'the difference',
-          (one) => findings(one).length > 0,
-          WITHIN,
-        );
-        expect(findings(status)).toMatchObject([
-          {
-            code: 'drbd.copies-differ',
-            resource: 'web0',
-            cause: expect.stringContaining(`byte ${BLOCK * 4096} `),
-          },
-        ]);
-      } finally {
-        const output = await asOperator(pair.lab, 'picket disk verify web0 --yes 2>&1 || true');
-        await pair.shell(standby, 'drbdadm disconnect web0 && drbdadm connect web0');
-        expect.soft(output).toContain('the copies differ in 4 KiB');
-      }
-      await healthy();
-    } finally {
-      await setVerifyInterval('720h');
-    }
-    expect(await asOperator(pair.lab, 'picket disk verify web0 --yes')).toContain('the copies are identical');
-  },
-  3 * WITHIN,
-);
+/** At this rate, the verification takes over three minutes. It also proves the repair. */
+async function migrateWhileVerifying(guest: string) {
+  const state = await pair.shell(
+    'n2',
+    `${IDLE}; minor=$(drbdadm sh-minor ${guest})
+     drbdsetup disk-options $minor --c-plan-ahead=0 --resync-rate=48k; drbdsetup verify $minor --start=0
+     picket migrate ${guest} n2
+     while drbdsetup show | grep -q allow-two-primaries; do sleep 2; done
+     drbdadm adjust ${guest}; ${IDLE}; cat /proc/drbd`,
+  );
+  expect(state).not.toMatch(/oos:[1-9]/);
+}
 
-test(
-  'a verification affects neither the readiness nor a migration',
-  async () => {
-    await healthy();
-    const owner = await ownerOfWeb();
-    const idle = 'while grep -q cs:Verify /proc/drbd; do sleep 1; done';
-    try {
-      await pair.shell(
-        owner,
-        `${idle}; minor=$(drbdadm sh-minor web0)
-       drbdsetup disk-options $minor --c-plan-ahead=0 --resync-rate=48k; drbdsetup verify $minor --start=0`,
-      );
-      await healthy();
-      await pair.shell(owner, `grep cs:VerifyS /proc/drbd; picket migrate web0 ${peerOf(owner)}`);
-      expect(await ownerOfWeb()).toBe(peerOf(owner));
-    } finally {
-      await pair.shell(owner, `${idle}; drbdadm adjust web0`);
-    }
-    await healthy();
-  },
-  3 * WITHIN,
-);
+async function inject() {
+  const [guest = ''] = await guestsOn(pair, 'n1');
+  try {
+    await damageAndRepair(guest);
+    await migrateWhileVerifying(guest);
+  } catch (error) {
+    for (const host of HOSTS) console.error(host, await pair.shell(host, DIAGNOSTICS).catch(String));
+    // A full resync also repairs a block that no verification has marked.
+    await pair
+      .shell('n2', `drbdadm adjust ${guest}; ${IDLE}; drbdadm invalidate ${guest}; ${IDLE}`)
+      .catch(console.error);
+    throw error;
+  }
+}
+
+test('a damaged copy is reported until it is repaired, and a verification does not affect a migration', async () => {
+  await pair.shell('n1', 'grep verify_interval /etc/picket/cluster.xml');
+  const outcome = await runTrial(
+    pair,
+    { number: 8, fault: 'a damaged copy', guest: 'migrates', inject },
+    'n1',
+    20,
+  );
+  console.log(describeOutcome(outcome));
+  const unharmed = { lost: 0, boots: 0 };
+  expect(outcome).toMatchObject({ guests: [unharmed, unharmed], poweredOff: [] });
+}, 3_600_000);

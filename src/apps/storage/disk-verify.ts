@@ -16,7 +16,7 @@ import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail, namesOf } from './node.ts';
 import type { Plan, Report, Step } from './plan.ts';
 import { progressMeter } from './progress.ts';
-import { deviceSize, readCounters } from './tools/drbd.ts';
+import { deviceSize, readCounters, statusOf } from './tools/drbd.ts';
 import { sizeText } from './values.ts';
 
 interface Verdict {
@@ -62,6 +62,14 @@ export async function planDiskVerify(cluster: Cluster, names: readonly string[])
         : [
             ...disks.map(({ message }) => message),
             'The verification reads every block, which slows down the guests.',
+            ...resources
+              .filter(({ copies }) =>
+                copies.every(({ drbdVersion, status }) => drbdVersion === 8 && status?.role === 'Primary'),
+              )
+              .map(
+                ({ name }) =>
+                  `${name} is Primary on both nodes. If a node or the replication link fails just as the verification starts, DRBD 8.4 can hang until the host is reset.`,
+              ),
           ],
     result: () => ({
       ok: disks.every(({ state }) => state === 'identical'),
@@ -85,12 +93,29 @@ async function obstacleOf(
   return `it has no checksum algorithm. Add net { verify-alg crc32c; } to ${definition.file} on each node, and run there: drbdadm adjust ${name}`;
 }
 
+/** The start on a Primary can hang DRBD 8.4 (reporting/verify/devices.ts). The roles may have changed since the plan. */
+async function safeSource(name: string, copies: readonly Copy[]): Promise<Copy | undefined> {
+  for (const copy of copies)
+    if (copy.drbdVersion === 8 && (await statusOf(copy, name))?.role === 'Secondary') return copy;
+  return undefined;
+}
+
 async function verify(
   { clock }: Cluster,
   { name, copies }: Replicated,
-  source: Copy,
+  planned: Copy,
   report: Report,
 ): Promise<Verdict> {
+  // A verification that is already running may cover only a slice, so its result cannot be used.
+  for (
+    let polls = 0;
+    (await readCounters(planned, name, minorsOf(planned))).verified !== undefined;
+    polls++
+  ) {
+    if (polls === 0) report('waiting for a running verification');
+    await pause(clock, 2_000);
+  }
+  const source = (await safeSource(name, copies)) ?? planned;
   const minors = minorsOf(source);
   const readLog = async (): Promise<readonly string[]> => (await source.run(['dmesg'])).split('\n');
   const size = (await Promise.all(minors.map((minor) => deviceSize(source, minor)))).reduce(
@@ -99,12 +124,6 @@ async function verify(
   );
   const meter = progressMeter(clock, report, size);
   let counters = await readCounters(source, name, minors);
-  // A verification that is already running may cover only a slice, so its result cannot be used.
-  if (counters.verified !== undefined) report('waiting for a running verification');
-  while (counters.verified !== undefined) {
-    await pause(clock, 2_000);
-    counters = await readCounters(source, name, minors);
-  }
   const earlier = new Set(await readLog());
   const marked = counters.outOfSync;
   // Without --start, DRBD would resume where an aborted verification stopped. drbdadm 8.4 lacks that option.
@@ -120,7 +139,7 @@ async function verify(
   } while (counters.verified !== undefined);
   const lines = (await readLog()).filter((line) => !earlier.has(line));
   const logs = minors.map((minor) => parseVerifyLog(lines, minor));
-  if (logs.some(({ start = 0, completed }) => start !== 0 || completed < copies.length - 1))
+  if (logs.some(({ isPartial, completed }) => isPartial || completed < copies.length - 1))
     return unverified(name, `the verification was aborted; see journalctl -k on ${source.name}`);
   const ranges = logs.flatMap((log, index) =>
     log.ranges.map((range) => ({ device: `/dev/drbd${minors[index]}`, ...range })),

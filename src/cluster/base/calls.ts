@@ -246,6 +246,12 @@ export const CALLS = {
 
   /** Stores the resources in which the sender's periodic verification has found a difference. */
   'drbd-differences': command(object({ resources: texts })),
+  /** Starts the verification of a range of a DRBD 8.4 device, provided that the member is Secondary. */
+  'drbd-verify': member(
+    object({ minor: count('The device on that member'), offset: number(), length: number() }),
+    object({ failure: v.optional(text()) }),
+    30_000,
+  ),
   'drbd-claim': command(schemas.DrbdClaim),
   /** Passes an operator's decision to the node that has the chosen copy. */
   'drbd-use-data': member(object(commands.drbdUseDataFields), commands.CommandResult, 120_000),

@@ -11,6 +11,7 @@ import { type ArgumentOf, FORWARD_MS } from '#src/cluster/base/calls.ts';
 import { result } from '#src/cluster/base/result.ts';
 import type { Coordinator } from '#src/cluster/coordinator/coordinator.ts';
 import type { LoopGuard } from '#src/cluster/fencing/loop-guard.ts';
+import { withDifferences } from '#src/cluster/ledger/difference-records.ts';
 import {
   type DirectiveRecord,
   LOCK,
@@ -53,6 +54,12 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     return coordinator.annotate(await record(coordinator, command));
   }
 
+  /** Work on either node can end with a resync, so the services that stay are also affected. */
+  function warned(outcome: CommandResult): CommandResult {
+    const all = deps.config().services.map(({ id }) => id);
+    return withDifferences(outcome, deps.config(), deps.membership().agreement.ledger, all);
+  }
+
   async function record(coordinator: Coordinator, command: DirectiveCommand): Promise<CommandResult> {
     const { directives } = coordinator;
     const directiveRecord = (on: boolean): DirectiveRecord => ({
@@ -66,7 +73,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
         const node = deps.config().nodes.find(({ name }) => name === command.node);
         if (node === undefined) return result('NODE', `there is no node ${command.node} in cluster.xml`);
         return command.verb === 'standby'
-          ? standby(coordinator, node, command)
+          ? warned(await standby(coordinator, node, command))
           : online(coordinator, node, directiveRecord(false), command.stay === true);
       }
       case 'lock':
@@ -146,7 +153,7 @@ export function createDirectiveCommands(deps: DirectiveCommandsDeps): DirectiveC
     handleAsCoordinator,
     reboots,
     async issue(command) {
-      if (!isDirectiveCommand(command)) return reboots.issue(command);
+      if (!isDirectiveCommand(command)) return warned(await reboots.issue(command));
       let deadline = clock.now() + FORWARD_MS;
       for (;;) {
         const here = deps.coordinator() !== undefined;

@@ -1,8 +1,10 @@
 /** Executes service commands on the coordinator, in order and subject to the active directives. */
 
 import type { CancelMigrationCommand, CommandResult } from '#src/api/types/commands.ts';
+import { withDifferences } from '#src/cluster/ledger/difference-records.ts';
 import type { DeviceObstacleDeps } from '#src/cluster/services/device-obstacles.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { serviceId } from '#src/config/services/no-service.ts';
 import { type CancelMigrationDeps, cancelMigration } from './cancel-migration.ts';
 import { withPreferred } from './directive-check.ts';
 import { type CommandQueue, createCommandQueue, VIEW_CHANGED } from './queue.ts';
@@ -33,9 +35,15 @@ export function createCommandDispatcher(
         : undefined;
       if (isStopped) return { code: 'AGAIN', message: VIEW_CHANGED, owner: null };
       // The preferred node is resolved when the command starts, because the node may have joined or left by then.
-      return coordinator.annotate(
+      const outcome = coordinator.annotate(
         await commands.run(withPreferred(coordinator, command), overruled, refused),
       );
+      if (!isMove || outcome.code !== 'SUCCESS') return outcome;
+      const id = serviceId(command.service);
+      return withDifferences(outcome, deps.config(), deps.ledger(), [
+        id,
+        ...coordinator.services.companions(id),
+      ]);
     },
     entry: (service) => coordinator.services.entry(service),
     nodeName,

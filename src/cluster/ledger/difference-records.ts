@@ -1,7 +1,8 @@
 /**
- * The DRBD resources in which a node's periodic verification has found a difference, confirmed or not. DRBD has marked
+ * The DRBD resources in which a verification has found a difference, confirmed or not. DRBD has marked
  * those blocks, so the location of the service at the next resync decides which copy survives. A failover ignores this.
  */
+import type { CommandResult } from '#src/api/types/commands.ts';
 import { list, object, text } from '#src/api/types/schema.ts';
 import { conforms } from '#src/cluster/base/validation.ts';
 import { drbdResourcesOf } from '#src/config/guests.ts';
@@ -39,6 +40,15 @@ export function differingResources(
 export function differenceWarnings(...moved: Parameters<typeof differingResources>): readonly string[] {
   return differingResources(...moved).map(
     (resource) =>
-      `The copies of DRBD ${resource} differed in the last comparison. The next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy. First follow "Repair blocks that differ" in the manual`,
+      `The copies of DRBD ${resource} differed in the last comparison. The next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy. Follow "Repair blocks that differ" in the manual`,
   );
+}
+
+/** Adds those warnings to the result of a command. A refusal would break scripts, and the repair itself may need the move. */
+export function withDifferences(
+  result: CommandResult,
+  ...moved: Parameters<typeof differingResources>
+): CommandResult {
+  if (result.code !== 'SUCCESS') return result;
+  return { ...result, message: [result.message, ...differenceWarnings(...moved)].join('. Warning: ') };
 }

@@ -55,7 +55,7 @@ export const PARTS = {
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
   verify: {
     feature: 'the periodic verification of DRBD copies',
-    calls: ['drbd-differences'],
+    calls: ['drbd-differences', 'drbd-verify'],
     owns: (key) => key.startsWith(DIFFERENCES),
   },
   networks: { feature: "the check of the guests' networks", calls: ['network-probes'] },

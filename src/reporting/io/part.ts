@@ -14,6 +14,7 @@ import type { Part, PartContext } from '../part.ts';
 import { hasStalledCopy } from '../stalled-copies.ts';
 import { advance, faultOf, type History, ROUND_MS, type Sample } from './history.ts';
 import {
+  type BusyDevices,
   busyDevices,
   kernelPath,
   type LiveDisk,
@@ -43,8 +44,10 @@ export function createIoWatch(
   /** An unanswered query occupies a worker of libvirt, which a stop may need. These guests get no further one until then. */
   const silentUntil = new Map<string, Millis>();
   const devicePaths = new Map<string, string>();
-  let busy: ReadonlyMap<string, string> = new Map();
-  let stuck: ReadonlyMap<string, string> = new Map();
+  /** The in-flight count of each device while its guest had no request. Some drivers leak that count. */
+  const leaks = new Map<string, number>();
+  let busy: BusyDevices = new Map();
+  let stuck: BusyDevices = new Map();
   let turn = 0;
   let unsubscribe: Cancel | undefined;
   const loop = createLoop(clock, round);
@@ -88,14 +91,20 @@ export function createIoWatch(
     };
   }
 
-  async function pendingInDevices(disks: readonly LiveDisk[]): Promise<readonly Pending[]> {
+  async function pendingInDevices(guest: string, disks: readonly LiveDisk[]): Promise<readonly Pending[]> {
     const found: Pending[] = [];
     for (const disk of disks) {
       if (stuck.size === 0 || disk.blockDevice === undefined) continue;
       const path = devicePaths.get(disk.blockDevice) ?? (await kernelPath(ports.commands, disk.blockDevice));
       devicePaths.set(disk.blockDevice, path);
-      const mark = stuck.get(path);
-      if (mark !== undefined) found.push({ mark, disk: { ...disk, delay: 0 } });
+      const device = stuck.get(path);
+      if (device === undefined) continue;
+      const queued = disk.queues && (await pendingInQueues(monitorOf(guest), guest, [disk]));
+      if (queued === 'unsupported' || queued?.length !== 0)
+        found.push({ mark: device.mark, disk: { ...disk, delay: 0 } });
+      // A real request may have completed just before the query.
+      else if ((await busyDevices(ports.files)).get(path)?.mark === device.mark)
+        leaks.set(path, device.count);
     }
     return found;
   }
@@ -105,12 +114,14 @@ export function createIoWatch(
     pid: string,
     disks: readonly LiveDisk[],
   ): Promise<Sample['pending']> {
-    const local = [...(await pendingInDevices(disks)), ...(await pendingInThreads(ports.files, pid))];
-    if (local.length === 0 && disks.every(({ queues }) => queues === undefined)) return [];
+    const local = [...(await pendingInDevices(guest, disks)), ...(await pendingInThreads(ports.files, pid))];
+    const remote = disks.filter(({ isNetwork, queues }) => isNetwork && queues !== undefined);
+    if (local.length + remote.length === 0) return [];
     // A paused guest keeps a failed request in its queue.
     const answer = await virsh(['domstate', guest]);
     if (answer.kind === 'done' && answer.state?.state !== 'running') return [];
-    const queued = await pendingInQueues(monitorOf(guest), guest, disks);
+    const queued = await pendingInQueues(monitorOf(guest), guest, remote);
+    if (queued === 'unsupported') return local;
     return queued === undefined && local.length === 0 ? undefined : [...(queued ?? []), ...local];
   }
 
@@ -149,13 +160,19 @@ export function createIoWatch(
     for (const known of [histories, newErrors, silentUntil])
       for (const guest of known.keys()) if (!isHere(guest)) known.delete(guest);
     const guests = all.filter(isStarted);
-    const before = busy;
+    const [before, wasStuck] = [busy, stuck];
     busy = guests.length === 0 ? new Map() : await busyDevices(ports.files);
-    stuck = new Map([...busy].filter(([path, mark]) => before.get(path) === mark));
+    for (const [path, count] of leaks) if ((busy.get(path)?.count ?? 0) < count) leaks.delete(path);
+    stuck = new Map(
+      [...busy].filter(
+        ([path, { mark, count }]) => before.get(path)?.mark === mark && count !== leaks.get(path),
+      ),
+    );
     if (stuck.size === 0) devicePaths.clear();
     // Guests often share their storage.
     const isSuspect =
-      stuck.size > 0 || [...histories.values()].some(({ waits }) => waits.some(({ age }) => age > 0));
+      [...stuck.keys()].some((path) => !wasStuck.has(path)) ||
+      [...histories.values()].some(({ waits }) => waits.some(({ age }) => age > 0));
     turn += PER_ROUND;
     const due = guests.filter(
       (guest, index) =>

@@ -14,7 +14,8 @@ export interface LiveDisk {
   readonly index: string;
   readonly isReadOnly: boolean;
   readonly blockDevice: string | undefined;
-  /** The virtio device of a network disk, and its first queue for disk requests. */
+  readonly isNetwork: boolean;
+  /** The virtio device of the disk, and its first queue for disk requests. */
   readonly queues: { readonly device: string; readonly first: number } | undefined;
   /** How long `<iotune>` may delay a request. */
   readonly delay: Millis;
@@ -53,21 +54,24 @@ function liveDisk(disk: XmlNode): LiveDisk {
     index: value('source', 'index') ?? alias,
     isReadOnly: find(disk, 'readonly').length > 0,
     blockDevice: value('source', 'dev'),
-    queues: disk.attributes['type'] === 'network' ? byBus[value('target', 'bus') ?? ''] : undefined,
+    isNetwork: disk.attributes['type'] === 'network',
+    queues: byBus[value('target', 'bus') ?? ''],
     delay: (1_000 * LARGEST_REQUEST) / Math.min(...rates),
   };
 }
 
 /**
- * The requests to network disks, which the kernel does not see. The query needs QEMU 7.2 and taints the domain, so no other
- * disk uses it. QEMU answers from memory, and libvirt holds its job lock for one queue at a time. Returns undefined if there is no answer.
+ * The requests that QEMU has not completed. The query needs QEMU 7.2 and taints the domain, so it is routine only for network disks,
+ * which the kernel does not see. QEMU answers from memory, and libvirt holds its job lock for one queue at a time.
+ * Returns undefined if there is no answer.
  */
 export async function pendingInQueues(
   virsh: Virsh,
   guest: string,
   disks: readonly LiveDisk[],
-): Promise<readonly Pending[] | undefined> {
+): Promise<readonly Pending[] | 'unsupported' | undefined> {
   const found: Pending[] = [];
+  let unknown = 0;
   // The disks of a SCSI controller share its queues.
   for (const [device, group] of Map.groupBy(disks, ({ queues }) => queues?.device)) {
     const [slowest] = group.toSorted((a, b) => b.delay - a.delay);
@@ -80,11 +84,12 @@ export async function pendingInQueues(
       if (answer.kind !== 'done') return undefined;
       const inUse = /"inuse": ?(\d+)/.exec(answer.stdout)?.[1];
       const completed = /"used-idx": ?(\d+)/.exec(answer.stdout)?.[1];
+      if (inUse === undefined && queue === slowest.queues.first) unknown += 1;
       if (inUse === undefined || completed === undefined) break;
       if (inUse !== '0') found.push({ mark: `${device} ${queue} ${completed}`, disk });
     }
   }
-  return found;
+  return found.length === 0 && unknown > 0 ? 'unsupported' : found;
 }
 
 /** The threads of QEMU that are in uninterruptible sleep, as on a frozen file system or a suspended device. */
@@ -102,12 +107,15 @@ export async function pendingInThreads(
   return found;
 }
 
-/** The marks of the block devices that have requests in flight, by path. No thread waits for an asynchronous request. */
-export async function busyDevices(files: Pick<Files, 'read'>): Promise<ReadonlyMap<string, string>> {
-  const busy = new Map<string, string>();
+export type BusyDevices = ReadonlyMap<string, { readonly mark: string; readonly count: number }>;
+
+/** The block devices that have requests in flight, by path. No thread waits for an asynchronous request. */
+export async function busyDevices(files: Pick<Files, 'read'>): Promise<BusyDevices> {
+  const busy = new Map<string, { mark: string; count: number }>();
   for (const line of (await readTextOrEmpty(files, '/proc/diskstats')).split('\n')) {
     const [, , name, reads, , , , writes, , , , inFlight, , , discards] = line.trim().split(/\s+/);
-    if (Number(inFlight) > 0) busy.set(`/dev/${name}`, [name, reads, writes, discards].join(' '));
+    const count = Number(inFlight);
+    if (count > 0) busy.set(`/dev/${name}`, { mark: [name, reads, writes, discards].join(' '), count });
   }
   return busy;
 }

@@ -1,10 +1,12 @@
 /** Lists the DRBD devices that this node verifies, and has the kernel compare one slice of a device. */
 
+import { drbdResourcesOf } from '#src/config/guests.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { abridged, oneLine } from '#src/config/safe-text.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { type CommandOutcome, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
+import { type CommandOutcome, type Millis, OUTPUT_LIMIT, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
+import type { NodeId } from '#src/membership/types.ts';
 import { hasCopy, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
 import { type BlockRange, isVerifying, parseVerifyLog, SECTOR } from '#src/preflight/drbd/verify-log.ts';
 import type { PartContext } from '../part.ts';
@@ -15,13 +17,15 @@ export interface Device {
   readonly minor: number;
   readonly version: 8 | 9;
   readonly peers: number;
+  /** The device on the second node that has a copy. */
+  readonly peer: { readonly node: NodeId; readonly minor: number } | undefined;
+  /** Otherwise only an operator verifies the device. */
+  readonly isPeriodic: boolean;
 }
 
 type Ports = PartContext['ports'];
 
 const POLL_MS: Millis = 5_000;
-const STAT_MS: Millis = 20;
-const STAT_SAMPLES = 250;
 /** DRBD ends at the reply for the stop sector, and may not log a difference whose reply arrives after that. */
 const OVERLAP = 4 * 2 ** 20;
 
@@ -35,14 +39,19 @@ async function output(...command: Parameters<typeof run>): Promise<string> {
 }
 
 /** The first node with a copy is responsible in any role, so a migration loses no progress. Undefined if drbdadm fails. */
-export async function ownDevices(
-  { ports, config, self }: PartContext,
-  resources: readonly string[],
-): Promise<readonly Device[] | undefined> {
+export async function ownDevices({
+  ports,
+  config,
+  self,
+}: PartContext): Promise<readonly Device[] | undefined> {
+  const { services, verifyInterval } = config();
+  const resources = drbdResourcesOf(services);
+  if (resources.length === 0) return [];
+  const shared = drbdResourcesOf(services.filter(({ instanceOf }) => instanceOf !== undefined));
   return parseDefinitions(await output(ports, 'drbdadm', 'dump-xml'))?.flatMap(
     ({ name: resource, version, hosts }) => {
       const copies = hosts.filter(hasCopy);
-      const [first] = config().nodes.flatMap(({ id, name, addresses }) =>
+      const [first, second] = config().nodes.flatMap(({ id, name, addresses }) =>
         copies
           .filter(
             ({ names, ips }) =>
@@ -51,7 +60,14 @@ export async function ownDevices(
           .map(({ volumes }) => ({ id, volumes })),
       );
       if (first?.id !== self || copies.length < 2 || !resources.includes(resource)) return [];
-      return first.volumes.map(({ minor }) => ({ resource, minor, version, peers: copies.length - 1 }));
+      return first.volumes.map(({ minor }, index) => ({
+        resource,
+        minor,
+        version,
+        peers: copies.length - 1,
+        peer: second && { node: second.id, minor: second.volumes[index]?.minor ?? minor },
+        isPeriodic: verifyInterval !== undefined && !(version === 8 && shared.includes(resource)),
+      }));
     },
   );
 }
@@ -67,32 +83,36 @@ export async function isAnyVerifying(ports: Ports, { version }: Device): Promise
   );
 }
 
+/** Only DRBD 8.4 shows without a command that it has marked no blocks. */
+export async function mayHaveMarks({ files }: Ports): Promise<boolean> {
+  return /^version: 9| oos:[1-9]/.test(await readTextOrEmpty(files, '/proc/drbd'));
+}
+
+/** Long output lacks its middle, so only its end is used. */
+export async function readKernelLog(ports: Ports): Promise<readonly string[]> {
+  return (await output(ports, 'dmesg')).slice(-OUTPUT_LIMIT / 2).split('\n');
+}
+
 /**
- * DRBD 8.4 drains the device before it verifies (drbd_adm_start_ov), and blocks all other commands until then. A write that
- * waits for a dead peer would therefore block the commands that are needed to resume it.
+ * DRBD 8.4 drains the device before it verifies (drbd_adm_start_ov), and blocks all DRBD commands until then. On a Primary, a write
+ * that waits for a dead peer would block the commands that resume it. A Secondary has nothing to drain, and waits only
+ * until DRBD detects the loss, as a promotion does. DRBD 9 stops waiting when it suspends the I/O.
  */
-async function isResponsive(
-  { files, clock }: Ports,
-  { minor }: Device,
-  cancel: AbortSignal,
+async function mayBegin(
+  { files }: Ports,
+  { minor, version }: Pick<Device, 'minor' | 'version'>,
 ): Promise<boolean> {
-  let before = Infinity;
-  for (let sample = 0; sample < STAT_SAMPLES && !cancel.aborted; sample++) {
-    const stat = await readTextOrEmpty(files, `/sys/block/drbd${minor}/stat`);
-    const { 4: writes = 0, 8: inFlight = 0 } = stat.trim().split(/\s+/).map(Number);
-    if (inFlight === 0 || writes > before) return true;
-    before = writes;
-    await pause(clock, STAT_MS, cancel);
-  }
-  return false;
+  const secondary = new RegExp(`^ *${minor}: cs:Connected ro:Secondary/`, 'm');
+  return version === 9 || secondary.test(await readTextOrEmpty(files, '/proc/drbd'));
 }
 
 /** Returns the reason for a failure. */
-async function begin(
+export async function beginHere(
   ports: Ports,
-  { minor, version }: Device,
+  { minor, version }: Pick<Device, 'minor' | 'version'>,
   { offset, length }: BlockRange,
 ): Promise<string | undefined> {
+  if (!(await mayBegin(ports, { minor, version }))) return 'no node is a connected Secondary';
   const range = [`--start=${offset / SECTOR}s`, `--stop=${(offset + length + OVERLAP) / SECTOR}s`];
   // drbdadm 8.4 lacks these options.
   const [file, target] = version === 8 ? ['drbdsetup', String(minor)] : ['drbdadm', `minor-${minor}`];
@@ -103,24 +123,37 @@ async function begin(
   return `${file} verify failed: ${abridged(oneLine(createRedactor().redact(outcome.stderr)).trim(), 300)}`;
 }
 
+async function begin(
+  { ports, rpc }: PartContext,
+  device: Device,
+  { offset, length }: BlockRange,
+): Promise<string | undefined> {
+  const { peer } = device;
+  if (peer === undefined || (await mayBegin(ports, device)))
+    return beginHere(ports, device, { offset, length });
+  const reply = await rpc().ask(peer.node, 'drbd-verify', { minor: peer.minor, offset, length });
+  return reply instanceof Error ? reply.message : reply.failure;
+}
+
 export async function verifySlice(
-  ports: Ports,
+  context: PartContext,
   device: Device,
   slice: BlockRange,
   cancel: AbortSignal,
 ): Promise<SliceResult> {
+  const { ports } = context;
   const { minor, peers } = device;
-  const { offset } = slice;
-  if (!(await isResponsive(ports, device, cancel)))
-    return { failure: `/dev/drbd${minor} is busy or stalled` };
-  const failure = await begin(ports, device, slice);
+  const { offset, length } = slice;
+  const failure = await begin(context, device, slice);
   if (failure !== undefined) return { failure };
   do await pause(ports.clock, POLL_MS, cancel);
   while (!cancel.aborted && (await isAnyVerifying(ports, device)));
-  const { start, completed, ranges } = parseVerifyLog((await output(ports, 'dmesg')).split('\n'), minor);
+  const { start, completed, ranges, ending } = parseVerifyLog(await readKernelLog(ports), minor);
+  // Only the last slice can be mistaken for an operator's verification, which may also have followed this slice.
+  const isLast = offset + length + OVERLAP >= (await sizeOf(ports, device));
   // Many differences can displace the first line from the log.
   const isOurs = start === undefined ? ranges.length > 0 : start === offset;
   return isOurs && completed >= peers
-    ? { ranges }
+    ? { ranges, ...(isLast && ending !== undefined && { ending }) }
     : { failure: 'the kernel log shows no completed verification' };
 }

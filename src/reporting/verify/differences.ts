@@ -5,7 +5,7 @@ import { differencesKey, differencesOf } from '#src/cluster/ledger/difference-re
 import { sameJson } from '#src/host/json.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { PartContext } from '../part.ts';
-import { isConfirmed, limited, type Progress, type Suspect } from './progress.ts';
+import { isConfirmed, limited, type Progress, resolvedBetween } from './progress.ts';
 
 const SHOWN = 20;
 
@@ -28,11 +28,9 @@ export async function publishDifferences(context: PartContext, all: readonly Pro
 }
 
 /** A comparison cannot distinguish a resync from a write of the guest, so both cause an event. */
-export function reportResolved(
-  { emit }: PartContext,
-  { resource, minor }: Progress,
-  resolved: readonly Suspect[],
-): void {
+export function reportResolved({ emit }: PartContext, before: Progress, after: Progress): void {
+  const { resource, minor } = before;
+  const resolved = resolvedBetween(before, after);
   if (resolved.length === 0) return;
   const ranges = limited(resolved, SHOWN).map(({ offset, length }) => `${offset}-${offset + length - 1}`);
   const message = `The copies of DRBD ${resource} no longer differ in bytes ${ranges.join(', ')} of /dev/drbd${minor}. A resync or a write has replaced these blocks`;

@@ -1,6 +1,7 @@
 /**
  * The reporting part that compares the DRBD copies every `verify_interval`. DRBD verifies at its resync rate, and lowering that
- * would slow down the next resync. The part therefore verifies short slices, and pauses between them.
+ * would slow down the next resync. The part therefore verifies short slices, and pauses between them. It also reports the
+ * differences that an operator's verification has logged.
  */
 import { list } from '#src/api/types/schema.ts';
 import { createLoop } from '#src/cluster/base/monitor.ts';
@@ -9,19 +10,28 @@ import { inMaintenance } from '#src/cluster/ledger/directive-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
-import { drbdResourcesOf } from '#src/config/guests.ts';
 import { type DrbdResource, errorMessage, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { parseVerifyLog } from '#src/preflight/drbd/verify-log.ts';
 import type { Part, PartContext } from '../part.ts';
 import { hasStalledCopy } from '../stalled-copies.ts';
-import { type Device, isAnyVerifying, ownDevices, sizeOf, verifySlice } from './devices.ts';
+import {
+  beginHere,
+  type Device,
+  isAnyVerifying,
+  mayHaveMarks,
+  ownDevices,
+  readKernelLog,
+  sizeOf,
+  verifySlice,
+} from './devices.ts';
 import { publishDifferences, reportResolved, storeDifferences } from './differences.ts';
 import {
+  afterLog,
   afterSlice,
   differsAt,
   isOverdue,
   nextSlice,
   Progress,
-  resolvedBy,
   type Slice,
   type SliceResult,
 } from './progress.ts';
@@ -33,11 +43,15 @@ export function createVerification(context: PartContext): Part<'verify'> {
   const { verifyPath: path = '', drbd, ports, clock, config, ledger, state, log } = context;
   const methods: Part<'verify'>['methods'] = {
     'drbd-differences': ({ resources }, { from }) => storeDifferences(context, from.id, resources),
+    'drbd-verify': async ({ minor, ...range }) => ({
+      failure: await beginHere(ports, { minor, version: 8 }, range),
+    }),
   };
   if (path === '') return { methods };
   let all: readonly Progress[] = [];
   let devices: readonly Device[] = [];
   let listed = { at: -Infinity, digest: '' };
+  let wasVerifying = false;
   const loop = createLoop(clock, round, PAUSE_MS);
 
   async function load(): Promise<void> {
@@ -49,9 +63,14 @@ export function createVerification(context: PartContext): Part<'verify'> {
     }
   }
 
+  function progressOf({ resource, minor }: Pick<Device, 'resource' | 'minor'>): Progress | undefined {
+    return all.find((one) => one.resource === resource && one.minor === minor);
+  }
+
   async function store(next: readonly Progress[]): Promise<void> {
     const text = JSON.stringify(next);
     if (text === JSON.stringify(all) || loop.stopped.aborted) return;
+    for (const after of next) reportResolved(context, progressOf(after) ?? after, after);
     all = next;
     await ports.files
       .writeDurably(path, new TextEncoder().encode(text))
@@ -63,22 +82,32 @@ export function createVerification(context: PartContext): Part<'verify'> {
   async function listDevices(): Promise<void> {
     if (listed.digest === state.configDigest && clock.now() - listed.at < LIST_MS) return;
     listed = { at: clock.now(), digest: state.configDigest };
-    const resources = config().verifyInterval === undefined ? [] : drbdResourcesOf(config().services);
-    const found = resources.length === 0 ? [] : await ownDevices(context, resources);
+    const found = await ownDevices(context);
     if (found === undefined) return;
     devices = found;
     await store(
-      found.map(
-        ({ resource, minor }) =>
-          all.find((one) => one.resource === resource && one.minor === minor) ?? {
-            resource,
-            minor,
-            added: clock.wall(),
-            tried: 0,
-            offset: 0,
-          },
-      ),
+      found.map(({ resource, minor, isPeriodic }) => {
+        const { added = clock.wall(), ...rest } = progressOf({ resource, minor }) ?? {
+          resource,
+          minor,
+          tried: 0,
+          offset: 0,
+        };
+        return isPeriodic ? { ...rest, added } : rest;
+      }),
     );
+  }
+
+  /** Returns whether the kernel log has changed the findings. */
+  async function followLog(): Promise<boolean> {
+    const before = all;
+    if (all.length === 0 || !(all.some(({ suspects }) => suspects?.length) || (await mayHaveMarks(ports))))
+      return false;
+    const lines = await readKernelLog(ports);
+    const peersOf = ({ minor }: Progress): number =>
+      devices.find((one) => one.minor === minor)?.peers ?? Infinity;
+    await store(all.map((one) => afterLog(one, parseVerifyLog(lines, one.minor), peersOf(one))));
+    return all !== before;
   }
 
   function isClusterBusy(): boolean {
@@ -100,7 +129,7 @@ export function createVerification(context: PartContext): Part<'verify'> {
   async function compare(device: Device, slice: Slice, size: number): Promise<SliceResult> {
     if (!(size > 0)) return { failure: `cannot read the size of /dev/drbd${device.minor}` };
     // The device may have been replaced by a smaller one.
-    return slice.offset < size ? verifySlice(ports, device, slice, loop.stopped) : { ranges: [] };
+    return slice.offset < size ? verifySlice(context, device, slice, loop.stopped) : { ranges: [] };
   }
 
   /** The devices take turns, so that a large one does not delay the others. */
@@ -116,7 +145,8 @@ export function createVerification(context: PartContext): Part<'verify'> {
 
   async function round(): Promise<Millis> {
     await listDevices();
-    const delay = await verifyNext();
+    // The pause lets a guest complete its writes before the recheck.
+    const delay = (await followLog()) ? PAUSE_MS : await verifyNext();
     if (!loop.stopped.aborted) await publishDifferences(context, all);
     return delay;
   }
@@ -127,11 +157,13 @@ export function createVerification(context: PartContext): Part<'verify'> {
     const slice = before && dueSlice(before);
     if (before === undefined || device === undefined || slice === undefined) return PAUSE_MS;
     const size = await sizeOf(ports, device);
-    if ((await isAnyVerifying(ports, device)) || loop.stopped.aborted) return PAUSE_MS;
+    // `picket disk verify` needs time to read its result from the kernel log.
+    const mustWait = wasVerifying;
+    wasVerifying = await isAnyVerifying(ports, device);
+    if (mustWait || wasVerifying || loop.stopped.aborted) return PAUSE_MS;
     const began = clock.now();
     const result = await compare(device, slice, size);
     const after = afterSlice(before, slice, result, size, clock.wall());
-    reportResolved(context, before, resolvedBy(before, slice, result));
     if (after.passed !== before.passed)
       log.info(
         {},
@@ -143,8 +175,7 @@ export function createVerification(context: PartContext): Part<'verify'> {
   }
 
   function warnings(): readonly Condition[] {
-    const interval = config().verifyInterval;
-    if (interval === undefined) return [];
+    const interval = config().verifyInterval ?? Infinity;
     const differences = all.flatMap((one) => {
       const offset = differsAt(one);
       return offset === undefined ? [] : condition('drbd.copies-differ', { ...one, offset });

@@ -2,7 +2,7 @@
 
 import { flag, type Infer, list, number, object, optional, text } from '#src/api/types/schema.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { BlockRange } from '#src/preflight/drbd/verify-log.ts';
+import type { BlockRange, VerifyLog } from '#src/preflight/drbd/verify-log.ts';
 
 /** Blocks within one slice that have differed `count` times in a row, most recently at `checked`. */
 export type Suspect = Infer<typeof Suspect>;
@@ -13,8 +13,10 @@ export type Progress = Infer<typeof Progress>;
 export const Progress = object({
   resource: text(),
   minor: number(),
-  /** When the device was first seen. */
-  added: number(),
+  /** When the periodic verification of the device was enabled. Absent while it is disabled. */
+  added: optional(number()),
+  /** Identifies the last verification or resync in the kernel log that has been evaluated. */
+  ending: optional(text()),
   /** When the last complete pass ended. */
   passed: optional(number()),
   tried: number(),
@@ -30,7 +32,9 @@ export interface Slice extends BlockRange {
   readonly isRecheck: boolean;
 }
 
-export type SliceResult = { readonly ranges: readonly BlockRange[] } | { readonly failure: string };
+export type SliceResult =
+  | { readonly ranges: readonly BlockRange[]; readonly ending?: string }
+  | { readonly failure: string };
 
 const SLICE = 2 ** 30;
 const RETRY_MS: Millis = 10 * 60_000;
@@ -59,10 +63,11 @@ export function limited(ranges: readonly BlockRange[], limit: number): readonly 
 
 /** Undefined if nothing is due. */
 export function nextSlice(
-  { passed, tried, offset, suspects = [], wasRecheck, failure }: Progress,
+  { added, passed, tried, offset, suspects = [], wasRecheck, failure }: Progress,
   interval: Millis,
   now: Millis,
 ): Slice | undefined {
+  if (added === undefined) return undefined;
   // A time in the future is treated like one in the past, so that a wrong clock cannot suspend the verification.
   const age = (time: Millis): Millis => Math.abs(now - time);
   const retry = Math.min(RETRY_MS, interval);
@@ -84,7 +89,8 @@ export function afterSlice(
   const { failure, ...rest } = { ...before, tried: now, wasRecheck: slice.isRecheck };
   if ('failure' in result)
     return { ...rest, failure: { cause: result.failure, count: (failure?.count ?? 0) + 1 } };
-  const next = { ...rest, suspects: suspectsAfter(before, slice, result.ranges, now) };
+  const { ranges, ...logged } = result;
+  const next = { ...rest, ...logged, suspects: suspectsAfter(before, slice, ranges, now) };
   if (slice.isRecheck) return next;
   return endOf(slice) < size ? { ...next, offset: endOf(slice) } : { ...next, offset: 0, passed: now };
 }
@@ -112,14 +118,34 @@ function suspectsAfter(
   return [...others, ...found].toSorted((a, b) => a.offset - b.offset);
 }
 
-/** The suspects that the comparison of the slice has found to be equal. */
-export function resolvedBy(
-  { suspects = [] }: Progress,
-  slice: Slice,
-  result: SliceResult,
-): readonly Suspect[] {
-  if ('failure' in result) return [];
-  return suspects.filter((old) => overlaps(old, slice) && !result.ranges.some((one) => overlaps(one, old)));
+/** Evaluates a resync, or an operator's verification of the whole device. Returns `before` if the log has no such news. */
+export function afterLog(
+  before: Progress,
+  { ending, isPartial, completed, start, ranges }: VerifyLog,
+  peers: number,
+): Progress {
+  if (ending === undefined || ending === before.ending) return before;
+  // With several peers, the resync may not have included the copy that differs.
+  if (ending.includes(': Resync'))
+    return peers === 1 && before.suspects?.length ? { ...before, ending, suspects: [] } : before;
+  if (isPartial || (ranges.length === 0 && (start === undefined || completed < peers))) return before;
+  // If a recheck is possible, it is due immediately and decides.
+  const least = before.added === undefined ? CONFIRMATIONS : CONFIRMATIONS - 1;
+  const suspects = [...Map.groupBy(ranges, sliceOf)].flatMap(([index, found]) => {
+    const slice = { offset: index * SLICE, length: SLICE, isRecheck: false };
+    return suspectsAfter(before, slice, found, 0).filter((one) => overlaps(one, slice));
+  });
+  return {
+    ...before,
+    ending,
+    tried: 0,
+    wasRecheck: false,
+    suspects: suspects.map((one) => ({ ...one, count: Math.max(least, one.count) })),
+  };
+}
+
+export function resolvedBetween({ suspects = [] }: Progress, after: Progress): readonly Suspect[] {
+  return suspects.filter((old) => !after.suspects?.some((one) => overlaps(one, old)));
 }
 
 /** The offset of the first confirmed difference. */
@@ -128,10 +154,10 @@ export function differsAt({ suspects }: Progress): number | undefined {
 }
 
 /** A pass may take one more interval, and at least a day. */
-export function isOverdue(
-  { added, passed = added, failure }: Progress,
-  interval: Millis,
-  now: Millis,
-): boolean {
-  return (failure?.count ?? 0) >= MAX_FAILURES || now - passed > interval + Math.max(interval, DAY);
+export function isOverdue({ added, passed = 0, failure }: Progress, interval: Millis, now: Millis): boolean {
+  if (added === undefined) return false;
+  return (
+    (failure?.count ?? 0) >= MAX_FAILURES ||
+    now - Math.max(added, passed) > interval + Math.max(interval, DAY)
+  );
 }

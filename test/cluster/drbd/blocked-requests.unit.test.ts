@@ -1,7 +1,6 @@
 /** Requests that never complete must not keep DRBD suspended. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createLivePeer } from '#src/cluster/drbd/live-peer.ts';
-import { verifySlice } from '#src/reporting/verify/devices.ts';
 
 const cancel = new AbortController().signal;
 
@@ -34,20 +33,4 @@ test.each([
   } as never).negotiate({ note: { resource: 'r0' }, state: 'held' } as never, { id: 2 } as never, true);
   await vi.advanceTimersByTimeAsync(ms);
   expect(cutOff).toHaveBeenCalledTimes(rounds);
-});
-
-test.each([0, 1])('a verification starts only if pending writes complete (%i per sample)', async (step) => {
-  let writes = 0;
-  const run = vi.fn<() => Promise<object>>(async () => ({ kind: 'timed-out' }));
-  async function read() {
-    writes += step;
-    return Buffer.from(`  0 0 0 0 ${writes} 0 0 0 3 0 0`);
-  }
-  const ports = { clock: fakeClock(), commands: { run }, files: { read } };
-  const device = { resource: 'r0', minor: 0, version: 8, peers: 1 } as const;
-  await Promise.all([
-    verifySlice(ports as never, device, { offset: 0, length: 4_096 }, cancel),
-    vi.runAllTimersAsync(),
-  ]);
-  expect(run).toHaveBeenCalledTimes(step);
 });

@@ -103,11 +103,41 @@ test.each([
     ['a disk of g0 does not respond'],
   ],
 ])('the kernel shows the stall of a local disk in %s', async (path, text, expected) => {
-  const { texts, after } = host({ type: 'block', extra: "<source dev='/dev/vg0/g0'/>" });
+  const { qemu, texts, after } = host({ type: 'block', extra: "<source dev='/dev/vg0/g0'/>" });
+  qemu.inUse = 1;
   texts.set(path, text);
   expect(await after(60)).toEqual(expected);
   texts.delete(path);
   expect(await after(10)).toEqual([]);
+});
+
+test('a leaked in-flight count is no fault, and hides no later stall', async () => {
+  const { qemu, texts, calls, after } = host({ type: 'block', extra: "<source dev='/dev/vg0/g0'/>" });
+  texts.set('/proc/diskstats', ' 253 3 dm-3 9 0 72 1 4 0 32 1 2 50 50');
+  expect(await after(60)).toEqual([]);
+  calls.length = 0;
+  texts.set('/proc/diskstats', ' 253 3 dm-3 9 0 72 1 5 0 40 1 2 50 50');
+  expect(await after(60)).toEqual([]);
+  expect(calls).not.toContain('qemu-monitor-command');
+  qemu.inUse = 1;
+  texts.set('/proc/diskstats', ' 253 3 dm-3 9 0 72 1 5 0 40 1 3 50 50');
+  expect(await after(60)).toEqual(STALLED);
+});
+
+test.each([{ isSilent: true }, { inUse: undefined }])('a QEMU with %o disproves no stall', async (state) => {
+  const { qemu, texts, after } = host({ type: 'block', extra: "<source dev='/dev/vg0/g0'/>" });
+  Object.assign(qemu, state);
+  texts.set('/proc/diskstats', ' 253 3 dm-3 9 0 72 1 4 0 32 1 2 50 50');
+  expect(await after(60)).toEqual(STALLED);
+});
+
+test('the leaked count of an unrelated device causes no lasting queries', async () => {
+  const { texts, calls, after } = host({ type: 'file', count: 30 });
+  texts.set('/proc/diskstats', ' 253 4 dm-4 9 0 72 1 4 0 32 1 2 50 50');
+  await after(35);
+  calls.length = 0;
+  await after(10);
+  expect(calls).toHaveLength(3);
 });
 
 test.each(['writes', 'restarts'])('an error is reported until the guest %s', async (how) => {

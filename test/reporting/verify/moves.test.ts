@@ -6,7 +6,7 @@ import { publishDifferences } from '#src/reporting/verify/differences.ts';
 import { asked, prefers, runningCluster } from '#test/cluster/support/cluster.ts';
 import { guestOnDrbd } from '#test/cluster/support/guests.ts';
 
-test('a difference warns in plans and postpones the failback, but not the failover', async () => {
+test('a difference warns in plans and commands, and postpones the failback, but not the failover', async () => {
   const parts = vi.spyOn(REGISTRY, 'verify');
   onTestFinished(() => parts.mockRestore());
   const policy = { domain: 'first', autoFailback: 'live', failbackDelay: 1_000 } as const;
@@ -38,4 +38,13 @@ test('a difference warns in plans and postpones the failback, but not the failov
   void publishDifferences(context, []);
   await world.run(90_000);
   expect(owners()).toEqual([1, 1]);
+
+  void publishDifferences(context, [{ resource, minor: 0, tried: 0, offset: 0, suspects }]);
+  await world.run(5_000);
+  const warned = { code: 'SUCCESS', message: warning };
+  const migrate = (service: string) => asked(world, daemon?.service({ verb: 'migrate', service }));
+  expect((await migrate('service:b')).message).not.toEqual(warning);
+  expect(await migrate('service:a')).toMatchObject(warned);
+  for (const verb of ['standby', 'reboot'] as const)
+    expect(await asked(world, daemon?.restrict({ verb, node: 'node1' }))).toMatchObject(warned);
 });

@@ -15,41 +15,70 @@ const NAMES = ['web', 'db'];
 beforeEach(() => void vi.useFakeTimers({ now: 1e12 }));
 afterEach(() => void vi.useRealTimers());
 
-function host(self = 1) {
+/** The peer's minors are higher by 10. */
+function host(self = 1, roles = ['Primary', 'Secondary']) {
   const kernel = {
     bad: [] as number[],
     refusal: '',
     aborts: false,
-    peer: 'role:Secondary\n    replication:Established peer-disk:UpToDate',
+    peer: `role:${roles[1]}\n    replication:Established peer-disk:UpToDate`,
   };
   const slices: string[] = [];
   const log: string[] = [];
   const definitions = NAMES.map((name, minor) => {
     const hosts = ['n2', 'n1'].map(
-      (node) => `<host name="${node}"><device minor="${minor}"/><disk>/dev/a</disk></host>`,
+      (node) =>
+        `<host name="${node}"><device minor="${node === 'n1' ? minor : minor + 10}"/><disk>/dev/a</disk></host>`,
     );
     return `<resource name="${name}">${hosts.join('')}</resource>`;
   });
-  const fake = fakeContext(NAMES, (line) => {
+  const starters = new Set<string>();
+  const print = (minor: number, text: string) =>
+    log.push(`[${log.length}.0] drbd ${NAMES[minor]}/0 drbd${minor}: ${text}`);
+  const proc = (minors: number[], ro: string[], oos = 0) =>
+    minors
+      .map(
+        (minor) =>
+          `${String(minor).padStart(2)}: cs:Connected ro:${ro.join('/')} ds:UpToDate/UpToDate C r-----\n    ns:0 oos:${oos}\n`,
+      )
+      .join('');
+  function verify(minor = 0, start = 0, stop = Infinity, isSource = false) {
+    print(minor, `conn( Connected -> Verify${isSource ? 'S' : 'T'} ) `);
+    if (kernel.aborts) return;
+    print(
+      minor,
+      `${isSource ? 'Starting Online Verify from sector' : 'Online Verify start sector:'} ${start}`,
+    );
+    for (const sector of kernel.bad.filter((one) => minor === 0 && one >= start && one < stop)) {
+      print(minor, `Out of sync: start=${sector}, size=8 (sectors)`);
+      fake.texts.set('/proc/drbd', proc([0, 1], roles, 4));
+    }
+    print(minor, 'Online verify done (total 9 sec; paused 0 sec; 9 K/sec)');
+    if (stop < Number(fake.texts.get(`/sys/block/drbd${minor}/size`)))
+      print(minor, `Online Verify reached sector ${stop}`);
+  }
+  const commandsOf = (node: string) => (line: string) => {
     if (line === 'dmesg') return log.join('\n');
     if (line === 'drbdadm dump-xml') return `<config>${definitions.join('')}</config>`;
     if (kernel.refusal !== '') return new Error(kernel.refusal);
     const [, minor = -1, start = 0, stop = 0] =
       /^drbdsetup verify (\d+) --start=(\d+)s --stop=(\d+)s$/.exec(line)?.map(Number) ?? [];
-    const print = (text: string) => log.push(`[1.0] block drbd${minor}: ${text}`);
-    slices.push(`${NAMES[minor]} ${Math.floor(start / GIB)}`);
-    print(`Starting Online Verify from sector ${start}`);
-    for (const sector of kernel.bad)
-      if (minor === 0 && sector >= start && sector < stop)
-        print(`Out of sync: start=${sector}, size=8 (sectors)`);
-    if (!kernel.aborts) print('Online verify done (total 9 sec; paused 0 sec; 9 K/sec)');
+    starters.add(node);
+    slices.push(`${NAMES[minor % 10]} ${Math.floor(start / GIB)}`);
+    verify(minor % 10, start, stop, node === 'n1');
     return '';
-  });
+  };
+  const fake = fakeContext(NAMES, commandsOf('n1'));
+  const peer = fakeContext(NAMES, commandsOf('n2'));
+  fake.texts.set('/proc/drbd', proc([0, 1], roles));
+  peer.texts.set('/proc/drbd', proc([10, 11], roles.toReversed()));
+  const ask = (_to: number, name: 'drbd-verify', argument: never) =>
+    createVerification(peer.context).methods[name](argument, {} as never);
   fake.config.verifyInterval = DAY * 60_000;
   fake.texts.set('/sys/block/drbd0/size', String(2.5 * GIB)).set('/sys/block/drbd1/size', String(GIB));
   const query = async () =>
     parseStatusText(
-      NAMES.map((name) => `${name} role:Primary\n  disk:UpToDate\n  peer ${kernel.peer}\n`).join(''),
+      NAMES.map((name) => `${name} role:${roles[0]}\n  disk:UpToDate\n  peer ${kernel.peer}\n`).join(''),
     );
   const events: string[] = [];
   const emit: PartContext['emit'] = ({ name, message }) => void events.push(`${name}: ${message}`);
@@ -59,7 +88,14 @@ function host(self = 1) {
   });
   Object.assign(fake.state, { isCoordinator: true });
   function start() {
-    const started = createVerification({ ...fake.context, self, emit, write, drbd: { query } as never });
+    const started = createVerification({
+      ...fake.context,
+      self,
+      emit,
+      write,
+      rpc: () => ({ ask }) as never,
+      drbd: { query } as never,
+    });
     started.start?.();
     return started;
   }
@@ -68,6 +104,10 @@ function host(self = 1) {
     ...fake,
     kernel,
     slices,
+    starters,
+    peer,
+    verify,
+    resync: () => print(0, 'Resync done (total 1 sec; paused 0 sec; 4 K/sec)'),
     events,
     write,
     published: () => fake.ledger.get(differencesKey(self))?.value,
@@ -184,6 +224,77 @@ test.each<[string, (one: ReturnType<typeof host>) => unknown]>([
   vi.setSystemTime(Date.now() + 2 * DAY * 60_000);
   expect(await one.after(2)).toContain('drbd.verify-overdue');
   expect(one.slices).toEqual([]);
+});
+
+test.each([
+  ['Primary', 'Secondary', ['n2']],
+  ['Secondary', 'Primary', ['n1']],
+  ['Primary', 'Primary', []],
+])('with the roles %s and %s, the verification starts on %j', async (own, other, expected) => {
+  const { starters, after } = host(1, [own, other]);
+  await after(5);
+  expect([...starters]).toEqual(expected);
+});
+
+test('a peer that has just been promoted starts no verification', async () => {
+  const { peer, slices, after } = host();
+  peer.texts.set('/proc/drbd', peer.texts.get('/proc/drbd')?.replaceAll('Secondary', 'Primary') ?? '');
+  await after(5);
+  expect(slices).toEqual([]);
+});
+
+test('shared storage is never overdue, but a difference is reported', async () => {
+  const { config, kernel, verify, after } = host(1, ['Primary', 'Primary']);
+  for (const service of config.services) Object.assign(service, { instanceOf: 'storage' });
+  expect(await after(3 * DAY)).toBe('');
+  kernel.bad = [8];
+  verify();
+  expect(await after(1)).toContain('copies-differ');
+});
+
+test.each([
+  [DAY * 60_000, 'resync'],
+  [undefined, 'resync'],
+  [undefined, 'verify'],
+] as const)('with the interval %s, a manual finding is reported until a %s', async (interval, end) => {
+  const one = host();
+  one.config.verifyInterval = interval;
+  await one.after(10);
+  one.kernel.bad = [8, 2 * GIB];
+  one.verify();
+  expect(await one.after(2.5)).toMatch(/^drbd.copies-differ: .*byte 4096 /);
+  expect(one.published()).toEqual({ resources: ['web'] });
+  one.restart();
+  expect(await one.after(3)).toContain('copies-differ');
+  one.kernel.bad = [];
+  one[end]();
+  expect(await one.after(1.5)).toBe('');
+  expect(one.published()).toEqual({ resources: [] });
+});
+
+test('a manual finding that the guest overwrites is not reported', async () => {
+  const { kernel, verify, after } = host();
+  await after(10);
+  kernel.bad = [8];
+  verify();
+  kernel.bad = [];
+  for (let step = 0; step < 10; step += 1) expect(await after(0.5)).toBe('');
+});
+
+test('a slice that covers a whole disk is not mistaken for a manual verification', async () => {
+  const { kernel, texts, after } = host();
+  texts.set('/sys/block/drbd0/size', String(GIB));
+  kernel.bad = [8];
+  expect(await after(15)).toBe('');
+});
+
+test('a verification that was just enabled is not overdue', async () => {
+  const { config, state, after } = host();
+  config.verifyInterval = undefined;
+  await after(3 * DAY);
+  config.verifyInterval = DAY * 60_000;
+  state.configDigest = 'b';
+  for (let step = 0; step < 10; step += 1) expect(await after(0.5)).toBe('');
 });
 
 test('nothing runs on the second node, or without verify_interval', async () => {
