@@ -410,8 +410,13 @@ const TABLE = {
       route: 'POST /v1/guests/look',
       access: 'operators',
       summary: 'List the guests on all nodes, and the nodes that can run them',
-      request: { names: optional(names('Only these guests; all if empty'), []) },
-      args: ['names'],
+      request: {
+        names: optional(names('Only these guests; all if empty'), []),
+        migration: optional(
+          flag('If false, `migrates` ignores the connections and ports, which are not tested'),
+        ),
+      },
+      args: ['names', 'migration'],
       reply: json(guests.GuestsResult),
     }),
     devices: operation({

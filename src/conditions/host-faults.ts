@@ -62,7 +62,7 @@ export const HOST_FAULTS = {
   'volume.size-differs': fault(
     'storage',
     'failover',
-    'A shared volume or a disk of a guest is smaller on one node than on another.',
+    'A shared volume is smaller on one node than on another.',
   ),
 } as const;
 

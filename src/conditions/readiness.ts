@@ -62,3 +62,7 @@ export function outcomeText(
 export function readinessUnavailable(node: string): string {
   return `the readiness check is unavailable on ${node} (see picket status)`;
 }
+
+export function untestedMigration(from: string): string {
+  return `${from} did not complete the test of its live migrations, so they may fail`;
+}

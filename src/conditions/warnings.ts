@@ -1136,7 +1136,8 @@ export const WARNINGS = {
   },
   'clock.skew': {
     area: 'clocks',
-    meaning: 'The clocks of two nodes differ by 10 s or more, or `picket doctor` has measured at least 1 s.',
+    meaning:
+      'The clocks of two nodes differ by 10 s or more, or by 1 s for 30 minutes or during `picket doctor`.',
     render({ node, own, ahead }: Named<'node' | 'own'> & { ahead: Millis }) {
       // Either clock may be wrong, and enabling NTP on both nodes is harmless.
       const steps = [own, node].map((on) => run(on, 'timedatectl', 'set-ntp', 'true'));

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
-import { judge } from '#src/preflight/guests/judge.ts';
+import { verdictOn } from '#src/preflight/guests/verdict.ts';
 import { serve } from '#test/api/serve.ts';
 import { runCli } from './run-cli.ts';
 
@@ -159,7 +159,7 @@ test('a node that cannot check its guests is shown as unknown, and doctor report
   const host = { node: 'node1', problem: '', guests: [] };
   const fit = { node: 'node1', problem: 'it did not respond: no reporter', absence: 'no-response' };
   const guests = ['web0', 'db0'].map((name) => ({
-    ...judge(name, `vm:${name}`, [host], [fit]),
+    ...verdictOn(name, `vm:${name}`, [host], [fit]),
     findings: [],
   }));
   expect(guests[0]?.nodes).toMatchObject([

@@ -164,7 +164,7 @@ export const guestToFit = object({
   planned: optional(
     union(v.literal('anything'), object({ volumes: texts, directories: texts, addresses: optional(texts) })),
   ),
-  peers: list(object({ node: text(), uri: text(), fallbacks: optional(texts) })),
+  peers: list(object({ node: text(), uri: text(), fallbacks: optional(texts), streams: optional(texts) })),
 });
 
 export const guestFit = object({
@@ -191,6 +191,7 @@ export const guestFit = object({
       why: text(),
       timedOut: optional(flag()),
       changedKey: optional(text()),
+      blocked: optional(object({ cause: text(), fix: text() })),
     }),
   ),
 });
@@ -341,6 +342,7 @@ export const MigrationFault = object({
   isConnected: optional(flag()),
   /** The cause is a device of the target. */
   isDevice: optional(flag()),
+  timedOut: optional(flag()),
 });
 
 /** See preflight/disks/fingerprint.ts. */
@@ -363,6 +365,7 @@ export const DeviceObstacle = object({ prevents: oneOf(['start', 'migration']), 
 export type HostSummary = Infer<typeof HostSummary>;
 export const HostSummary = object({
   ...diskFields,
+  wall: optional(number("The member's time")),
   hasKey: optional(flag('The key file is usable')),
   error: optional(text("The first error in the member's status")),
 });

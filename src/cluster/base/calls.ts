@@ -4,7 +4,7 @@
  */
 import * as v from 'valibot';
 import * as commands from '#src/api/types/commands.ts';
-import { drbdResource, MemberLook, UnencryptedMigration } from '#src/api/types/doctor.ts';
+import { drbdResource, MemberLook, PortTest, UnencryptedMigration } from '#src/api/types/doctor.ts';
 import { acceptDevicesFields, guestDevices } from '#src/api/types/guest-commands.ts';
 import * as moves from '#src/api/types/move-plans.ts';
 import { notifyTestFields, TestDelivery } from '#src/api/types/notify.ts';
@@ -227,7 +227,7 @@ export const CALLS = {
   'migration-port': member(
     object({
       host: text(),
-      end: oneOf(['first', 'last']),
+      end: oneOf(['first', 'last', 'failed']),
       step: oneOf(['listen', 'close', 'diagnose']),
       port: optional(number()),
     }),
@@ -281,17 +281,21 @@ export const CALLS = {
 
   /** The timeout covers the member's own limit (REPLY_MS) and the round trip. */
   doctor: member(none, MemberLook, 25_000),
-  /** Compares the member with its peers, publishes its warnings, and returns its status. */
+  /** Passes on the faults that doctor has found between the members. The member publishes its warnings, and returns its status. */
   'doctor-publish': member(
-    object({ silent: list(object({ node: text(), problem: text() })) }),
+    object({
+      silent: list(object({ node: text(), problem: text() })),
+      skewed: texts,
+      blocked: list(PortTest),
+    }),
     object({ status: StatusDocument }),
     10_000,
   ),
   'host-summary': member(object({ reinspect: flag() }), schemas.HostSummary, 5_000),
-  /** Returns the member's time, and the size of a disk in bytes. */
-  'host-measure': member(
-    object({ disk: optional(text()) }),
-    object({ wall: index, size: optional(index) }),
+  /** Returns the size of each block device in bytes, and the location of each file on NFS. `disks` is absent after a timeout. */
+  'measure-disks': member(
+    object({ paths: texts }),
+    object({ disks: optional(record(object(optionals({ size: number(), share: text(), inode: text() })))) }),
     5_000,
   ),
   /** Checks the fence devices now, and lists the checks that timed out. */

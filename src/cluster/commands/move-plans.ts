@@ -30,8 +30,8 @@ export interface PlanContext
   readonly hasGuest: (service: ServiceConfig) => boolean;
   /** A fault of the node that placement ignores, because the finding can be wrong. */
   readonly hostFault: (service: string, node: NodeId, isLive: boolean) => string | undefined;
-  /** Warns about the guests that could not return after these moves. */
-  readonly oneWay: (moves: readonly PlannedMove[]) => readonly string[];
+  /** Warns about untested migrations, and about the guests that could not return after these moves. */
+  readonly migrationRisks: (moves: readonly PlannedMove[]) => readonly string[];
 }
 
 export async function planMove(
@@ -189,6 +189,6 @@ function planOf(
     ...result('SUCCESS', moves.length === 0 ? 'No running service would move' : `Would affect ${count}`),
     moves,
     stays,
-    warnings: [...hostWarnings(context, moves), ...context.oneWay(moves), ...starts],
+    warnings: [...hostWarnings(context, moves), ...context.migrationRisks(moves), ...starts],
   };
 }

@@ -20,7 +20,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
-import { readinessUnavailable } from '#src/conditions/readiness.ts';
+import { readinessUnavailable, untestedMigration } from '#src/conditions/readiness.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { noSuchService, serviceId } from '#src/config/services/no-service.ts';
@@ -53,11 +53,15 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
   let current: (Rebalance & { readonly command: string; readonly since: Millis }) | undefined;
   const forwarded = new Set<Condition>();
 
-  /** Tests the migration connections. A member that does not reply is assumed to have no fault. */
+  /** Tests the migration connections. A member that does not reply causes only a warning. */
   async function contextOf(coordinator: Coordinator): Promise<PlanContext> {
     const { members } = coordinator.view;
     const tested = deps.hasLibvirt && guestsOf(config()).size > 0 ? members : [];
     const replies = await Promise.all(tested.map(({ id }) => deps.rpc().ask(id, 'check-migration', {})));
+    const untested = tested.flatMap(({ id }, index) => {
+      const reply = replies[index];
+      return reply instanceof Error && reply.absent.absence === 'no-response' ? nodeName(id) : [];
+    });
     return {
       ...deps,
       coordinator,
@@ -68,8 +72,11 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
         const fault = faults?.find((one) => one.to === to && one.services.includes(service));
         return fault && `${fault.cause} (${fault.fix.text})`;
       },
-      oneWay: (moves) =>
-        replies
+      migrationRisks: (moves) => [
+        ...untested
+          .filter((node) => moves.some(({ action, from }) => action === 'migrate' && from === node))
+          .map(untestedMigration),
+        ...replies
           .flatMap((reply) => (reply instanceof Error ? [] : (reply.oneWay ?? [])))
           .flatMap((fault) => {
             const node = nodeName(fault.to);
@@ -78,6 +85,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
             );
             return moved.length === 0 ? [] : oneWayText(moved, node, fault);
           }),
+      ],
       hostFault(service, node, isLive) {
         const boot = members.find(({ id }) => id === node)?.incarnation.boot;
         return fitnessOf(deps.ledger(), node, boot)[service]?.find(
@@ -114,7 +122,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
   }
 
   async function planRebalance(context: PlanContext): Promise<MovePlan> {
-    const { coordinator, oneWay } = context;
+    const { coordinator, migrationRisks } = context;
     const obstacles = await mapInSlices(
       clock,
       config().services,
@@ -139,7 +147,7 @@ export function createPlannedMoves(deps: PlannedMovesDeps): PlannedMoves {
       ...result('SUCCESS', message),
       moves,
       stays,
-      warnings: [...warnings, ...causes, ...hostWarnings(context, moves), ...oneWay(moves)],
+      warnings: [...warnings, ...causes, ...hostWarnings(context, moves), ...migrationRisks(moves)],
     };
     if (!isPrevented) return plan;
     return { ...plan, prevented: `Cannot migrate ${firstOf(blocked, SHOWN)}: ${causes.join('. ')}` };

@@ -36,28 +36,22 @@ import {
   type HostFits,
   type HostGuest,
   type HostGuests,
-  type SizeDifference,
   warning,
 } from '#src/preflight/guests/guest-types.ts';
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
-import {
-  definedBy,
-  judge,
-  type NodeFits,
-  sizeDifferences,
-  withHostWarnings,
-} from '#src/preflight/guests/judge.ts';
-import { type ManagedFacts, managedVerdict } from '#src/preflight/guests/verdict.ts';
+import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import { changedGuests } from './changed-guests.ts';
 import type { DeviceCheck } from './device-check.ts';
 import { refreshFacts } from './managed-facts.ts';
+import type { MigrationWatch } from './migration-watch.ts';
 
 export interface GuestCommandsDeps
   extends Pick<AddingDeps, 'configManager' | 'agents'>,
+    Pick<MigrationWatch, 'reach'>,
     Pick<NodeContext, 'config' | 'ledger' | 'membership' | 'log' | 'nodeName'> {
   readonly self: NodeId;
   readonly reports: Pick<Supervisor, 'query'>;
@@ -146,13 +140,14 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     names: readonly string[],
     added?: GuestAddCommand,
     next?: ClusterConfig,
+    testsMigration = true,
   ): Promise<GuestsResult> {
     const services = guestsOf(next ?? deps.config());
     const planned = plannedGuest(added);
     const empty: HostGuests = { problem: '', guests: [] };
     const [replies, facts] = await Promise.all([
       askMembers(deps, 'guests-here', {}, empty),
-      (added ?? next) === undefined && services.size > 0 ? refreshFacts(deps) : undefined,
+      (added ?? next) === undefined && services.size > 0 ? refreshFacts(deps, testsMigration) : undefined,
     ]);
     // For `picket guest import`, the planned definition replaces one that libvirt already has.
     const isKept = ({ name }: HostGuest): boolean => name !== planned[0]?.name;
@@ -185,7 +180,8 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       const cpu = { runningCpu: runningCpu ?? '', ignoredFeatures: ignoredFeatures(attributes) };
       // migration-watch.ts tests the connections of the guests in cluster.xml, also for a plan.
       const isTested = kept !== undefined && facts?.hasConnections !== false;
-      const routes = isTested || attributes['migrate'] === 'never' ? [] : peers(attributes);
+      const routes =
+        isTested || !testsMigration || attributes['migrate'] === 'never' ? [] : peers(attributes);
       return [
         {
           definition,
@@ -209,32 +205,20 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       conflicts.set(name, await checkDisks(name, definition, earlier));
       if (added !== undefined) earlier.set(name, definition);
     }
-    const differences: SizeDifference[] = [];
-    function verdictOn(report: GuestReport, known: ManagedFacts): GuestReport {
-      // An operator who names a disabled guest needs to know whether it could start.
-      const isTurnedOff = known.isTurnedOff && names.length === 0;
-      const digest = guestRecord(deps.ledger(), report.name)?.digest;
-      const sizes = sizeDifferences(report, fits).filter(({ disks }) =>
-        known.eligible.includes(disks[0].node),
-      );
-      if (!known.isTurnedOff) differences.push(...sizes.map((one) => ({ ...one, digest })));
-      return managedVerdict(report, { ...known, isTurnedOff }, sizes);
-    }
     async function reportOn(name: string): Promise<GuestReport> {
-      const { definition = '', runningCpu = '' } = definedBy(name, hosts) ?? {};
-      const alone = judge(
-        name,
-        services.get(name)?.service ?? null,
-        hosts,
-        fits,
-        stored.get(name),
-        facts?.isMigrating(name),
-      );
-      const report = { ...alone, findings: [...(conflicts.get(name) ?? []), ...alone.findings] };
+      const { definition = '' } = definedBy(name, hosts) ?? {};
+      const known = services.has(name) ? facts?.of(name) : undefined;
+      const report = verdictOn(name, services.get(name)?.service ?? null, hosts, fits, {
+        ...known,
+        // An operator who names a disabled guest needs to know whether it could start.
+        isTurnedOff: known?.isTurnedOff === true && names.length === 0,
+        stored: stored.get(name),
+        conflicts: conflicts.get(name) ?? [],
+      });
       if (added !== undefined) return withMemory(withHostWarnings(report, hosts), definition, added);
       const onlyWarns = services.has(name) && deps.config().onNetworkLoss === undefined;
       return {
-        ...(facts && services.has(name) ? verdictOn(report, facts.of(name, runningCpu)) : report),
+        ...report,
         ...(isUnwatched(services.get(name), definition) && { unwatched: true }),
         ...(services.has(name) && deps.config().trialInterval === undefined && { noPeriodicTrial: true }),
         ...(onlyWarns && domainInterfaces(definition).interfaces.length > 0 && { staysWithoutUplink: true }),
@@ -243,13 +227,6 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     // Concurrent predictions for many guests would make the reporter appear to hang.
     const reports: GuestReport[] = [];
     for (const name of wanted) reports.push(await reportOn(name));
-    if (facts !== undefined)
-      await deps.reports.query(
-        'diagnostics',
-        (part) => part.raiseSizes(wanted, differences),
-        () => undefined,
-        RAISE_MS,
-      );
     return {
       nodes: hosts.map(({ node, problem, absence, host = [] }) => ({
         node,
@@ -277,7 +254,7 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
   }
 
   return {
-    look: (names) => tracked(undefined, inspect(names)),
+    look: (names, migration) => tracked(undefined, inspect(names, undefined, undefined, migration)),
     async errorsOfChanged(next) {
       const changed = changedGuests(deps.config(), next);
       if (changed.size === 0) return [];
@@ -307,11 +284,19 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     handlers: {
       'guests-here': async () => ({ ...(await guestsHere(deps.ports)), host: await hostFindings() }),
       async 'guests-fit-here'(question) {
-        const [fits] = await Promise.all([deps.fitsHere(question), deps.disks.refresh()]);
-        const definitions = new Map(
-          question.guests.map(({ definition }) => [parseDomain(definition)?.name, definition]),
-        );
-        const amended = fits.guests.map((fit) => deps.devices.amend(fit, definitions.get(fit.name) ?? ''));
+        const [fits, reached] = await Promise.all([
+          deps.fitsHere(question),
+          deps.reach(question.guests.map(({ peers }) => peers)),
+          deps.disks.refresh(),
+        ]);
+        const names = question.guests.map(({ definition }) => parseDomain(definition)?.name);
+        const amended = fits.guests.map((fit) => {
+          const index = names.indexOf(fit.name);
+          return deps.devices.amend(
+            { ...fit, peers: reached[index] ?? [] },
+            question.guests[index]?.definition ?? '',
+          );
+        });
         return { ...fits, guests: await Promise.all(amended) };
       },
       'guest-devices'({ name }) {

@@ -327,7 +327,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
         ? deps.rpc().forward('guest-accept-devices', request)
         : accept(request),
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
-    look: async (names) => mapTexts(await commands.look(names), deps.configManager().redact),
+    look: async (...args) => mapTexts(await commands.look(...args), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),
     devices: async (name) => mapTexts(await commands.devices(name), deps.configManager().redact),

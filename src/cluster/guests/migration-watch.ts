@@ -20,12 +20,9 @@ import { mayRunOn } from '#src/config/services/may-run.ts';
 import { sameJson } from '#src/host/json.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
-import {
-  type ConnectionTest,
-  type configuredRoutes,
-  connectionRemedy,
-  createRouteTest,
-} from '#src/preflight/guests/connection.ts';
+import { type ConnectionTest, connectionFault, createRouteTest } from '#src/preflight/guests/connection.ts';
+import type { Peers } from '#src/preflight/guests/fit-check.ts';
+import type { PeerReach } from '#src/preflight/guests/guest-types.ts';
 import { migratable } from '#src/resources/migratable.ts';
 
 export interface MigrationWatchDeps
@@ -39,7 +36,7 @@ export interface MigrationWatchDeps
     guest: ResourceConfig,
     to: NodeConfig,
     config: ClusterConfig,
-  ) => Promise<ReturnType<typeof configuredRoutes>>;
+  ) => Promise<readonly Route[]>;
   /** See health/stream-ports.ts. */
   readonly streams:
     | { test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'> }
@@ -55,6 +52,8 @@ export interface MigrationWatch
   refresh(): Promise<readonly MigrationFault[]>;
   /** Tests the routes that are new in that configuration, without changing the warnings. Never rejects. */
   predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
+  /** Tests the routes of each guest that is not managed yet, without changing the warnings. Never rejects. */
+  reach(guests: readonly Peers[]): Promise<readonly (readonly PeerReach[])[]>;
   /** The guests that may migrate to each member. */
   candidates(): readonly Candidate[];
 }
@@ -66,6 +65,11 @@ const RETRY_MS: Millis = 15_000;
 const LONGEST_RETRY_MS: Millis = 2 * 60_000;
 /** A restart of libvirt or sshd must not cause a warning. */
 const FAILURES_TO_WARN = 3;
+
+interface Route {
+  readonly uri: string;
+  readonly data?: string | undefined;
+}
 
 interface Peer {
   dueAt: Millis;
@@ -111,12 +115,10 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     return blockedStreams.get(data);
   }
 
-  async function findFaults(
-    to: NodeConfig,
+  /** The returned function tests each connection and each stream only once. */
+  function createTest(
     isThorough: boolean,
-    active = config(),
-    guests: readonly KeptGuest[] = migrants(active, to.id),
-  ): Promise<readonly MigrationFault[]> {
+  ): (to: NodeId, routes: readonly Route[]) => Promise<ConnectionTest | BlockedStream | undefined> {
     const failureOf = createRouteTest(async (uri) => {
       const result = await deps.connect(uri);
       if (result.why === '') failedUris.delete(uri);
@@ -124,27 +126,46 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       return result;
     });
     const streams = new Map<string, Promise<BlockedStream | undefined>>();
-    async function faultOf(resource: ResourceConfig): Promise<ConnectionTest | BlockedStream | undefined> {
-      const routes = await deps.routes(resource, to, active);
+    return async (to, routes) => {
       const failure = await failureOf(routes.map(({ uri }) => uri));
       const { data } = routes.find(({ uri }) => !failedUris.has(uri)) ?? {};
-      if (failure !== undefined || data === undefined) return failure;
-      if (!streams.has(data)) streams.set(data, testStream(to.id, data, isThorough));
+      if (failure !== undefined || !data) return failure;
+      if (!streams.has(data)) streams.set(data, testStream(to, data, isThorough));
       return streams.get(data);
+    };
+  }
+
+  const reach: MigrationWatch['reach'] = (guests) => {
+    const faultOf = createTest(true);
+    async function reachOf({ node, uri, fallbacks = [], streams = [] }: Peers[number]): Promise<PeerReach> {
+      const routes = [uri, ...fallbacks].map((one, index) => ({ uri: one, data: streams[index] }));
+      const to = config().nodes.find(({ name }) => name === node);
+      const fault = to && (await faultOf(to.id, routes));
+      const found =
+        fault && 'cause' in fault ? { blocked: { cause: fault.cause, fix: fault.fix.text } } : fault;
+      return { node, uri, why: '', ...found };
     }
+    const own = deps.nodeName(self);
+    return Promise.all(guests.map((all) => Promise.all(all.filter(({ node }) => node !== own).map(reachOf))));
+  };
+
+  async function findFaults(
+    to: NodeConfig,
+    isThorough: boolean,
+    active = config(),
+    guests: readonly KeptGuest[] = migrants(active, to.id),
+  ): Promise<readonly MigrationFault[]> {
+    const faultOf = createTest(isThorough);
     const results = await Promise.all(
-      guests.map(async ({ service, resource }) => ({ service, failure: await faultOf(resource) })),
+      guests.map(async ({ service, resource }) => ({
+        service,
+        failure: await faultOf(to.id, await deps.routes(resource, to, active)),
+      })),
     );
     const from = deps.nodeName(self);
     return [...Map.groupBy(results, ({ failure }) => failure)].flatMap(([failure, same]) => {
       if (failure === undefined) return [];
-      const fault =
-        'cause' in failure
-          ? failure
-          : {
-              cause: `${from} cannot connect to libvirt on ${to.name} (${failure.uri}): ${failure.why}`,
-              fix: connectionRemedy(from, failure),
-            };
+      const fault = 'cause' in failure ? failure : connectionFault(from, to.name, failure);
       return mapTexts({ to: to.id, services: same.map(({ service }) => service), ...fault }, deps.redact);
     });
   }
@@ -176,8 +197,10 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         peer.testing = undefined;
         peer.isThorough = false;
         peer.faults = faults;
-        peer.failures = faults.length === 0 ? 0 : peer.failures + 1;
-        const retry = Math.min(RETRY_MS * 2 ** (peer.failures - 1), LONGEST_RETRY_MS);
+        // A timeout may only mean that a host is busy, so it takes twice as many to cause a warning.
+        const weight = faults.every(({ timedOut }) => timedOut) ? 0.5 : 1;
+        peer.failures = faults.length === 0 ? 0 : peer.failures + weight;
+        const retry = Math.min(RETRY_MS * 2 ** Math.ceil(peer.failures - 1), LONGEST_RETRY_MS);
         peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
       },
       (error: unknown) => {
@@ -245,6 +268,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         if (peer.failures > 0) peer.failures = Math.max(peer.failures, FAILURES_TO_WARN);
       return all.flatMap(([, { faults }]) => faults);
     },
+    reach,
     predict: async (next) => (await Promise.all(next.nodes.map((to) => predictTo(to, next)))).flat(),
     candidates: () =>
       config()

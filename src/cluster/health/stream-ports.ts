@@ -25,8 +25,15 @@ export interface StreamPortsDeps
 
 export interface StreamPorts {
   readonly answer: CallHandlers<'migration-port'>['migration-port'];
-  /** Tests one end of the range. `data` is the destination of the stream, such as `tcp://10.0.0.2`. Never rejects. */
-  test(to: NodeId, data: string, end: 'first' | 'last'): Promise<BlockedStream | 'open' | 'untested'>;
+  /**
+   * Tests one end of the range, or the port of a migration that has just failed. `data` is the destination of the stream,
+   * such as `tcp://10.0.0.2`. Never rejects.
+   */
+  test(
+    to: NodeId,
+    data: string,
+    end: 'first' | 'last' | 'failed',
+  ): Promise<BlockedStream | 'open' | 'untested'>;
 }
 
 const MAX_SKIPPED = 32;
@@ -50,9 +57,12 @@ export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
   }
 
   /** Skips the ports that are in use, as libvirt does. GlusterFS, for example, has the same range. */
-  async function listen(host: string, from: number, first: number, last: number): Promise<{ port?: number }> {
+  async function listen(host: string, end: string, first: number, last: number): Promise<{ port?: number }> {
+    // The ledger still lists the failed migration, whose port is known only if there is no other one.
+    const lowest = (): number => (end === 'failed' && arrivals(self) === 1 ? first : first + arrivals(self));
+    const from = end === 'failed' ? lowest() : end === 'first' ? first : last;
     const highest = Math.min(last, from + MAX_SKIPPED, 65_535);
-    for (let port = from; port <= highest && from >= first + arrivals(self); port++)
+    for (let port = from; port <= highest && from >= lowest(); port++)
       if ((await sockets({ step: 'listen', at: { host, port } })).isListening === true) return { port };
     return {};
   }
@@ -89,8 +99,7 @@ export function createStreamPorts(deps: StreamPortsDeps): StreamPorts {
     async answer({ host, end, step, port }) {
       const [first, last] = await range();
       const reply = { range: `${first}-${last}` };
-      if (step === 'listen')
-        return { ...reply, ...(await listen(host, end === 'first' ? first : last, first, last)) };
+      if (step === 'listen') return { ...reply, ...(await listen(host, end, first, last)) };
       if (port !== undefined) await sockets({ step: 'close', at: { host, port } });
       return step === 'close' ? reply : { ...reply, firewall: await detectFirewall(ports.commands) };
     },

@@ -25,12 +25,7 @@ import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { PeerKeys } from '#src/membership/key-rotation.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
-import type {
-  FitQuestion,
-  GuestFinding,
-  HostFits,
-  SizeDifference,
-} from '#src/preflight/guests/guest-types.ts';
+import type { FitQuestion, GuestFinding, HostFits } from '#src/preflight/guests/guest-types.ts';
 import type { HostFacts } from '#src/preflight/host-facts.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { NewGuest, ObstaclesByService, RebalancePlan } from './predictions.ts';
@@ -51,7 +46,7 @@ export const PARTS = {
   why: { feature: 'picket why', calls: ['explain'] },
   metrics: { feature: 'the metrics export', calls: [] },
   notifications: { feature: 'event notification', calls: [] },
-  trials: { feature: 'the guest check (trial starts)', calls: [] },
+  trials: { feature: 'the guest check (trial starts)', calls: ['measure-disks'] },
   io: { feature: "the monitoring of the guests' I/O", calls: [] },
   verify: {
     feature: 'the periodic verification of DRBD copies',
@@ -63,16 +58,7 @@ export const PARTS = {
   alerts: { feature: 'alerting', calls: ['alerts'] },
   diagnostics: {
     feature: 'diagnostics (doctor and report)',
-    calls: [
-      'doctor',
-      'doctor-publish',
-      'host-summary',
-      'host-measure',
-      'check-devices',
-      'ports',
-      'notify-test',
-      'report',
-    ],
+    calls: ['doctor', 'doctor-publish', 'host-summary', 'check-devices', 'ports', 'notify-test', 'report'],
   },
   backups: {
     feature: 'backup tracking',
@@ -131,8 +117,6 @@ interface OwnMethods {
       refreshStrays(): Promise<void>;
       /** Repeats the host checks if they have a fault now, or had one before. */
       refreshChecks(hasFault: boolean): Promise<void>;
-      /** Replaces the known differences of these guests. */
-      raiseSizes(guests: readonly string[], found: readonly SizeDifference[]): Promise<void>;
     };
   readonly backups: HandlersOf<'backups'> & {
     /** `backups` is undefined if the cluster has no record of any backup. */

@@ -79,6 +79,7 @@ export function wireMigrationWatch(
     candidates: connections.candidates,
     streams,
     predict: async (next) => guard(connections.predict, () => [])(next),
+    reach: connections.reach,
     oneWay: cpus.oneWay,
     async refresh() {
       const [faults, devices] = await Promise.all([connections.refresh(), deviceFaults()]);

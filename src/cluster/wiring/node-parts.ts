@@ -220,7 +220,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
             ...target,
             beforeUnencrypted: unencrypted.announcer(nodeId),
             async blockedPort(data): Promise<string | undefined> {
-              const found = await connections?.streams?.test(nodeId, data, 'last');
+              const found = await connections?.streams?.test(nodeId, data, 'failed');
               return typeof found === 'object' ? `${found.cause}. To fix this, ${found.fix.text}` : undefined;
             },
           }
@@ -298,6 +298,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     configManager: () => configManager,
     disks,
     warn: hooks.warn,
+    reach: async (peers) => (await connections?.reach(peers)) ?? [],
     checked: (unfit) => watches.fitness.standbyChecked(unfit),
   });
   const connections: NodeParts['connections'] = wireMigrationWatch(

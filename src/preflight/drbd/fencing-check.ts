@@ -11,6 +11,8 @@ import type { DrbdUse } from './use.ts';
 const POLICY = 'resource-and-stonith';
 const FENCE = 'picket-drbd-fence-peer';
 const UNFENCE = 'picket-drbd-unfence-peer';
+/** The handlers of other cluster managers. */
+const FOREIGN = /crm-fence-peer|stonith_admin-fence-peer|rhcs_fence|obliterate-peer|drbd-peer-outdater/;
 const FENCE_PEER = 'handlers/fence-peer';
 /** DRBD calls either of them after a resync. */
 const AFTER_RESYNC = ['handlers/unfence-peer', 'handlers/after-resync-target'] as const;
@@ -68,12 +70,12 @@ function handlerComplaints(
   if (!command.includes(FENCE)) {
     const other = firstProgram(command) ?? "not Picket's";
     const what = command === '' ? 'DRBD has no fence-peer handler' : `DRBD's fence-peer handler is ${other}`;
-    return [
-      warning(
-        `${what}, so Picket cannot notify DRBD that a dead peer is off, and I/O stays suspended`,
-        line(DEFAULT_TIMEOUT),
-      ),
-    ];
+    const found = warning(
+      `${what}, so Picket cannot notify DRBD that a dead peer is off, and I/O stays suspended`,
+      line(DEFAULT_TIMEOUT),
+    );
+    // An unknown script may call Picket's handler.
+    return [command === '' || FOREIGN.test(command) ? { ...found, preventsFailover: true } : found];
   }
   const seconds = /\s--timeout[ =](\d{1,4})(?:\s|$)/.exec(command)?.[1];
   const handlerTimeout = seconds === undefined ? DEFAULT_TIMEOUT : Number(seconds) * 1_000;

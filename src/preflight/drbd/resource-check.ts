@@ -175,16 +175,15 @@ async function handlerComplaints(
   const unusable = [...seen].flatMap(([program, { is, elsewhere }]) => {
     const name = program.slice(program.lastIndexOf('/') + 1);
     const link = `ln -s /usr/lib/picket/bin/${name} ${program}`;
-    if (is === 'missing')
-      return [
-        warning(
-          `the DRBD handler ${program} does not exist on this host`,
-          elsewhere === undefined ? link : `it is installed as ${elsewhere}`,
-        ),
-      ];
-    return is === 'file'
-      ? [warning(`the DRBD handler ${program} is not executable`, `chmod +x ${program}`)]
-      : [];
+    if (is !== 'missing' && is !== 'file') return [];
+    const found =
+      is === 'file'
+        ? warning(`the DRBD handler ${program} is not executable`, `chmod +x ${program}`)
+        : warning(
+            `the DRBD handler ${program} does not exist on this host`,
+            elsewhere === undefined ? link : `it is installed as ${elsewhere}`,
+          );
+    return name.includes('unfence') ? found : { ...found, preventsFailover: true as const };
   });
   return [...unusable, ...(await selinuxComplaints(ports, installed))];
 }

@@ -5,25 +5,16 @@ import { type Route, routesTo } from '#src/agents/vm/migrate-command.ts';
 import { plainStream } from '#src/agents/vm/plain-stream.ts';
 import { hypervisorUri, migrationSettings } from '#src/agents/vm/settings.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { legacy } from '#src/conditions/legacy.ts';
 import { run } from '#src/conditions/step.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import type { PeerReach } from './guest-types.ts';
 
-export type ConnectionTest = Omit<PeerReach, 'node'>;
+export type ConnectionTest = Omit<PeerReach, 'node' | 'blocked'>;
 
-/** The URIs that a migration of a guest with these attributes tries in turn. `here` is this host's own URI. */
-export function migrationUris(
-  config: ClusterConfig,
-  here: string,
-  attributes: Readonly<Record<string, string>>,
-  to: NodeConfig,
-): readonly string[] {
-  return configuredRoutes(config, here, attributes, to).map(({ uri }) => uri);
-}
-
-/** Like `migrationUris`, with the destination of the memory stream. */
+/** The routes that a migration of a guest with these attributes tries in turn. `here` is this host's own URI. */
 export function configuredRoutes(
   config: ClusterConfig,
   here: string,
@@ -35,7 +26,7 @@ export function configuredRoutes(
   return routesTo(target, migrationSettings(attributes, driver), driver);
 }
 
-/** Like `migrationUris`, with the memory stream of each route if it is unencrypted. */
+/** Like `configuredRoutes`, with the memory stream of each route if it is unencrypted. */
 export function migrationRoutes(
   here: string,
   attributes: Readonly<Record<string, string>>,
@@ -79,6 +70,16 @@ export function createRouteTest(
     }
     return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];
   };
+}
+
+export function connectionFault(
+  from: string,
+  to: string,
+  test: ConnectionTest,
+): { readonly cause: string; readonly fix: Advice; readonly timedOut: boolean } {
+  const { uri, why, timedOut = legacy.isLibvirtTimeout(why) } = test;
+  const cause = `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
+  return { cause, fix: connectionRemedy(from, { ...test, timedOut }), timedOut };
 }
 
 export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {

@@ -252,13 +252,6 @@ export async function bypassedDrbd(
   return unusedDrbd(disks, bypassed);
 }
 
-/** Returns the size of a file or a block device in bytes, or undefined if it is unknown. Never rejects. */
-export async function sizeOf(ports: HostPorts, path: string): Promise<number | undefined> {
-  const stat = await ports.files.stat(path).catch(() => undefined);
-  if (stat?.kind !== 'other') return stat?.size;
-  return Number(await run(ports, 'lsblk', ['-bdnro', 'SIZE', '--', path])) || undefined;
-}
-
 async function readLine({ files }: HostPorts, path: string): Promise<string> {
   const bytes = await files.read(path).catch(() => undefined);
   return bytes === undefined ? '' : new TextDecoder().decode(bytes).trim();

@@ -11,7 +11,7 @@ import { xenMemory } from '#src/libvirt/xl.ts';
 import { isLibvirtState } from '#src/preflight/guests/firmware-state.ts';
 import type { Provided } from '../provided.ts';
 import { inspectBackingFiles } from './backing-files.ts';
-import { migrationUris } from './connection.ts';
+import { configuredRoutes } from './connection.ts';
 import { accessFindings } from './disk-access.ts';
 import { type DisksHere, disksHere, type HostPorts, isOn } from './disk-check.ts';
 import { error, type FitQuestion, type GuestFinding, unverified, warning } from './guest-types.ts';
@@ -109,7 +109,7 @@ function skippedParts(domain: DomainDefinition, provided: Provided): readonly st
     .map(({ source }) => `storage pool ${source.split('/')[0]}`);
 }
 
-type Peers = FitQuestion['guests'][number]['peers'];
+export type Peers = FitQuestion['guests'][number]['peers'];
 
 /**
  * Returns a function that lists each node's migration URIs for a guest's attributes. Nodes are assumed to run
@@ -122,8 +122,9 @@ export async function findPeers(
   const here = await hostUri(files);
   return (attributes) =>
     config.nodes.map((node) => {
-      const [uri = '', ...fallbacks] = migrationUris(config, here, attributes, node);
-      return { node: node.name, uri, fallbacks };
+      const routes = configuredRoutes(config, here, attributes, node);
+      const [uri = '', ...fallbacks] = routes.map((route) => route.uri);
+      return { node: node.name, uri, fallbacks, streams: routes.map(({ data = '' }) => data) };
     });
 }
 

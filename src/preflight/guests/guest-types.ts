@@ -51,6 +51,8 @@ export interface FitQuestion {
       readonly node: string;
       readonly uri: string;
       readonly fallbacks?: readonly string[];
+      /** The destination of the memory stream for each URI; empty if there is none. */
+      readonly streams?: readonly string[];
     }[];
   }[];
 }
@@ -87,6 +89,8 @@ export interface PeerReach {
   readonly timedOut?: boolean;
   /** The host whose key ssh has refused, because it has changed. */
   readonly changedKey?: string;
+  /** The connection works, but the ports of the memory stream are blocked. */
+  readonly blocked?: Readonly<Record<'cause' | 'fix', string>>;
 }
 
 /** A guest's disk as seen on one host. */
@@ -184,14 +188,3 @@ export interface GuestNode {
   readonly omitted?: readonly string[];
   readonly findings: readonly GuestFinding[];
 }
-
-/** A disk whose size on the first node differs from that on the second, which runs the guest. */
-export interface SizeDifference {
-  readonly guest: string;
-  /** The digest of the recorded definition. */
-  readonly digest?: string | undefined;
-  readonly text: string;
-  readonly disks: readonly [NodeDisk, NodeDisk];
-}
-
-type NodeDisk = Readonly<Record<'node' | 'source', string>>;

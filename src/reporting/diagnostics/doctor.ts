@@ -4,7 +4,7 @@
  */
 
 import type { HandlersOf } from '#src/api/operations.ts';
-import type { ClockDifference, DoctorNode, MemberLook } from '#src/api/types/doctor.ts';
+import type { ClockDifference, DoctorNode, MemberLook, PortTest } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { PortReply } from '#src/cluster/base/call-schemas.ts';
 import type { CallHandlers } from '#src/cluster/base/calls.ts';
@@ -20,7 +20,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import type { NeededPort } from '#src/preflight/host-facts.ts';
 import { clocksDiffer } from '#src/preflight/host-problems.ts';
 import type { PartContext } from '../part.ts';
-import { blockedStoragePorts } from './follow-ups.ts';
+import { blockedStoragePorts } from './between-members.ts';
 import { type HostWatch, INSPECTION_MS, STRAY_SCAN_MS } from './host-watch.ts';
 import { testMemberPorts } from './member-ports.ts';
 
@@ -103,26 +103,26 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
   }
 
   /** Makes the members publish their results, and replaces each status with one that includes them. */
-  async function published(nodes: readonly DoctorNode[]): Promise<readonly DoctorNode[]> {
+  async function published(
+    nodes: readonly DoctorNode[],
+    blocked: readonly PortTest[],
+  ): Promise<readonly DoctorNode[]> {
     const silent = nodes.flatMap(({ node, problem, absence }) =>
       absence === 'no-response' ? { node, problem } : [],
     );
+    const skewed = nodes.flatMap((one) => (one.clock && clocksDiffer(one.clock) ? one.node : []));
     return Promise.all(
       nodes.map(async (one) => {
         const id = deps.config().nodes.find(({ name }) => name === one.node)?.id;
         if (one.look === null || id === undefined) return one;
-        const reply = await deps.rpc().ask(id, 'doctor-publish', { silent });
+        const reply = await deps.rpc().ask(id, 'doctor-publish', { silent, skewed, blocked });
         return reply instanceof Error ? one : { ...one, look: { ...one.look, status: reply.status } };
       }),
     );
   }
 
   async function answerDevices(): Promise<{ readonly silent: readonly string[] }> {
-    const connections = waitAtMost(
-      clock,
-      DEVICES_MS,
-      Promise.all([core.refreshConnections(), watch.checkRepairs()]),
-    );
+    const connections = waitAtMost(clock, DEVICES_MS, core.refreshConnections());
     const silent = (await core.refreshDevices(DEVICES_MS)).map(
       ({ node: target, device }) =>
         `fence device ${device} of ${target} has not responded yet, so fencing may fail`,
@@ -162,8 +162,8 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
 
   return {
     doctor: answer,
-    async 'doctor-publish'({ silent }) {
-      await watch.compare(silent);
+    async 'doctor-publish'(found) {
+      await watch.compare(found);
       // The core receives the warnings of the parts with each timer.
       await pause(clock, 1);
       await core.publishWarnings();
@@ -182,15 +182,10 @@ export function createNodeDoctor(deps: PartContext, watch: HostWatch): NodeDocto
         ),
         testMemberPorts(deps),
       ]);
-      await watch.followUps.ports.raise(blockedStoragePorts(ports));
-      await watch.followUps.clocks.raise(
-        nodes.flatMap((one) =>
-          one.clock && clocksDiffer(one.clock) ? { ...one.clock, node: one.node } : [],
-        ),
-      );
+      const blocked = blockedStoragePorts(ports);
       const alerts = deps.config().alerts?.length ?? 0;
       // Only the second pass finds the warnings that the other members have published in the first.
-      const current = await published(nodes).then(published);
+      const current = await published(await published(nodes, blocked), blocked);
       return { nodes: current, guests: guestsOf(deps.config()).size, alerts, ...(ports && { ports }) };
     },
   };

@@ -1,9 +1,9 @@
 /** Lists the inspections of this host. They run at long intervals, and immediately for `picket doctor`. */
 
-import type { KeyFacts, MemberLook } from '#src/api/types/doctor.ts';
+import type { ClockDifference, KeyFacts, MemberLook } from '#src/api/types/doctor.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import type { HostSummary } from '#src/cluster/base/call-schemas.ts';
-import type { CallHandlers } from '#src/cluster/base/calls.ts';
+import type { ArgumentOf, CallHandlers } from '#src/cluster/base/calls.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import { HOST_CHECK_MS } from '#src/cluster/config/host-check.ts';
 import type { Actions } from '#src/cluster/reporter/contract.ts';
@@ -30,7 +30,7 @@ import {
 } from '#src/preflight/host-problems.ts';
 import { diskDifferences, drbdProblems } from '#src/preflight/storage-problems.ts';
 import type { PartContext } from '../part.ts';
-import { createFollowUps, type FollowUps } from './follow-ups.ts';
+import { clockProblems, portRules } from './between-members.ts';
 import { CONFIRM_MS, createInspection, type Inspection, type InspectionRules } from './inspection.ts';
 
 const MINUTE: Millis = 60_000;
@@ -43,7 +43,14 @@ export const INSPECTION_MS: Millis = HOST_CHECK_MS + 2_000;
 /** This is shorter than the timeout of the call `host-summary`. */
 const REINSPECT_MS: Millis = 3_000;
 
-type Peer = HostSummary & { readonly node: string; readonly problem?: string };
+const NOTHING: Found = { silent: [], skewed: [], blocked: [] };
+
+type Peer = HostSummary & {
+  readonly node: string;
+  readonly problem?: string;
+  readonly offset?: ClockDifference;
+};
+type Found = ArgumentOf<'doctor-publish'>;
 type DrbdFacts = Pick<MemberLook, 'drbd' | 'spareDrbd'>;
 
 export interface HostWatch extends Loop {
@@ -52,11 +59,8 @@ export interface HostWatch extends Loop {
   readonly drbd: Inspection<DrbdFacts>;
   readonly checks: Inspection<{ readonly problems: MemberLook['problems']; readonly isLate: boolean }>;
   readonly strays: Inspection<Awaited<ReturnType<Actions['findStrays']>>>;
-  readonly followUps: FollowUps;
-  /** Repeats the follow-ups, because doctor may now run on another member. */
-  checkRepairs(): Promise<unknown>;
-  /** Compares this host with its peers now. The members in `silent` have just failed to respond to doctor. */
-  compare(silent: readonly Peer[]): Promise<void>;
+  /** Compares this host with its peers now, and raises the faults that doctor has just found. */
+  compare(found: Found): Promise<void>;
   readonly summary: CallHandlers<'host-summary'>['host-summary'];
   reloaded(): void;
   warnings(): readonly Condition[];
@@ -66,7 +70,7 @@ export interface HostWatch extends Loop {
 export function createHostWatch(deps: PartContext): HostWatch {
   const { self, core, clock, state, config } = deps;
   const node = deps.nodeName(self);
-  let silentForDoctor: readonly Peer[] = [];
+  let byDoctor = NOTHING;
   let isReloaded = false;
 
   async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
@@ -133,13 +137,19 @@ export function createHostWatch(deps: PartContext): HostWatch {
 
   const peers: Inspection<readonly Peer[]> = inspection('peers', {
     interval: MINUTE,
-    read: (isRequested) => askPeers(false, isRequested ? silentForDoctor : []),
+    read: (isRequested) => askPeers(false, isRequested ? byDoctor.silent : []),
     problems: (all) =>
-      all.flatMap(({ node: peer, problem, error }) => {
+      all.flatMap(({ node: peer, problem, error, offset }) => {
         if (problem !== undefined) return silentMember(peer, problem);
-        return error === undefined
-          ? []
-          : hostProblem('node.has-errors', peer, error, [run(peer, 'picket', 'status')]);
+        const isSkewed =
+          [node, peer].some((one) => byDoctor.skewed.includes(one)) ||
+          peers.conditions().some((one) => hasCode(one, 'clock.skew') && one.node === peer);
+        return [
+          ...(offset === undefined ? [] : clockProblems(node, peer, offset, isSkewed)),
+          ...(error === undefined
+            ? []
+            : [hostProblem('node.has-errors', peer, error, [run(peer, 'picket', 'status')])]),
+        ];
       }),
   });
 
@@ -187,19 +197,26 @@ export function createHostWatch(deps: PartContext): HostWatch {
     return Promise.all(
       others.map(async ({ id }): Promise<Peer> => {
         const peer = deps.nodeName(id);
+        const sent = clock.now();
         const reply =
           silent.find((one) => one.node === peer) ??
           (await deps.rpc().ask(id, 'host-summary', { reinspect }));
-        if (!(reply instanceof Error)) return { ...reply, node: peer };
+        if (!(reply instanceof Error)) {
+          const unsure = (clock.now() - sent) / 2;
+          const offset = reply.wall && { ahead: Math.round(reply.wall + unsure - clock.wall()), unsure };
+          return { ...reply, node: peer, ...(offset && { offset }) };
+        }
         const { absence, problem } = reply.absent;
         return { node: peer, ...(absence === 'no-response' && { problem }) };
       }),
     );
   }
 
-  const followUps = createFollowUps(deps, inspection);
-  const followed = [followUps.clocks, followUps.ports, followUps.sizes];
-  const own = [system, key, drbd, checks, strays, disks, ...followed];
+  const ports = inspection(
+    'ports',
+    portRules(deps, () => byDoctor.blocked),
+  );
+  const own = [system, key, drbd, checks, strays, disks, ports];
 
   async function round(): Promise<Millis> {
     // These operations pass through states that would otherwise be faults.
@@ -227,11 +244,10 @@ export function createHostWatch(deps: PartContext): HostWatch {
     drbd,
     checks,
     strays,
-    followUps,
-    checkRepairs: () => Promise.all(followed.map((one) => one.run(false))),
-    async compare(silent) {
-      silentForDoctor = silent;
-      await peers.run(true);
+    async compare(found) {
+      byDoctor = found;
+      await Promise.all([peers.run(true), ports.run(true)]);
+      byDoctor = NOTHING;
       await disks.run(true);
       loop.start();
     },
@@ -240,7 +256,13 @@ export function createHostWatch(deps: PartContext): HostWatch {
       const { volumes = [], backingDisks = [] } = system.latest() ?? {};
       const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));
       const hasKey = isUsableKey(key.latest());
-      return { volumes, backingDisks, hasKey, ...(first && { error: first.summary ?? first.text }) };
+      return {
+        volumes,
+        backingDisks,
+        hasKey,
+        wall: Math.round(clock.wall()),
+        ...(first && { error: first.summary ?? first.text }),
+      };
     },
     reloaded() {
       isReloaded = true;

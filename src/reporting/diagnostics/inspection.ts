@@ -11,6 +11,8 @@ export const CONFIRM_MS: Millis = 10_000;
 const REPAIR_MS: Millis = 50_000;
 /** A shorter series of timeouts may only mean that the host is busy. */
 const BUSY_MS: Millis = 120_000;
+/** NTP needs time to correct a clock after a boot, and no failover depends on the clocks. */
+const SKEW_MS: Millis = 30 * 60_000;
 /** A process that hangs on dead storage may be unkillable, so checks become less frequent while they time out. */
 const HUNG_MS: Millis = 10 * 60_000;
 /** Thirty resources with one fault must not displace the other warnings. `picket doctor` lists them all. */
@@ -63,7 +65,7 @@ export function createInspection<Facts>(
     const age = (one: Condition): Millis => now - (seen.get(keyOf(one)) ?? now);
     const confirmed = all.flatMap((one) => {
       const since = before.find((other) => keyOf(other) === keyOf(one))?.since;
-      const isLasting = age(one) >= (hasCode(one, 'check.unavailable') ? BUSY_MS : CONFIRM_MS / 2);
+      const isLasting = age(one) >= patienceWith(one);
       return isRequested || isLasting || since !== undefined
         ? { ...one, since: since ?? Math.round(clock.wall()) }
         : [];
@@ -107,6 +109,11 @@ export function createInspection<Facts>(
     run,
     runIfDue: async () => clock.now() >= due && run(false),
   };
+}
+
+function patienceWith(one: Condition): Millis {
+  if (hasCode(one, 'clock.skew')) return SKEW_MS;
+  return hasCode(one, 'check.unavailable') ? BUSY_MS : CONFIRM_MS / 2;
 }
 
 function keyOf({ code, node, service, resource }: Condition): string {

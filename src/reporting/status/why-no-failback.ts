@@ -3,6 +3,7 @@
 import type { Explanation } from '#src/api/types/status.ts';
 import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { fitnessOf } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord } from '#src/cluster/ledger/health-records.ts';
 import { networksOf } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
@@ -10,6 +11,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { legacy } from '#src/conditions/legacy.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { cancelReturns } from '#src/conditions/remedies.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { FailoverDomain, ServiceConfig } from '#src/config/model.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import { canceledMove } from '#src/resources/rules/canceled-move.ts';
@@ -112,6 +114,13 @@ export function whyNotOnPreferredNode(
     heldBack ??
     (yielder && `${yielder.id} runs there, and does not yield for a failback`);
   if (stays === undefined) {
+    const fitness = fitnessOf(ledger, node.id, incarnation?.boot);
+    const guests = new Set([...guestsOf(config).values()].map((guest) => guest.service));
+    const fault = group
+      .flatMap(({ id }) => (guests.has(id) ? (fitness[id] ?? []) : []))
+      .find(({ prevents, unknown }) => prevents === 'start' && !unknown);
+    if (fault !== undefined)
+      return { because: [`${prefers}, which has failed the guest checks: ${fault.cause}`], next: [] };
     const networks = networksOf(healthRecord(ledger, node.id), incarnation?.boot, service.id);
     const unstable = networks.find(({ state }) => state !== 'up');
     const when = unstable === undefined ? '' : ` once the uplink of ${unstable.name} is stable there`;

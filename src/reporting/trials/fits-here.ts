@@ -14,7 +14,6 @@ import { hostUri } from '#src/libvirt/host-uri.ts';
 import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
 import { type Answer, memoizedVirsh, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
-import { createRouteTest, testConnection } from '#src/preflight/guests/connection.ts';
 import { type HostPorts, unusedDrbd } from '#src/preflight/guests/disk-check.ts';
 import { fitOf } from '#src/preflight/guests/fit-check.ts';
 import {
@@ -47,10 +46,7 @@ export type Refresh = (
   trial: (uri: string, definition: string) => Promise<TrialVerdict>,
 ) => Promise<Examination | undefined>;
 
-/**
- * `node` is this node, which is excluded from the connection test. `providedTo` is undefined for a guest that is not
- * managed. Never rejects.
- */
+/** `node` is this node. `providedTo` is undefined for a guest that is not managed. The core adds `peers`. Never rejects. */
 export async function fitsHere(
   ports: HostPorts & VirshPorts,
   { guests }: FitQuestion,
@@ -62,7 +58,6 @@ export async function fitsHere(
 ): Promise<HostFits> {
   const local = await hostUri(ports.files);
   const virsh = virshAt(ports, local);
-  const failureOf = createRouteTest((uri) => testConnection(ports, uri));
   const cached = memoizedVirsh(virsh);
   const late = new AbortController();
   const stopTimer = ports.clock.after(guests.length > 1 ? TRIALS_OF_ALL : TRIAL_OF_ONE, () => late.abort());
@@ -71,15 +66,6 @@ export async function fitsHere(
   for (const guest of guests) {
     const domain = parseDomain(guest.definition);
     if (domain === undefined) continue;
-    const peers = await Promise.all(
-      guest.peers
-        .filter((peer) => peer.node !== node)
-        .map(async ({ fallbacks = [], ...peer }) => ({
-          ...peer,
-          why: '',
-          ...(await failureOf([peer.uri, ...fallbacks])),
-        })),
-    );
     const { name } = domain;
     const provided = guest.planned ?? providedTo(name) ?? { volumes: guest.volumes ?? [], directories: [] };
     const attempt: Parameters<Refresh>[1] = (uri, definition) =>
@@ -109,7 +95,7 @@ export async function fitsHere(
       cpu: capable.kind === 'done' ? hostCpu(capable.stdout) : '',
       ...(capable.kind === 'done' &&
         (await cpuFeatures(cached, domain, guest.ignoredFeatures, isOff ? undefined : notes))),
-      peers,
+      peers: [],
       ...trialNote(verdict),
       ...omittedField(omitted, verdict),
     });
@@ -126,7 +112,7 @@ async function isRunning(virsh: Virsh, guest: string): Promise<boolean> {
 function unverifiedBy(guest: string, verdict: TrialVerdict | undefined): readonly GuestFinding[] {
   if (verdict?.kind !== 'inconclusive') return [];
   const text = `the guest was not verified with a trial start: ${verdict.why}`;
-  return [warning('start', text, `repeat the check with picket doctor ${guest}`)];
+  return [{ ...warning('start', text, `repeat the check with picket doctor ${guest}`), unknown: true }];
 }
 
 function trialNote(verdict: TrialVerdict | undefined): Pick<GuestFit, 'trial'> {

@@ -60,6 +60,8 @@ export interface Note {
 }
 
 export interface Report {
+  /** An essential check gave no result, so the command fails even without an error. */
+  readonly isIncomplete?: boolean;
   readonly notes?: readonly Note[];
   readonly findings: readonly Finding[];
   readonly well: readonly HealthyArea[];

@@ -142,7 +142,11 @@ export function trialNotes({ guests, nodes }: GuestsResult): readonly Note[] {
 
 export function healthyGuests({ guests }: GuestsResult): readonly HealthyArea[] {
   if (guests.length === 0) return [];
-  const count = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
+  const fit = guests.filter(({ nodes }) =>
+    nodes.every(({ starts, findings }) => starts && !findings.some(({ unknown }) => unknown)),
+  ).length;
+  const all = guests.length === 1 ? 'one guest' : `${guests.length} guests`;
+  const count = fit === guests.length ? all : `${fit} of ${guests.length} guests`;
   const unwatched = guests.filter((guest) => guest.unwatched === true).map(({ name }) => name);
   const note = `note: without a liveness check or a watchdog device, a hang of ${firstOf(unwatched, 5)} is not detected. Set the alive attribute in cluster.xml`;
   const texts = [`${count} can start on every node`, ...(unwatched.length > 0 ? [note] : [])];

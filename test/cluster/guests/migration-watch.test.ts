@@ -23,6 +23,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
   const host = {
     logins: [] as string[],
     broken: [] as string[],
+    isBusy: false,
     members: [1, 2],
     state: 'started',
     routes: [FIRST, SECOND],
@@ -80,12 +81,13 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     streams: streamsOf(1),
     async connect(uri) {
       host.logins.push(uri);
+      if (host.isBusy) return { uri, why: 'timed out', timedOut: true };
       return host.broken.includes(uri) ? { uri, why: 'changed', changedKey: '10.0.0.2' } : { uri, why: '' };
     },
     redact: (text) => text,
   });
   watch.start();
-  return { host, config, watch, run: (ms: number) => timeline.run(ms, () => {}) };
+  return { host, config, watch, streams: streamsOf(1), run: (ms: number) => timeline.run(ms, () => {}) };
 }
 
 test('all guests share one login every five minutes', async () => {
@@ -192,6 +194,24 @@ test('the port of a running migration is not tested, and the last result stays',
   Object.assign(host, { state: 'migrating', probed: [] });
   expect(await watch.refresh()).toHaveLength(1);
   expect(host.probed).toEqual([]);
+});
+
+test('the diagnosis of a failed migration tests the port that it used', async () => {
+  const { host, streams } = watching();
+  host.state = 'migrating';
+  host.isAllowed = (port) => port === 49152;
+  expect(await streams.test(2, 'tcp://10.0.0.2', 'failed')).toBe('open');
+  host.isAllowed = (port) => port !== 49152;
+  expect(await streams.test(2, 'tcp://10.0.0.2', 'failed')).toHaveProperty('cause');
+});
+
+test('timeouts cause a warning only if they last', async () => {
+  const { host, watch, run } = watching();
+  host.isBusy = true;
+  await run(150_000);
+  expect(watch.warnings()).toEqual([]);
+  await run(60_000);
+  expect(watch.warnings()).toHaveLength(1);
 });
 
 test('another program on the first port hides no firewall, and gets no connection', async () => {

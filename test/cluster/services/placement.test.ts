@@ -206,6 +206,17 @@ test.each([
   expect(made.where()).toBe(where);
 });
 
+test('a failback waits until the preferred node passes the guest checks', async () => {
+  const unfit = [1];
+  const services = [{ name: 'a', domain: 'first', autoFailback: 'on', failbackDelay: 0 }] as const;
+  const made = await settled({ nodes: 2, unfit, domains: [prefers('first', 1, 2)], services });
+  await made.pass(300_000);
+  expect(made.where()).toBe('a@2');
+  unfit.pop();
+  await made.pass(70_000);
+  expect(made.where()).toBe('a@1');
+});
+
 test('the only member is tried despite a fault of its storage', async () => {
   const made = bench({ nodes: 2, missing: [1], services: [{ name: 'a' }] });
   made.hung.add(2);

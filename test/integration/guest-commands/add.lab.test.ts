@@ -63,7 +63,7 @@ test.skipIf(missing)('a running guest is added after both hosts are checked, and
   const refused = await both.picket('n1', 'guest', 'add', 'web0', '--yes');
   expect(refused.code).toBe(1);
   expect(refused.stderr).toMatch(
-    /n2: n1 cannot reach libvirt on n2 \(qemu\+ssh:.*(check that sshd is running|ssh-copy-id)/,
+    /n2: n1 cannot connect to libvirt on n2 \(qemu\+ssh:.*(check that sshd is running|ssh-copy-id)/,
   );
 
   const plan = await both.picket(

@@ -6,7 +6,7 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import type { CommandOutcome, FileStat } from '#src/host/ports.ts';
 import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { bypassedDrbd, disksHere } from '#src/preflight/guests/disk-check.ts';
-import { judge } from '#src/preflight/guests/judge.ts';
+import { verdictOn } from '#src/preflight/guests/verdict.ts';
 import { leaseNotes } from '#src/views/doctor/guests.ts';
 
 const exited = (code: number, stdout: string): CommandOutcome => ({
@@ -87,7 +87,7 @@ test.each([
 ])('doctor reports how NFS locks delay a failover: %s', async (mount, warnings, notes) => {
   const found = await disksHere(host({}, { '/s/a.raw': mount }), noVolumes, guest(file('/s/a.raw')), []);
   const web = { name: 'web', uuid: 'u', autostart: false, transient: false, definition: '', runningCpu: '' };
-  const report = judge(
+  const report = verdictOn(
     'web',
     'vm:web',
     [{ node: 'n1', problem: '', guests: [{ ...web, state: 'running' }] }],

@@ -1,10 +1,11 @@
 /** The check of a guest accepts every route that its migration would use. */
 import { expect, test } from 'vitest';
 import { good } from '#src/apps/cli/setup/change.ts';
+import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Command } from '#src/host/ports.ts';
+import { testConnection } from '#src/preflight/guests/connection.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
-import { fitsHere } from '#src/reporting/trials/fits-here.ts';
 
 const [LAN, CABLE] = ['192.0.2.2', '198.51.100.2'];
 const REFUSAL =
@@ -30,13 +31,15 @@ test.each([
   const files = { read: async () => undefined, stat: async () => undefined, list: async () => [] };
   const ports = { clock: createClock(), commands: { run }, files } as never;
   const peers = (await findPeers(ports, CONFIG))({});
-  const guests = ['a', 'b'].map((name) => ({
-    definition: `<domain type="kvm"><name>${name}</name></domain>`,
-    runningCpu: '',
-    drbd: [],
-    peers,
-  }));
-  const reach = { peers: [{ node: 'n2', why: expect.stringMatching(why) }] };
-  expect(await fitsHere(ports, { guests }, 'n1')).toMatchObject({ guests: [reach, reach] });
+  const watch = createMigrationWatch({
+    clock: createClock(),
+    config: () => CONFIG,
+    nodeName: () => 'n1',
+    connect: (uri: string) => testConnection(ports, uri),
+    streams: { test: async (_: number, data: string) => ({ cause: data, fix: { text: '' } }) },
+  } as never);
+  const blocked = known.length > 0 && { blocked: { cause: `tcp://${tried.at(-1)}` } };
+  const reach = [{ node: 'n2', why: expect.stringMatching(why), ...blocked }];
+  expect(await watch.reach([peers, peers])).toMatchObject([reach, reach]);
   expect(logins).toEqual(tried);
 });

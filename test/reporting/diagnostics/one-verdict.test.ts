@@ -1,6 +1,7 @@
 /** `picket doctor` never reports an error while the status of any member is OK. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
+import { ControlError } from '#src/api/client-error.ts';
 import type { StrayCopy } from '#src/api/types/doctor.ts';
 import { examine } from '#src/apps/cli/doctor/command.ts';
 import type { Core } from '#src/cluster/reporter/contract.ts';
@@ -153,8 +154,14 @@ test('faults are detected without doctor, and clear in about a minute', async ()
   ] as const;
   const faults = codes.map((code) => FAULTS[code]);
   pair.set(Object.assign({}, ...faults, { host: Object.assign({}, ...faults.map(({ host }) => host)) }));
-  await pair.world.run(31 * MINUTE);
+  pair.world.host(2).jump(3_000);
+  await pair.world.run(25 * MINUTE);
+  expect(pair.codes()).not.toContain('clock.skew');
+  await pair.world.run(6 * MINUTE);
   expect(pair.codes()).toEqual(expect.arrayContaining([...codes]));
+  await pair.world.run(2 * MINUTE);
+  expect(pair.codes()).toContain('clock.skew');
+  pair.world.host(2).jump(-3_000);
   pair.set({});
   await pair.world.run(70_000);
   expect(pair.verdicts()).toEqual(['OK', 'OK']);
@@ -239,6 +246,23 @@ test('a small clock difference is in every status from doctor until its repair',
   }
 });
 
+test('checks that time out make the report incomplete, but are no errors while the status is OK', async () => {
+  const pair = await startPair();
+  const healthy = statusOf(pair.world, 1);
+  const status = { ...healthy, services: healthy.services.map((one) => ({ ...one, hasGuest: true })) };
+  const late = { look: () => Promise.reject(new ControlError('timeout', 'timed out')) };
+  const client = { doctor: pair.world.host(1).daemon?.doctor, status: async () => healthy };
+  const collected = await asked(pair.world, client.doctor?.look());
+  const doctor = { look: async () => ({ ...collected, guests: 1 }) };
+  const { report } = await examine(
+    { ...client, doctor, withTimeout: () => ({ guests: late }) } as never,
+    status as never,
+    0,
+  );
+  expect(report.isIncomplete).toBe(true);
+  expect(report.findings.filter(({ area }) => area === 'guests')).toMatchObject([{ severity: 'warning' }]);
+});
+
 test('a long migration is no error', async () => {
   const pair = await startPair();
   const since = statusOf(pair.world, 2).at - 30 * MINUTE;
@@ -248,7 +272,7 @@ test('a long migration is no error', async () => {
 });
 
 test('the views of doctor take the severity of an error from a condition', () => {
-  const deciding = readdirSync('src/views/doctor').filter((name) =>
+  const deciding = [...readdirSync('src/views/doctor'), '../../apps/cli/doctor/command.ts'].filter((name) =>
     /(?<![=!]== )'error'/.test(readFileSync(`src/views/doctor/${name}`, 'utf8')),
   );
   expect(deciding).toEqual(['finding.ts']);

@@ -176,6 +176,7 @@ function standby({
     clock: ports.clock,
     config: () => config,
     nodeName: String,
+    rpc: () => ({ ask: async () => ({}) }),
     state: { committed: ledger, view: VIEW, leaving: false },
     core: remote(async (action, args) => {
       seen.requests += 1;

@@ -5,6 +5,7 @@ import { ControlError } from '#src/api/client-error.ts';
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import type { GuestsResult } from '#src/api/types/guest-commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { decisive } from '#src/conditions/derived/decisive.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -13,7 +14,13 @@ import { withCablesFirst } from '#src/views/doctor/cables.ts';
 import { clusterFindings, healthyClusterAreas } from '#src/views/doctor/cluster.ts';
 import { drillNotes } from '#src/views/doctor/drills.ts';
 import { failoverTimeNotes } from '#src/views/doctor/failover-time.ts';
-import { asStep, type Finding, type HealthyArea, type Report } from '#src/views/doctor/finding.ts';
+import {
+  asStep,
+  type Finding,
+  type HealthyArea,
+  type Report,
+  severityOfCode,
+} from '#src/views/doctor/finding.ts';
 import {
   guestFindings,
   healthyGuests,
@@ -38,7 +45,7 @@ import { findWithoutDaemon } from './without-daemon.ts';
 /** The check queries libvirt on every node about every guest, and tests the connections between the nodes. */
 const GUESTS_TIMEOUT_MS: Millis = 60_000;
 
-/** Returns exit code 0 if there are no errors. Warnings do not affect the exit code. */
+/** Returns exit code 0 if there are no errors and the essential checks were completed. */
 export async function doctorCommand(
   client: ControlClient,
   { json }: { readonly json?: boolean },
@@ -71,8 +78,8 @@ export async function examine(
   const early = before.services.some(({ hasGuest }) => hasGuest) ? await managedGuests(client) : undefined;
   const collected = await client.doctor.look().catch(asControlError);
   const members = collected instanceof ControlError ? [] : collected.nodes;
-  // The daemon has checked the fence devices since `before` was read.
-  const status = members.length === 0 ? before : await client.status().catch(() => before);
+  // The checks have changed the status since `before` was read.
+  const status = await client.status().catch(() => before);
   const guests = await checkGuests(client, status, collected, early);
   const hosts =
     collected instanceof ControlError ? await unseen(collected, status, now) : nodeFindings(collected, now);
@@ -109,9 +116,18 @@ export async function examine(
       ? []
       : [...uplinkNotes(guests), ...leaseNotes(guests), ...trialNotes(guests)]),
   ];
+  // A check without a result proves no fault, so it is an error only if every status has a problem too.
+  const isOk = all.some((one) => decisive(one).length === 0);
+  const missing = findings.filter(
+    ({ code, severity }) => code === 'check.unavailable' && severity === 'error',
+  );
+  const shown = findings.map(
+    (one): Finding => (isOk && missing.includes(one) ? { ...one, severity: 'warning' } : one),
+  );
   // An area is not healthy if its errors are reported as the effects of a cable.
   const report = {
-    findings: withCablesFirst(withoutRepeatedFaults(findings), status, all, ports),
+    findings: withCablesFirst(withoutRepeatedFaults(shown), status, all, ports),
+    isIncomplete: missing.length > 0,
     notes,
     well: areasWithoutErrors({ findings, well }),
   };
@@ -125,9 +141,12 @@ function repeats(shown: Finding, { text, nodes: [node], severity }: Finding): bo
 
 /** `more` holds additional JSON fields, which remain for compatibility with versions that checked only guests. */
 function printReport(report: Report, now: Millis, json: boolean, more: object): number {
-  const { findings } = report;
-  const ok = findings.every(({ severity }) => severity !== 'error');
-  if (json) print(JSON.stringify({ ok, ...more, ...reportFields(report) }));
+  const { findings, isIncomplete } = report;
+  const ok = !isIncomplete && findings.every(({ severity }) => severity !== 'error');
+  if (json)
+    print(
+      JSON.stringify({ ok, ...(isIncomplete && { incomplete: true }), ...more, ...reportFields(report) }),
+    );
   else print(reportText(report, now, { palette: palette(), width: width() }));
   return ok ? 0 : 1;
 }
@@ -174,7 +193,7 @@ function guestCheckFailure({ kind, message }: ControlError, node: string): Findi
   return {
     code: 'check.unavailable',
     area: 'guests',
-    severity: 'error',
+    severity: severityOfCode('check.unavailable'),
     nodes: [],
     text,
     steps: [asStep('virsh list --all', node)],
@@ -198,7 +217,7 @@ async function unseen(
     : summary;
   const steps = [asStep(isOld ? 'picket restart-daemon' : 'journalctl -u picket -n 50', node)];
   const here = hostFindings(node, await hostHere(createFiles()), now);
-  return [{ ...about, severity: isOld ? 'warning' : 'error', text, steps }, ...here];
+  return [{ ...about, severity: isOld ? 'warning' : severityOfCode(about.code), text, steps }, ...here];
 }
 
 function asControlError(error: unknown): ControlError {

@@ -26,6 +26,8 @@ export interface RebootContext extends Pick<NodeContext, 'self' | 'clock' | 'con
   readonly testFencing: FenceTests['run'];
   /** The results of testing the migration connections, by their source. Absent if they were not tested. */
   readonly migrationFaults?: ReadonlyMap<NodeId, readonly MigrationFault[]>;
+  /** The members that did not respond to that test. */
+  readonly untested?: readonly string[];
   /** The migrations after which the guests could not return. Absent if the connections were not tested. */
   readonly oneWay?: readonly MigrationFault[];
   /** The migrations that would be unencrypted on a shared network. Absent if the connections were not tested. */

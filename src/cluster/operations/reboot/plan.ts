@@ -14,7 +14,7 @@ import { remains } from '#src/cluster/services/directive-messages.ts';
 import { estimateMigrations } from '#src/cluster/services/migration-estimate.ts';
 import { oneWayText } from '#src/conditions/cpu-text.ts';
 import { firstOf, inState } from '#src/conditions/format.ts';
-import { readinessUnavailable } from '#src/conditions/readiness.ts';
+import { readinessUnavailable, untestedMigration } from '#src/conditions/readiness.ts';
 import { unencryptedText } from '#src/conditions/unencrypted.ts';
 import type { NodeConfig, ServiceConfig } from '#src/config/model.ts';
 import type { NodeId } from '#src/membership/types.ts';
@@ -52,7 +52,7 @@ export function soleNodeRisk({ config }: RebootContext): readonly string[] {
 
 /** A guest that the plan moves at all may leave each tested node, as it does in a rolling reboot. */
 export function migrationRisks(
-  { unencrypted = [], oneWay = [], nodeName, config, ledger, coordinator }: RebootContext,
+  { unencrypted = [], oneWay = [], untested = [], nodeName, config, ledger, coordinator }: RebootContext,
   nodes: readonly NodePlan[],
 ): readonly string[] {
   const moved = nodes.flatMap(({ migrate }) => migrate);
@@ -77,6 +77,7 @@ export function migrationRisks(
   return [
     ...differenceWarnings(config(), ledger(), all).map((warning) => `${warning}.`),
     ...new Set(devices),
+    ...(moved.length > 0 ? untested.map((node) => `${untestedMigration(node)}.`) : []),
     ...affected(oneWay).map((one) => `${oneWayText(one.services, nodeName(one.to), one)}.`),
     ...affected(unencrypted).map((one) => `${unencryptedText(one)}.`),
   ];

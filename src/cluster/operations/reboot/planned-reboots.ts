@@ -105,18 +105,21 @@ export function createPlannedReboots(deps: PlannedRebootsDeps): PlannedReboots {
     return { nodes: [], warnings: [], ...outcome };
   }
 
-  /** A member that does not reply, such as one with an older release, is assumed to have no fault. */
+  /** A member that does not reply, such as one with an older release, does not prevent the reboot. */
   async function withMigrationFaults(
     context: RebootContext,
     nodes: readonly NodeConfig[],
   ): Promise<RebootContext> {
-    const requests = nodes.map(async ({ id }) => {
+    const untested: string[] = [];
+    const requests = nodes.map(async ({ id, name }) => {
       const reply = await deps.rpc().ask(id, 'check-migration', {});
+      if (reply instanceof Error && reply.absent.absence === 'no-response') untested.push(name);
       return reply instanceof Error ? [] : [{ id, ...reply }];
     });
     const replies = (await Promise.all(requests)).flat();
     return {
       ...context,
+      untested,
       migrationFaults: new Map(replies.map(({ id, faults }) => [id, faults])),
       oneWay: replies.flatMap(({ oneWay = [] }) => oneWay),
       unencrypted: replies.flatMap(({ unencrypted = [] }) => unencrypted),

@@ -20,7 +20,7 @@ export interface FailbackMoves {
   failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined;
 }
 
-/** The end of a difference between DRBD copies causes no evaluation, so it is polled. */
+/** The end of a difference between DRBD copies or of a failed check causes no evaluation, so it is polled. */
 const RECHECK_MS: Millis = 60_000;
 
 export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMoves {
@@ -33,7 +33,7 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
       if (!runs(entry) || !canMove(service)) continue;
       const found = failbackMove(failbackInput(service, entry));
       if (found === undefined || isHeldBack(service, entry.owner, found.node)) continue;
-      if (copiesDiffer(service)) continue;
+      if (isPostponed(service, found.node)) continue;
       move(service.id, { target: found.node, why: found.why });
       return;
     }
@@ -86,13 +86,17 @@ export function createFailbackMoves(deps: MovingDeps, mover: Mover): FailbackMov
     };
   }
 
-  function copiesDiffer(service: ServiceConfig): boolean {
-    return [service, ...index().together(service)].some((one) => deps.copiesDiffer?.(one));
+  function isPostponed(service: ServiceConfig, to: NodeId): boolean {
+    return [service, ...index().together(service)].some(
+      (one) => deps.copiesDiffer?.(one) || deps.isUnfit?.(to, one),
+    );
   }
 
   function failbackAt(service: ServiceConfig, entry: ServiceEntry): Millis | undefined {
-    const due = nextFailbackAt(failbackInput(service, entry));
-    return due !== undefined && copiesDiffer(service) ? Math.max(due, deps.clock.wall() + RECHECK_MS) : due;
+    const input = failbackInput(service, entry);
+    const due = nextFailbackAt(input);
+    const overdue = due === undefined ? undefined : failbackMove(input);
+    return overdue && isPostponed(service, overdue.node) ? input.now + RECHECK_MS : due;
   }
 
   return { failBack, failbackAt };

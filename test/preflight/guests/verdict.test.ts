@@ -2,13 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import type { GuestFit, HostGuest } from '#src/preflight/guests/guest-types.ts';
 import {
-  judge,
+  type ClusterFacts,
   type NodeFits,
   type NodeGuests,
-  sizeDifferences,
+  verdictOn,
   withHostWarnings,
-} from '#src/preflight/guests/judge.ts';
-import { type ManagedFacts, managedVerdict } from '#src/preflight/guests/verdict.ts';
+} from '#src/preflight/guests/verdict.ts';
 
 const WEB: HostGuest = {
   name: 'web',
@@ -29,7 +28,12 @@ const FITS: GuestFit = {
 const vda = (change: object) => ({ disks: FITS.disks.map((disk) => ({ ...disk, ...change })) });
 
 /** n1 runs it; n2 as given. */
-function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {}, n1: Partial<GuestFit> = {}) {
+function judged(
+  n2: Partial<HostGuest> | undefined,
+  fit: Partial<GuestFit> = {},
+  n1: Partial<GuestFit> = {},
+  facts: ClusterFacts = {},
+) {
   const guests = (list: readonly HostGuest[]) => ({ problem: '', guests: list });
   const hosts: readonly NodeGuests[] = [
     { node: 'n1', ...guests([{ ...WEB, state: 'running' }]) },
@@ -39,11 +43,10 @@ function judged(n2: Partial<HostGuest> | undefined, fit: Partial<GuestFit> = {},
     { node: 'n1', problem: '', guests: [{ ...FITS, ...n1 }] },
     { node: 'n2', problem: '', guests: [{ ...FITS, ...fit }] },
   ];
-  const report = judge('web', 'vm:web', hosts, fits);
+  const report = verdictOn('web', 'vm:web', hosts, fits, facts);
   const on = report.nodes.find(({ node }) => node === 'n2');
   return {
     report,
-    fits,
     starts: on?.starts,
     migrates: on?.migrates,
     output: on?.findings.map(({ text }) => text),
@@ -54,7 +57,7 @@ test('a guest that no libvirt has is judged by its stored definition', () => {
   const hosts = [{ node: 'n2', problem: '', guests: [] }];
   const findings = [{ severity: 'error', stops: 'start', text: 'a trial start failed', fix: '' }] as const;
   const fits = [{ node: 'n2', problem: '', guests: [{ ...FITS, findings }] }];
-  expect(judge('web', 'vm:web', hosts, fits, WEB)).toMatchObject({
+  expect(verdictOn('web', 'vm:web', hosts, fits, { stored: WEB })).toMatchObject({
     on: [],
     findings: [],
     nodes: [{ node: 'n2', starts: false, findings }],
@@ -100,8 +103,16 @@ describe('on the other host', () => {
     const { report, starts, migrates } = judged(undefined, {}, { peers });
     expect([starts, migrates]).toEqual([true, false]);
     expect(report.nodes[1]?.findings[0]).toMatchObject({
-      text: `n1 cannot reach libvirt on n2 (${uri}): no route`,
+      text: `n1 cannot connect to libvirt on n2 (${uri}): no route`,
       fix: expect.stringContaining('on n1 as root: ssh-copy-id 10.0.0.2;'),
+    });
+  });
+
+  test('blocked migration ports are a warning for a new guest', () => {
+    const peers = [{ node: 'n2', uri: '', why: '', blocked: { cause: 'blocked', fix: '' } }];
+    expect(judged(undefined, {}, { peers }).report.nodes[1]).toMatchObject({
+      migrates: false,
+      findings: [{ severity: 'warning', text: 'blocked' }],
     });
   });
 
@@ -119,8 +130,8 @@ describe('on the other host', () => {
     const uri = 'qemu+ssh://10.0.0.2/system';
     const peers = [{ node: 'n2', uri, why: 'libvirt does not answer (within 10 s)' }];
     expect(judged(undefined, {}, { peers }).report.nodes[1]?.findings[0]).toMatchObject({
-      text: `libvirt on n2 did not respond to n1 within 10 s (${uri})`,
-      fix: `on n1: virsh -c '${uri}' uri`,
+      text: `n1 cannot connect to libvirt on n2 (${uri}): libvirt does not answer (within 10 s)`,
+      fix: `on n1: virsh -c ${uri} uri must succeed as root without prompting`,
     });
   });
 });
@@ -137,7 +148,7 @@ describe('on any host', () => {
   test('a console that would be open elsewhere', () => {
     const guests = [{ ...WEB, guarded: ['vnc'] }];
     const messagesFor = (own: readonly HostGuest[]): readonly string[] =>
-      judge(
+      verdictOn(
         'web',
         null,
         [
@@ -157,7 +168,7 @@ describe('on any host', () => {
   test('a guest that is not defined on any host', () => {
     const hosts = [{ node: 'n1', problem: '', guests: [{ ...WEB, name: 'web0' }] }];
     const messagesFor = (name: string, more: readonly NodeGuests[] = []): string | undefined => {
-      const report = judge(name, null, [...hosts, ...more], [{ node: 'n1', problem: '' }]);
+      const report = verdictOn(name, null, [...hosts, ...more], [{ node: 'n1', problem: '' }]);
       expect(report.nodes).toEqual([]);
       return report.findings[0]?.text;
     };
@@ -173,14 +184,14 @@ describe('on any host', () => {
 
   test('a guest is not reported as undefined if no node has responded', () => {
     const hosts = ['n1', 'n2'].map((node) => ({ node, problem: 'timed out', guests: [] }));
-    expect(judge('web', null, hosts, []).findings[0]?.text).toBe(
+    expect(verdictOn('web', null, hosts, []).findings[0]?.text).toBe(
       'cannot look up guest web on any node: n1: timed out; n2: timed out',
     );
   });
 
   test('a node that does not respond cannot run the guest', () => {
     const hosts = [{ node: 'n1', problem: 'no answer within 15 s', guests: [] }];
-    const report = judge('web', null, hosts, [{ node: 'n1', problem: '' }]);
+    const report = verdictOn('web', null, hosts, [{ node: 'n1', problem: '' }]);
     expect(report.nodes).toMatchObject([{ starts: false, findings: [{ text: 'no answer within 15 s' }] }]);
   });
 });
@@ -190,7 +201,7 @@ test.each([
   [{ problem: 'libvirt is not running' }, /systemctl start libvirtd/],
 ])('the remedy for a node without a report fits the cause: %o', (cause, fix) => {
   const n2 = { node: 'n2', guests: [], ...cause };
-  expect(judge('web', null, [n2], [n2]).nodes[0]?.findings[0]?.fix).toMatch(fix);
+  expect(verdictOn('web', null, [n2], [n2]).nodes[0]?.findings[0]?.fix).toMatch(fix);
 });
 
 test('the report about a new guest warns about the faults of each host', () => {
@@ -220,24 +231,13 @@ test('CPUs are compared by the features of the guest, and by name if a node runs
 
 describe('a managed guest', () => {
   const missing = { severity: 'error', stops: 'start', text: 'no bridge', fix: '' } as const;
-  function onN2(fit: Partial<GuestFit>, facts: Partial<ManagedFacts> = {}) {
-    const usual = { eligible: ['n1', 'n2'], isTurnedOff: false, hasCpuModel: true, faults: [] };
-    return managedVerdict(judged({}, fit).report, { ...usual, ...facts }).nodes[1];
-  }
+  const onN2 = (fit: Partial<GuestFit>, facts: ClusterFacts = {}) =>
+    judged({}, fit, {}, facts).report.nodes[1];
 
   test('has only the errors that the node has published', () => {
     expect(onN2({ isPublished: true, findings: [missing], ...vda({ size: 99 }) })?.findings).toMatchObject([
       missing,
       { severity: 'warning' },
-    ]);
-  });
-
-  test('has an error for a disk of another size', () => {
-    const { report, fits } = judged({}, { isPublished: true, ...vda({ size: 99 }) });
-    const facts = { eligible: ['n1', 'n2'], isTurnedOff: false, hasCpuModel: true, faults: [] };
-    expect(managedVerdict(report, facts, sizeDifferences(report, fits)).nodes).toMatchObject([
-      { starts: true, findings: [] },
-      { starts: false, findings: [{ severity: 'error' }] },
     ]);
   });
 

@@ -1,0 +1,69 @@
+/** Compares what two hosts report about a guest. verdict.ts decides what the differences mean. */
+import {
+  error,
+  type GuestFinding,
+  type GuestFit,
+  type HostDisk,
+  type HostGuest,
+  warning,
+} from './guest-types.ts';
+
+/** Definitions are copied without passwords, so a host that lacks one would run the guest with an open console. */
+export function openConsoles(
+  definition: HostGuest | undefined,
+  own: HostGuest | undefined,
+  node: string,
+  reference: string,
+): readonly GuestFinding[] {
+  if (own !== undefined && own.guarded === undefined) return [];
+  const open = (definition?.guarded ?? []).filter((kind) => own?.guarded?.includes(kind) !== true);
+  const name = definition?.name ?? '';
+  return open.map((kind) => ({
+    severity: 'warning',
+    stops: 'start',
+    text: `on this node, the guest's ${kind} console would have no password, unlike on ${reference}`,
+    fix: `on ${reference}: virsh dumpxml --inactive --security-info ${name} | ssh ${node} virsh define /dev/stdin`,
+  }));
+}
+
+/** Compares the guest's disks and the CPU on two hosts. */
+export function compareHosts(own: GuestFit, first: GuestFit, reference: string): readonly GuestFinding[] {
+  const found: GuestFinding[] = [];
+  for (const disk of own.disks) {
+    const same = first.disks.find(({ target }) => target === disk.target);
+    if (same !== undefined) found.push(...compareDisks(disk, same, reference));
+  }
+  const hasFeatures = own.features !== undefined && first.features !== undefined;
+  if (!hasFeatures && own.cpu !== first.cpu && own.cpu !== '' && first.cpu !== '')
+    found.push({
+      severity: 'warning',
+      stops: 'migration',
+      text: `this host's CPU is ${own.cpu}, but ${reference} has ${first.cpu}`,
+      fix: 'give the guest a CPU model that both hosts support (mode="custom"), or live migration may fail',
+    });
+  return found;
+}
+
+export function otherDisk({ target, source }: HostDisk, reference: string, difference: string): GuestFinding {
+  return error(
+    `disk ${target} (${source}) is not the same disk as on ${reference}: ${difference}`,
+    `connect this host to the disk that ${reference} uses, or move the data to DRBD or shared storage`,
+  );
+}
+
+export function otherSize(disk: HostDisk, reference: string, own = 0, expected = 0): readonly GuestFinding[] {
+  if (own === expected || own === 0 || expected === 0) return [];
+  const found = otherDisk(disk, reference, `${own} bytes instead of ${expected}`);
+  return [{ ...found, fix: `if the disk was resized, rescan it on every host. Otherwise, ${found.fix}` }];
+}
+
+function compareDisks(own: HostDisk, first: HostDisk, reference: string): readonly GuestFinding[] {
+  if (own.identity !== '' && first.identity !== '' && own.identity !== first.identity)
+    return [otherDisk(own, reference, `${own.identity} instead of ${first.identity}`)];
+  // An image can grow between the checks of the two hosts.
+  if (own.identity === first.identity && own.identity.endsWith(` ${own.source}`)) return [];
+  const sizes = otherSize(own, reference, own.size, first.size);
+  if (sizes.length > 0 || own.identity !== '' || own.size === 0) return sizes;
+  const text = `cannot verify that disk ${own.target} (${own.source}) is the same disk as on ${reference}`;
+  return [warning('start', text, 'verify this manually')];
+}
