@@ -292,3 +292,17 @@ test('a problem that all resources share is reported once', () => {
   expect(found?.resource).toBe('web0');
   expect(found?.complaint.message).toMatch(/; this also applies to web1$/);
 });
+
+test.each([
+  ['', true],
+  ['/usr/lib/drbd/crm-fence-peer.sh', true],
+  ['/usr/local/bin/wrapper', false],
+])('the fence-peer handler "%s" prevents a failover: %s', (handler, prevents) => {
+  const definitions =
+    parseDefinitions(GOOD_84.replace(/\/usr\/bin\/picket-drbd-fence-peer[^"]*/, handler)) ?? [];
+  const found = resourceComplaints(
+    definitions.map((definition) => ({ definition, use: USE })),
+    ['web0'],
+  );
+  expect(found.some(({ complaint }) => complaint.preventsFailover)).toBe(prevents);
+});
