@@ -31,7 +31,7 @@
   </fencedevices>
 
   <!-- live: return to the preferred server once its disk is up to date, and only by live migration. -->
-  <rm read_as="picket" auto_failback="live" overcommit="1.0" on_network_loss="migrate" trial_interval="6h" verify_interval="720h">
+  <rm read_as="picket" auto_failback="live" overcommit="1.0" on_network_loss="migrate" trial_interval="6h" network_probes="yes" verify_interval="720h">
     <failoverdomains>
       <failoverdomain name="prefer-node1" ordered="1">
         <failoverdomainnode name="node1" priority="1"/>

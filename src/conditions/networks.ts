@@ -10,6 +10,8 @@ export interface NetworkFault {
   readonly probe?: 'filtered' | 'silent' | 'doubtful' | undefined;
 }
 
+export const PROBES_DISABLED = 'network_probes is not enabled';
+
 export function networkFault({ network, cause, probe }: NetworkFault): string {
   if (probe === undefined) return `${network} has no uplink (${cause})`;
   return `${network} ${probe === 'doubtful' ? 'may pass' : 'passes'} no traffic (${cause})`;
@@ -31,6 +33,6 @@ export function repairNetwork(node: string, { network, probe }: Omit<NetworkFaul
 export function skipProbes({ network, probe }: NetworkFault): readonly Advice[] {
   if (probe === undefined) return [];
   return [
-    advise`if the network is filtered deliberately, set <rm skip_network_probes="${network}"> with: ${picket('config', 'edit')}`,
+    advise`if the network is filtered deliberately, add ${network} to skip_network_probes in <rm>, with: ${picket('config', 'edit')}`,
   ];
 }

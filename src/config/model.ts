@@ -43,7 +43,9 @@ export interface ClusterConfig {
   readonly overcommit?: number;
   /** The response when a guest's network loses its uplink. If absent, Picket only warns. */
   readonly onNetworkLoss?: 'migrate' | 'ignore';
-  /** The bridges through which no probes are sent, or `all`. Absent if there are none. */
+  /** Whether probes are sent through the guests' networks. */
+  readonly networkProbes?: true;
+  /** The bridges through which no probes are sent. Absent if there are none. */
   readonly skipNetworkProbes?: readonly string[];
   /** How often each guest's trial start is repeated. If absent, trials run only after a change. */
   readonly trialInterval?: Millis;

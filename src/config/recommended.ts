@@ -18,5 +18,8 @@ export const RECOMMENDED_ATTRIBUTES = {
   rm: { overcommit: '1.0', on_network_loss: 'migrate', trial_interval: '6h', read_as: 'picket' },
 } as const;
 
-/** These belong in `<rm>` too. The importers omit them, because existing DRBD resources may lack a `verify-alg`. */
-export const RECOMMENDED_FOR_NEW_DISKS = { verify_interval: '720h' } as const;
+/**
+ * These belong in `<rm>` too. The importers omit them, because an existing switch may allow no further MAC address, and
+ * existing DRBD resources may lack a `verify-alg`.
+ */
+export const RECOMMENDED_FOR_INIT = { network_probes: 'yes', verify_interval: '720h' } as const;

@@ -43,14 +43,16 @@ export function interfaceOfNetwork(xml: string): string | undefined {
   return attributeOf(root, 'bridge', 'name') ?? (more.length === 0 ? only?.attributes['dev'] : undefined);
 }
 
-/** The networks whose carrier and traffic Picket cannot check: Open vSwitch, and pools of interfaces. */
+/** The networks whose carrier and traffic Picket cannot check: Open vSwitch, pools of interfaces, NAT and routing. */
 export async function unmonitoredNetworks(xml: string, virsh: Virsh): Promise<readonly string[]> {
   const names = find(readTree(xml), 'devices', 'interface')
     .filter(isOpenVswitch)
     .flatMap((nic) => attributeOf(nic, 'source', 'network') ?? attributeOf(nic, 'source', 'bridge') ?? []);
   for (const network of domainInterfaces(xml).networks) {
     const answer = await virsh(['net-dumpxml', '--network', network]);
-    if (answer.kind === 'done' && interfaceOfNetwork(answer.stdout) === undefined) names.push(network);
+    if (answer.kind !== 'done') continue;
+    const isRouted = /<forward [^>]*mode='(?:nat|route|open)'/.test(answer.stdout);
+    if (isRouted || interfaceOfNetwork(answer.stdout) === undefined) names.push(network);
   }
   return [...new Set(names)];
 }

@@ -29,8 +29,11 @@ export interface Bridges {
   restart(node: number, ms: Millis): boolean;
   /** Must be called when a service starts or stops on a node, which replaces its port. */
   activeChanged(service: string, node: number): void;
-  /** Makes the node's firewall drop or pass bridged packets. The setting survives a reboot. */
-  setFiltering(node: number, drops: boolean): void;
+  /** Makes the node's firewall drop bridged packets, with `selective` except those of the guests. This survives a reboot. */
+  setFiltering(node: number, drops: boolean | 'selective'): void;
+  /** Removes the uplinks from the node's bridges, or adds them again. This survives a reboot. */
+  setUplinks(node: number, areAttached: boolean): void;
+  iptablesSave(node: number): Program;
   taps(node: number, life: Life): Taps;
   guestsOn(node: number): GuestNetworks;
   /** The node's files in /sys/class/net, by path. */
@@ -61,13 +64,14 @@ export function createBridges({
   const bridges = [...new Set(guests.map(({ bridge }) => bridge))];
   const detached = new Set<string>();
   const restarting = new Set<number>();
-  const filtering = new Set<number>();
+  const filtering = new Map<number, true | 'selective'>();
+  const withoutUplinks = new Set<number>();
   const generations = new Map<number, number>();
   const linkOf = (bridge: string): number => Number(bridge.slice('br'.length));
 
   function hasCarrier(node: number, bridge: string): boolean {
     const mode = network.interfaces.modeOf(node, linkOf(bridge));
-    return mode !== 'down' && mode !== 'no-carrier';
+    return !withoutUplinks.has(node) && mode !== 'down' && mode !== 'no-carrier';
   }
 
   function networked(node: number): readonly NetworkedGuest[] {
@@ -94,7 +98,7 @@ export function createBridges({
       return (
         hasCarrier(node, bridge) &&
         !restarting.has(node) &&
-        !filtering.has(node) &&
+        filtering.get(node) !== true &&
         !detached.has(`${service}@${node}`)
       );
     },
@@ -111,7 +115,12 @@ export function createBridges({
       return true;
     },
     activeChanged: (service, node) => void detached.delete(`${service}@${node}`),
-    setFiltering: (node, drops) => void (drops ? filtering.add(node) : filtering.delete(node)),
+    setFiltering: (node, drops) => void (drops ? filtering.set(node, drops) : filtering.delete(node)),
+    setUplinks: (node, areAttached) => void withoutUplinks[areAttached ? 'delete' : 'add'](node),
+    iptablesSave: (node) => (run) => {
+      const rule = filtering.get(node) === true ? '' : '-A FORWARD -d 10.0.0.0/8 -j ACCEPT\n';
+      run.exit(0, filtering.has(node) ? `*filter\n:FORWARD DROP [0:0]\n${rule}COMMIT\n` : '');
+    },
     taps: simulateTaps({
       generation: (node) => generations.get(node) ?? 0,
       filters: (node) => filtering.has(node),
@@ -131,7 +140,8 @@ export function createBridges({
         put(`${uplink}/carrier`, hasCarrier(node, bridge) ? '1' : '0');
         put(`${bridge}/carrier`, '1');
         put(`${bridge}/ifindex`);
-        put(`${bridge}/brif/${uplink}`);
+        // A directory exists only through its files, so a container's port replaces a missing uplink.
+        put(`${bridge}/brif/${withoutUplinks.has(node) ? 'veth0' : uplink}`);
       }
       for (const { service, bridge, port } of guests.filter((guest) => isActive(guest.service, node))) {
         put(`${port}/tun_flags`);

@@ -62,7 +62,7 @@ export function clusterConfig(plan: ClusterPlan): ClusterConfig {
     ...RM_DEFAULTS,
     ...(plan.maxParallel === undefined ? {} : { maxParallel: plan.maxParallel }),
     ...(plan.overcommit === undefined ? {} : { overcommit: plan.overcommit }),
-    ...(plan.onNetworkLoss && { onNetworkLoss: plan.onNetworkLoss }),
+    ...(plan.onNetworkLoss && { onNetworkLoss: plan.onNetworkLoss, networkProbes: true }),
   };
 }
 

@@ -374,6 +374,7 @@ export function createWorldFrom(
         [SERVICE_PROGRAM, services.program(self.id)],
         [MOUNT_PROGRAM, locks.program(self.id, services.program(self.id))],
         ['ip', bridges.ip(self.id)],
+        ['iptables-save', bridges.iptablesSave(self.id)],
         [PING_PROGRAM, pings.program(self.id)],
         [BACKUP_PROGRAM, backupProgram],
         ...(drbd.devices.length === 0 || !hasDrbd(self.id)

@@ -32,6 +32,16 @@ test.each([
   expect(interfaceOfNetwork(`<network>${content}</network>`)).toBe(name);
 });
 
+test.each([
+  ["<forward mode='nat'/>", ['a']],
+  ["<forward mode='route'/>", ['a']],
+  ["<forward mode='bridge'/>", []],
+])('a libvirt network with %s leaves %j unmonitored', async (forward, names) => {
+  const xml = "<domain><devices><interface><source network='a'/></interface></devices></domain>";
+  const stdout = `<network><bridge name='br1'/>${forward}</network>`;
+  expect(await unmonitoredNetworks(xml, async () => ({ kind: 'done', stdout }))).toEqual(names);
+});
+
 test('Open vSwitch is named as unmonitored, also behind a libvirt network', async () => {
   const ovs = "<virtualport type='openvswitch'/>";
   const cards = [BRIDGE, `<source bridge='ovs0'/>${ovs}`, "<source network='a'/>", "<source network='b'/>"];

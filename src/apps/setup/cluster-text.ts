@@ -1,7 +1,7 @@
 /** Generates the first cluster.xml from the administrator's answers. */
 
 import { writeXml, type XmlText } from '#src/config/import/xml-text.ts';
-import { RECOMMENDED_ATTRIBUTES, RECOMMENDED_FOR_NEW_DISKS } from '#src/config/recommended.ts';
+import { RECOMMENDED_ATTRIBUTES, RECOMMENDED_FOR_INIT } from '#src/config/recommended.ts';
 import { fenceDeviceElements, fenceMethods, hasFencing, type NodeFencing } from './node-fencing.ts';
 import { deriveQuorum } from './quorum-settings.ts';
 
@@ -33,6 +33,7 @@ export interface NodeAnswers extends NodeFencing {
 const REMARK = `<!--
   Created by picket init. This file is identical on every node, and picket service add, guest add and node add update it.
   To edit it, run: picket config edit. For the reference, see docs/cluster-xml.md.
+  If your switch or hosting provider restricts MAC addresses, remove network_probes before you add a guest.
 -->
 `;
 
@@ -77,7 +78,7 @@ export function clusterText(answers: ClusterAnswers): string {
     ...(devices.length === 0 ? [] : [{ name: 'fencedevices', children: devices }]),
     ...(Object.keys(fencing).length === 0 ? [] : [one('fence_daemon', fencing)]),
     ...(answers.alertMail === undefined ? [] : [one('alert', { mail: answers.alertMail })]),
-    one('rm', { ...RECOMMENDED_ATTRIBUTES.rm, ...RECOMMENDED_FOR_NEW_DISKS }),
+    one('rm', { ...RECOMMENDED_ATTRIBUTES.rm, ...RECOMMENDED_FOR_INIT }),
   ];
   const text = writeXml({ name: 'cluster', attributes: { name, config_version: '1' }, children });
   return text.replace('\n', `\n${REMARK}`);

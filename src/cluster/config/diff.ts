@@ -102,6 +102,10 @@ function otherChanges(before: ClusterConfig, after: ClusterConfig): readonly str
     lines.push(`overcommit ${after.overcommit === undefined ? 'is removed' : `becomes ${after.overcommit}`}`);
   if (before.onNetworkLoss !== after.onNetworkLoss)
     lines.push(`on_network_loss becomes ${after.onNetworkLoss ?? 'warn'}`);
+  if (before.networkProbes !== after.networkProbes)
+    lines.push(
+      `network_probes becomes ${after.networkProbes ? 'yes, which adds a MAC address per host and guest bridge' : 'no'}`,
+    );
   if (before.skipNetworkProbes?.join() !== after.skipNetworkProbes?.join())
     lines.push(
       `skip_network_probes ${after.skipNetworkProbes === undefined ? 'is removed' : `becomes ${after.skipNetworkProbes.join()}`}`,

@@ -3,7 +3,7 @@
  * and the findings of reporting/networks become part of the node's health record (watch.ts).
  */
 
-import { probeUplink } from '#src/agents/carrier.ts';
+import { interfaceExists, probeUplink } from '#src/agents/carrier.ts';
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { createLoop, type Loop } from '#src/cluster/base/monitor.ts';
 import type { GuestNetworks } from '#src/cluster/base/node-deps.ts';
@@ -12,6 +12,7 @@ import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-reco
 import { faultText, isDown, skipsProbes } from '#src/cluster/ledger/network-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { condition } from '#src/conditions/catalog.ts';
+import { PROBES_DISABLED } from '#src/conditions/networks.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Millis, pause } from '#src/host/ports.ts';
@@ -19,7 +20,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { ALWAYS_UP, afterProbe, stateOf, type UplinkHistory } from './uplink-history.ts';
 
 export interface UplinkWatch extends Loop {
-  /** The networks that have had an uplink since this daemon started, sorted by name. */
+  /** The networks that have had an uplink since this daemon started, here or on a peer, sorted by name. */
   networks(): readonly NetworkState[];
   /** Replaces the findings of the probes. A fault expires unless it is repeated, because the reporter may have failed. */
   probed(findings: readonly ProbeFinding[]): void;
@@ -56,11 +57,24 @@ export function createUplinkWatch(
   async function readCarrier(name: string): Promise<string | undefined> {
     const why = await probeUplink(files, name);
     if (why.kind !== 'none') return why.kind === 'up' ? '' : why.reason;
-    return histories.has(name) ? why.reason : undefined;
+    return histories.has(name) || (await needsUplink(name)) ? why.reason : undefined;
+  }
+
+  /** A bridge may lack its uplink from boot, as after a card was renamed. The guest checks report a missing bridge. */
+  async function needsUplink(name: string): Promise<boolean> {
+    const worksOnPeer = deps
+      .config()
+      .nodes.some(
+        ({ id }) =>
+          id !== deps.self &&
+          healthRecord(deps.ledger(), id)?.networks?.some((one) => one.name === name && !isDown(one)),
+      );
+    return worksOnPeer && !skipsProbes(deps.config(), name) && interfaceExists(files, name);
   }
 
   function probeResult(name: string): Partial<Pick<NetworkState, 'why' | 'probe' | 'unchecked'>> {
     const found = findings.find((one) => one.name === name);
+    if (!deps.config().networkProbes) return { unchecked: PROBES_DISABLED };
     if (skipsProbes(deps.config(), name)) return { unchecked: 'skip_network_probes is set' };
     if (found === undefined) return {};
     if (found.kind === 'unchecked') return { unchecked: found.why };

@@ -35,10 +35,10 @@ function isCutOff(network: NetworkState): boolean {
 }
 
 export function skipsProbes(
-  { skipNetworkProbes = [], onNetworkLoss }: ClusterConfig,
+  { networkProbes, skipNetworkProbes = [], onNetworkLoss }: ClusterConfig,
   network: string,
 ): boolean {
-  return onNetworkLoss === 'ignore' || skipNetworkProbes.some((name) => name === 'all' || name === network);
+  return !networkProbes || onNetworkLoss === 'ignore' || skipNetworkProbes.includes(network);
 }
 
 export function faultText({ name, why, probe }: NetworkState): string {

@@ -280,9 +280,14 @@ export const RM = element(
       "The response when a guest's network loses its uplink. `warn` reports it, and keeps other guests from moving there. `migrate` also migrates the guest live to a node that has an uplink. `ignore` disables the monitoring. See [Networks](guests.md#networks).",
       'warn',
     ),
+    network_probes: may(
+      FLAG,
+      "Test the guests' bridges with packets between the nodes. This uses one more MAC address per host and bridge. See [Network probes](guests.md#network-probes).",
+      'no',
+    ),
     skip_network_probes: may(
       TEXT,
-      'The bridges through which Picket sends no probes, separated by commas, or `all`. Their carrier is still monitored. See [Network probes](guests.md#network-probes).',
+      'The bridges through which Picket sends no probes, separated by commas. Their carrier is still monitored. See [Network probes](guests.md#network-probes).',
     ),
     trial_interval: may(
       time(60 * SECOND, DAY),

@@ -31,6 +31,7 @@ export type RmConfig = Pick<
   | 'maxParallel'
   | 'overcommit'
   | 'onNetworkLoss'
+  | 'networkProbes'
   | 'skipNetworkProbes'
   | 'trialInterval'
   | 'verifyInterval'
@@ -66,6 +67,7 @@ export function readRm(
       '1.0 allows no overcommit, and 1.2 allows 20%',
     );
   const onNetworkLoss = attributes.choice('on_network_loss', NETWORK_LOSSES, 'warn');
+  const networkProbes = attributes.flag('network_probes', false);
   const skipped = attributes.text('skip_network_probes')?.match(/[^\s,]+/g);
   const trialInterval = attributes.duration('trial_interval', 0);
   const verifyInterval = attributes.duration('verify_interval', 0);
@@ -98,6 +100,7 @@ export function readRm(
   const memory = overcommit === undefined ? {} : { overcommit: Number(overcommit) };
   const network = {
     ...(onNetworkLoss !== 'warn' && { onNetworkLoss }),
+    ...(networkProbes && { networkProbes }),
     ...(skipped && { skipNetworkProbes: skipped }),
   };
   const trials = trialInterval === 0 ? {} : { trialInterval };

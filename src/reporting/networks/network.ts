@@ -11,6 +11,7 @@ export interface NetworkDeps extends Omit<ProberDeps, 'tap'> {
   readonly taps: Taps;
   readonly stopped: AbortSignal;
   readonly neighbors: () => Promise<readonly Neighbor[]>;
+  readonly dropsEverything: () => Promise<boolean>;
   /** Called when a port has begun to forward. */
   readonly connected: () => void;
 }
@@ -34,10 +35,11 @@ const CONFIRMATIONS: Readonly<Record<Verdict['kind'], number>> = {
 };
 
 export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | undefined): ProbedNetwork {
-  const { name, clock, proven } = deps;
+  const { name, clock } = deps;
   let tap: Tap | undefined;
   let prober: Prober | undefined;
   let retryAt = -Infinity;
+  let firewall: { readonly at: Millis; readonly drops: boolean } | undefined;
   let verdict = remembered;
   let pending: { readonly kind: Verdict['kind']; readonly rounds: number } | undefined;
 
@@ -54,6 +56,14 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
       retryAt = clock.now() + RETRY_MS;
     } else if (deps.stopped.aborted) opened.close();
     else tap = opened;
+  }
+
+  async function readFirewall(): Promise<boolean> {
+    // A fault is confirmed with a second reading, because the rules may have been incomplete during the first.
+    const isUnconfirmed = pending?.kind === 'filtered' && verdict?.kind !== 'filtered';
+    if (firewall === undefined || isUnconfirmed || clock.now() - firewall.at >= RETRY_MS)
+      firewall = { at: clock.now(), drops: await deps.dropsEverything() };
+    return firewall.drops;
   }
 
   function confirm(found: Verdict | undefined): void {
@@ -74,13 +84,12 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
       if (prober === undefined) deps.connected();
       prober ??= createProber({ ...deps, tap });
       prober.exchange(round, reports);
-      confirm(
-        judge(
-          { ...prober.report(), hasWorked: proven.of(name).some((node) => node !== deps.self) },
-          prober.peers(),
-          verdict,
-        ),
-      );
+      const own = prober.report();
+      if (own.forwards) firewall = undefined;
+      const dropsEverything = own.forwards === false && (await readFirewall());
+      if (deps.stopped.aborted) return;
+      const hasWorked = own.proven.some((node) => node !== deps.self);
+      confirm(judge({ ...own, hasWorked, dropsEverything }, prober.peers(), verdict));
       if (!prober.isLosing() && verdict?.kind !== 'silent') return;
       const neighbors = await deps.neighbors();
       if (!deps.stopped.aborted) prober.solicit(neighbors);

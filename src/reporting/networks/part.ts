@@ -11,6 +11,7 @@ import type { Millis, Taps } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { probeAddress } from '#src/wire/probe-frames.ts';
 import type { Part, PartContext } from '../part.ts';
+import { dropsEverything } from './firewall.ts';
 import { neighborsOf } from './neighbors.ts';
 import { createProbedNetwork, type ProbedNetwork } from './network.ts';
 import { loadProvenPaths, type ProvenPaths } from './proven-paths.ts';
@@ -72,6 +73,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
         mac: probeAddress(config().name, context.nodeName(self), ip, name),
         stopped: loop.stopped,
         neighbors: () => neighborsOf(ports.files, config(), self, name),
+        dropsEverything: () => dropsEverything(ports, name),
         connected() {
           quickUntil = round + QUICK_ROUNDS;
         },

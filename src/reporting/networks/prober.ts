@@ -23,7 +23,7 @@ export interface Prober {
   exchange(round: number, reports: ReadonlyMap<NodeId, ProbeReport>): void;
   /** Whether probes have recently passed to the node and back. */
   passes(node: NodeId): boolean;
-  /** Whether a path that has worked before is losing probes. */
+  /** Whether a path that has worked before is losing probes, and neither host's firewall explains that. */
   isLosing(): boolean;
   /** Sends ARP probes. The next exchange reads the replies. */
   solicit(neighbors: readonly Neighbor[]): void;
@@ -154,7 +154,7 @@ export function createProber({ name, mac, key, self, tap, clock, proven, nodeNam
         );
     },
     passes,
-    isLosing: () => [...paths.values()].some(({ lost }) => lost > 0),
+    isLosing: () => [...paths.values()].some(({ lost, port }) => lost > 0 && forwards && port.forwards),
     solicit(neighbors) {
       solicited = neighbors;
       for (const { ip } of neighbors) tap.send(encodeArpProbe(mac, ip));

@@ -68,7 +68,7 @@ function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
   </clusternodes>
   <fencedevices>${NODES.map(device).join('')}${pdu ? PDU_DEVICE : ''}</fencedevices>
   <fence_daemon fence_check_interval="45s"/>
-  <rm overcommit="1.0" on_network_loss="migrate" trial_interval="6h" verify_interval="720h">
+  <rm overcommit="1.0" on_network_loss="migrate" trial_interval="6h" network_probes="yes" verify_interval="720h">
     ${guestsXml(guests)}
   </rm>
 </cluster>

@@ -1,6 +1,6 @@
 /** Suggests the periodic comparison of the DRBD copies where it is not configured or not possible. */
 import type { DoctorResult } from '#src/api/types/doctor.ts';
-import { RECOMMENDED_FOR_NEW_DISKS } from '#src/config/recommended.ts';
+import { RECOMMENDED_FOR_INIT } from '#src/config/recommended.ts';
 import type { Note } from './finding.ts';
 
 export function verificationNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly Note[] {
@@ -22,7 +22,7 @@ export function verificationNotes({ nodes }: Pick<DoctorResult, 'nodes'>): reado
       },
     ];
   if (!nodes.some(({ look }) => look?.noPeriodicVerify)) return [];
-  const interval = RECOMMENDED_FOR_NEW_DISKS.verify_interval;
+  const interval = RECOMMENDED_FOR_INIT.verify_interval;
   return [
     {
       area: 'storage',

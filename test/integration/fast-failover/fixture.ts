@@ -32,7 +32,7 @@ function start(cluster: FastCluster): Promise<Duel> {
       clusterFile(lab),
       text
         .replaceAll(
-          / (fast_failover|overcommit|on_network_loss|trial_interval|verify_interval|read_as)="[^"]*"/g,
+          / (fast_failover|overcommit|on_network_loss|trial_interval|network_probes|verify_interval|read_as)="[^"]*"/g,
           '',
         )
         .replace(/<bmc_timer[^>]*>/, '<watchdog timeout="60s"/>'),

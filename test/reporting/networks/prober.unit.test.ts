@@ -73,6 +73,8 @@ test.each([
   ['node', 'node', 'doubtful'],
   ['nothing', 'nothing', 'doubtful'],
 ] as const)('a host that reaches %s, with a peer that reaches %s, is %s', (own, reaches, kind) => {
-  const peer = { node: 'n2', isBroken: true, forwards: true, reaches };
-  expect(judge({ hasWorked: true, forwards: true, reaches: own }, [peer], undefined)?.kind).toBe(kind);
+  const peer = { node: 'n2', isBroken: true, isSettling: false, forwards: true, reaches };
+  expect(
+    judge({ ...peer, hasWorked: true, dropsEverything: false, reaches: own }, [peer], undefined)?.kind,
+  ).toBe(kind);
 });

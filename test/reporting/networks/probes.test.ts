@@ -5,8 +5,10 @@ import { createPair, type Pair } from '#src/sim/pair/pair.ts';
 import { asked, statusOf } from '#test/cluster/support/cluster.ts';
 import { places } from '#test/cluster/support/guests.ts';
 
-function newPair(attributes = ''): Pair {
-  const generate: typeof pairXml = (wiring) => pairXml(wiring).replace('<rm', `<rm ${attributes}`);
+const PROBES = 'network_probes="yes"';
+
+function newPair(attributes = PROBES): Pair {
+  const generate: typeof pairXml = (wiring) => pairXml(wiring).replace(PROBES, attributes);
   const pair = createPair(AS_IN_THE_GUIDE, 1, { generate });
   onTestFinished(() => pair.world.end());
   return pair;
@@ -50,6 +52,9 @@ test('without evidence, only a named target or a failover moves a guest', async 
   world.network.cut(1, 2, { link: LAN, oneWay: true });
   await pair.run(75_000);
   expect(faults(pair)).toEqual(['network.doubtful node1', 'network.doubtful node2']);
+  world.host(1).daemon?.restartParts();
+  await pair.run(20_000);
+  expect(faults(pair)).toEqual(['network.doubtful node1', 'network.doubtful node2']);
   await asked(world, world.host(1).daemon?.service({ verb: 'migrate', service: 'guest1' }));
   expect(places(world)).toBe('1 2');
   await migrate(pair, 'guest1', 'node2');
@@ -80,8 +85,37 @@ test.each([
   expect(faults(pair)).toEqual(expected);
 });
 
-test('a skipped network causes no warning', async () => {
-  const pair = await startedPair('skip_network_probes="br7, br0"');
+test('selective rules move no guest, and cause a warning only until both hosts have them', async () => {
+  const pair = await startedPair();
+  pair.world.bridges.setFiltering(2, 'selective');
+  await pair.run(45_000);
+  expect(faults(pair)).toEqual(['network.doubtful node2']);
+  pair.world.bridges.setFiltering(1, 'selective');
+  await pair.run(75_000);
+  expect(faults(pair)).toEqual([]);
+  expect(places(pair.world)).toBe('1 2');
+});
+
+test('firewalls that begin to drop everything on both hosts are reported', async () => {
+  const pair = await startedPair();
+  for (const node of NODES) pair.world.bridges.setFiltering(node, true);
+  await pair.run(30_000);
+  expect(faults(pair)).toEqual(['guest.cut-off node1', 'guest.cut-off node2']);
+});
+
+test.each([
+  [NODES, []],
+  [[2], ['network.down node2']],
+])('a bridge that has no uplink when nodes %j boot causes %j', async (nodes, expected) => {
+  const pair = newPair();
+  for (const node of nodes) pair.world.bridges.setUplinks(node, false);
+  pair.world.powerOnAll();
+  await pair.run(90_000);
+  expect(faults(pair)).toEqual(expected);
+});
+
+test.each(['', `${PROBES} skip_network_probes="br7, br0"`])('<rm %s> sends no probes', async (attributes) => {
+  const pair = await startedPair(attributes);
   pair.world.bridges.setFiltering(2, true);
   await pair.run(40_000);
   expect(faults(pair)).toEqual([]);
