@@ -2,6 +2,7 @@
  * Reads the host's firewall after it has dropped a probe. Rules for certain addresses or ports may still pass the guests'
  * packets, so only a firewall without such exceptions proves that the guests are cut off.
  */
+import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 import { type AskPorts, ask } from '#src/preflight/ask-host.ts';
 
 /** The rules of each chain in the syntax of nft, including the line that declares its hook and policy. */
@@ -30,6 +31,8 @@ export async function dropsEverything(ports: AskPorts, bridge: string): Promise<
     ask(ports, 'iptables-save', []),
     ask(ports, 'nft', ['--terse', 'list', 'ruleset']),
   ]);
+  // Truncated output may lack the exceptions.
+  if ([iptables, nft].some((text) => Buffer.byteLength(text) >= OUTPUT_LIMIT)) return false;
   return [iptablesFilter(iptables), ...nftTables(nft)].some((table) =>
     [...table].some(([chain, rules]) => {
       const policy = /hook forward .*policy (\w+)/.exec(rules.join('\n'))?.[1];

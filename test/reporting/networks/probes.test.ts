@@ -129,3 +129,19 @@ test('a peer without a reporter is no fault, and its finding expires', async () 
   await pair.run(70_000);
   expect(faults(pair)).toEqual([]);
 });
+
+test('a rolling reboot stops at a host whose network does not return', async () => {
+  const pair = await startedPair();
+  const { world } = pair;
+  for (const node of NODES) pair.setBootTime(node, 20_000);
+  // The wait for returning guests would otherwise outlast the probes.
+  await migrate(pair, 'guest2', 'node1');
+  await pair.until('readiness', () => statusOf(world, 1).readiness?.state === 'ready', 90_000);
+  world.apply({ kind: 'reboot-all', node: 1 });
+  await pair.until('the first reboot', () => world.host(2).daemon === undefined, 120_000);
+  world.network.cut(1, 2, { link: LAN });
+  const { daemon } = world.host(1);
+  await pair.run(120_000);
+  expect(world.host(1).daemon === daemon).toBe(true);
+  expect(statusOf(world, 1).rollingReboot?.state).toBe('failed');
+});
