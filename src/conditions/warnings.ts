@@ -937,7 +937,7 @@ export const WARNINGS = {
     severity: 'warning',
     area: 'guests',
     meaning:
-      'A node cannot reach libvirt or the migration ports on another node. A failover does not use them.',
+      'A node cannot reach libvirt or the migration ports on another node, or that node lacks an inserted medium. A failover is not affected.',
     title: ({ node }) => `Live migration from ${node} would fail`,
     impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
     render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),

@@ -342,6 +342,8 @@ export const MigrationFault = object({
   isConnected: optional(flag()),
   /** The cause is a device of the target. */
   isDevice: optional(flag()),
+  /** The target lacks a medium of the running guest. */
+  isMedium: optional(flag()),
   timedOut: optional(flag()),
 });
 
@@ -366,6 +368,7 @@ export type HostSummary = Infer<typeof HostSummary>;
 export const HostSummary = object({
   ...diskFields,
   wall: optional(number("The member's time")),
+  logins: optional(text('Changes with the settings or the keys of sshd')),
   hasKey: optional(flag('The key file is usable')),
   error: optional(text("The first error in the member's status")),
 });

@@ -211,6 +211,7 @@ export const CALLS = {
   'guest-edit': command(object({ guest: text(), text: text(), replaces: text(), by: text(), who: text() })),
   'guest-replacements': member(guest, schemas.replacementList, 20_000),
   'guest-obstacle': member(guest, object({ obstacle: optional(schemas.DeviceObstacle) }), 5_000),
+  'missing-paths': member(object({ paths: texts }), object({ missing: texts }), 10_000),
   'guest-other-data': member(guest, object({ cause: optional(text()) }), 25_000),
   'guest-accept-devices': command(object(acceptDevicesFields), { differences: list(text()) }),
   /** Tests the member's migration connections and compares the CPUs now. Each address of a node may take 10 s. */

@@ -41,6 +41,7 @@ import {
 import { asFindings, checkHost } from '#src/preflight/guests/host-check.ts';
 import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';
+import { inspectPaths } from '#src/preflight/paths.ts';
 import { providedFor } from '#src/preflight/provided.ts';
 import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
@@ -69,7 +70,7 @@ export interface GuestCommands
     HandlersOf<'guests'>,
     'mayStart' | 'claimDisks' | 'definition' | 'storedState' | 'edit' | 'acceptDevices'
   > {
-  readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices'>;
+  readonly handlers: CallHandlers<'guests-here' | 'guests-fit-here' | 'guest-devices' | 'missing-paths'>;
   /** The errors that `picket guest add` would report for the guests that `next` adds or changes, one line each. */
   errorsOfChanged(next: ClusterConfig): Promise<readonly string[]>;
   waits(): readonly Condition[];
@@ -298,6 +299,10 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
           );
         });
         return { ...fits, guests: await Promise.all(amended) };
+      },
+      async 'missing-paths'({ paths }) {
+        const seen = await inspectPaths(deps.ports, paths);
+        return { missing: paths.filter((path) => seen.get(path)?.is === 'missing') };
       },
       'guest-devices'({ name }) {
         const guest = guestsOf(deps.config()).get(name)?.resource;

@@ -57,12 +57,12 @@ export async function refreshFacts(
           ...replies.flatMap(({ node: from, faults }) =>
             faults
               .filter(({ services, isDevice }) => isDevice !== true && services.includes(serviceOf(guest)))
-              .map(({ to, cause, fix, isConnected = false }) => ({
+              .map(({ to, cause, fix, isConnected = false, isMedium }) => ({
                 from,
                 to: deps.nodeName(to),
                 cause,
                 fix: fix.text,
-                isCpu: isConnected,
+                isCpu: isConnected && !isMedium,
               })),
           ),
         ],

@@ -43,6 +43,7 @@ import { commitEdit, type EditCommitDeps, type RecordOutcome } from './edit-comm
 import type { GuestLifecycle } from './guarded-agents.ts';
 import { createGuestNotes, type GuestNotes } from './hook-notes.ts';
 import { createGuestLifecycle, type NodeGuestLifecycle } from './lifecycle.ts';
+import type { GuestTexts } from './live-media.ts';
 import { createMemoryMeter } from './memory-meter.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { createGuestNetworks } from './networks.ts';
@@ -79,6 +80,7 @@ export interface GuestManager extends HandlersOf<'guests'>, Pick<GuestCommands, 
   /** Hooks for the agents; see guarded-agents.ts. */
   readonly lifecycle: GuestLifecycle;
   readonly networks: GuestNetworks;
+  readonly texts: GuestTexts;
   readonly standbyInputs: StandbyInputs;
   readonly standbyResults: StandbyResults;
   /** The cluster's definition of the guest or, before there is one, this node's. Never rejects. */
@@ -327,6 +329,7 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
         ? deps.rpc().forward('guest-accept-devices', request)
         : accept(request),
     // libvirt's messages quote the addresses of other hosts, which may contain passwords.
+    texts: { storedDefinition, liveDefinition: (guest) => liveXml.get(guest) },
     look: async (...args) => mapTexts(await commands.look(...args), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),

@@ -24,6 +24,7 @@ import { type ConnectionTest, connectionFault, createRouteTest } from '#src/pref
 import type { Peers } from '#src/preflight/guests/fit-check.ts';
 import type { PeerReach } from '#src/preflight/guests/guest-types.ts';
 import { migratable } from '#src/resources/migratable.ts';
+import type { LiveMedia } from './live-media.ts';
 
 export interface MigrationWatchDeps
   extends GuardDeps,
@@ -43,6 +44,7 @@ export interface MigrationWatchDeps
     | undefined;
   /** Never rejects. */
   readonly connect: (uri: string) => Promise<ConnectionTest>;
+  readonly media: LiveMedia;
   readonly redact: (text: string) => string;
 }
 
@@ -88,6 +90,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   const failedUris = new Set<string>();
   const blockedStreams = new Map<string, BlockedStream>();
   let migrating: readonly string[] = [];
+  let media = '';
   let reloads = 0;
   const loop = createLoop(
     clock,
@@ -187,7 +190,11 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   async function findCurrentFaults(id: NodeId, isThorough: boolean): Promise<readonly MigrationFault[]> {
     const before = reloads;
     const node = config().nodes.find((one) => one.id === id);
-    const faults = node === undefined ? [] : await findFaults(node, isThorough);
+    if (node === undefined) return [];
+    const faults = [
+      ...(await findFaults(node, isThorough)),
+      ...(await deps.media.faults(migrants(config(), id), node)),
+    ];
     return reloads === before ? faults : findCurrentFaults(id, isThorough);
   }
 
@@ -230,6 +237,9 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   function round(): Millis {
+    const inserted = deps.media.state();
+    if (inserted !== media) for (const peer of peers.values()) peer.dueAt = clock.now();
+    media = inserted;
     for (const [node, peer] of current()) if (clock.now() >= peer.dueAt) void guard(test, skip)(node, peer);
     return TICK_MS;
   }
@@ -278,7 +288,9 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         ),
     warnings: (): readonly Condition[] =>
       [...peers.values()]
-        .flatMap(({ failures, faults }) => (failures >= FAILURES_TO_WARN ? faults : []))
+        .flatMap(({ failures, faults }) =>
+          faults.filter(({ isMedium }) => isMedium || failures >= FAILURES_TO_WARN),
+        )
         .map(({ cause, fix }) =>
           condition('migration.unreachable', { node: deps.nodeName(self), cause, fix }),
         ),

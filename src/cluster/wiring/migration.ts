@@ -6,6 +6,7 @@ import type { Guard } from '#src/cluster/base/guard.ts';
 import { combined } from '#src/cluster/base/monitor.ts';
 import type { NodeDeps } from '#src/cluster/base/node-deps.ts';
 import { type CpuWatch, createCpuWatch } from '#src/cluster/guests/cpu-watch.ts';
+import { createLiveMedia, type GuestTexts } from '#src/cluster/guests/live-media.ts';
 import {
   createMigrationWatch,
   type MigrationWatch,
@@ -22,7 +23,7 @@ import {
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
-import { configuredRoutes, migrationRoutes, testConnection } from '#src/preflight/guests/connection.ts';
+import { configuredRoutes, migrationRoutes, testMigrationTarget } from '#src/preflight/guests/connection.ts';
 import { libvirtUri } from '#src/preflight/guests/local-definition.ts';
 
 /** A slow comparison must not cost a plan the results of the connection tests. */
@@ -38,6 +39,7 @@ export function wireMigrationWatch(
   { agents, ports, guestsDirectory, runDirectory }: NodeDeps,
   redact: (text: string) => string,
   guard: Guard,
+  texts: GuestTexts,
 ): Connections | undefined {
   if (guestsDirectory === undefined) return undefined;
   const streams = ports.probes && createStreamPorts({ ...context, ports, probes: ports.probes });
@@ -47,10 +49,11 @@ export function wireMigrationWatch(
     redact,
     streams,
     guard,
+    media: createLiveMedia(context, texts),
     members: () => context.membership().agreement.activeView?.members.map(({ id }) => id) ?? [],
     routes: async ({ attributes }, to, config) =>
       configuredRoutes(config, await hostUri(ports.files), attributes, to),
-    connect: (uri) => testConnection(ports, uri),
+    connect: (uri) => testMigrationTarget(ports, uri),
   };
   const connections = createMigrationWatch(deps);
   const cpus = createCpuWatch({

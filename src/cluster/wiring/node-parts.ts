@@ -306,6 +306,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
     node,
     configManager.redact,
     reports.guard('checks'),
+    guests.texts,
   );
   const unencrypted: NodeParts['unencrypted'] = wireUnencryptedMigrations(context, node, connections);
   const strays = createStrayGuard(node, local, configManager, membership, rpc);

@@ -9,7 +9,9 @@ import { legacy } from '#src/conditions/legacy.ts';
 import { run } from '#src/conditions/step.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
+import { readTree, textAt } from '#src/config/xml/tree.ts';
+import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { type Answer, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import type { PeerReach } from './guest-types.ts';
 
 export type ConnectionTest = Omit<PeerReach, 'node' | 'blocked'>;
@@ -38,6 +40,22 @@ export function migrationRoutes(
     uri: route.uri,
     stream: plainStream(route, settings, target.nodeName),
   }));
+}
+
+const SAME_HOST = 'libvirt refuses a migration, because both hosts have the UUID';
+
+function hostUuid(capabilities: Answer): string {
+  return capabilities.kind === 'done' ? textAt(readTree(capabilities.stdout), 'host', 'uuid') : '';
+}
+
+/** Also detects cloned hosts. libvirt may take long to list its capabilities, which is no fault. Never rejects. */
+export async function testMigrationTarget(ports: VirshPorts, uri: string): Promise<ConnectionTest> {
+  const test = await testConnection(ports, uri);
+  if (test.why !== '' || !uri.startsWith('qemu+')) return test;
+  const [own, theirs] = await Promise.all(
+    [QEMU_URI, uri].map((one) => virshAt(ports, one)(['capabilities']).then(hostUuid)),
+  );
+  return own !== '' && own === theirs ? { ...test, why: `${SAME_HOST} ${own}` } : test;
 }
 
 /** Never rejects. */
@@ -78,11 +96,15 @@ export function connectionFault(
   test: ConnectionTest,
 ): { readonly cause: string; readonly fix: Advice; readonly timedOut: boolean } {
   const { uri, why, timedOut = legacy.isLibvirtTimeout(why) } = test;
-  const cause = `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
+  const cause = why.startsWith(SAME_HOST)
+    ? `${from} and ${to}: ${why}`
+    : `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
   return { cause, fix: connectionRemedy(from, { ...test, timedOut }), timedOut };
 }
 
 export function connectionRemedy(from: string, { uri, why, changedKey, timedOut }: ConnectionTest): Advice {
+  if (why.startsWith(SAME_HOST))
+    return advise`on ${from}, set host_uuid in /etc/libvirt/libvirtd.conf (or virtqemud.conf) to the output of uuidgen, and restart that daemon`;
   const works = advise`${run(from, 'virsh', '-c', uri, 'uri')} must succeed as root without prompting`;
   if (/^[a-z]+\+tls:/.test(uri) && timedOut !== true)
     return advise`install libvirt's certificates and enable its TLS socket on every node, or use another migrate_transport; on ${from}, ${works}`;

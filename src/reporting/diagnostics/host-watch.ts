@@ -43,6 +43,8 @@ export const INSPECTION_MS: Millis = HOST_CHECK_MS + 2_000;
 /** This is shorter than the timeout of the call `host-summary`. */
 const REINSPECT_MS: Millis = 3_000;
 
+/** A directory changes when a file in it is replaced. */
+const SSHD = ['/etc/ssh', '/etc/ssh/sshd_config', '/etc/ssh/sshd_config.d', '/run/sshd.pid'];
 const NOTHING: Found = { silent: [], skewed: [], blocked: [] };
 
 type Peer = HostSummary & {
@@ -71,6 +73,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
   const { self, core, clock, state, config } = deps;
   const node = deps.nodeName(self);
   let byDoctor = NOTHING;
+  /** The state of sshd on each peer, by its ID and its boot. */
+  const logins = new Map<string, string | undefined>();
   let isReloaded = false;
 
   async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
@@ -195,13 +199,18 @@ export function createHostWatch(deps: PartContext): HostWatch {
   function askPeers(reinspect: boolean, silent: readonly Peer[]): Promise<readonly Peer[]> {
     const others = state.view?.members.filter(({ id }) => id !== self) ?? [];
     return Promise.all(
-      others.map(async ({ id }): Promise<Peer> => {
+      others.map(async ({ id, incarnation }): Promise<Peer> => {
         const peer = deps.nodeName(id);
         const sent = clock.now();
         const reply =
           silent.find((one) => one.node === peer) ??
           (await deps.rpc().ask(id, 'host-summary', { reinspect }));
         if (!(reply instanceof Error)) {
+          const boot = `${id} ${incarnation.boot}`;
+          const before = logins.get(boot);
+          // A login is too expensive to test every minute, so a change on the peer triggers the test.
+          if (before && reply.logins && before !== reply.logins) void core.refreshConnections();
+          logins.set(boot, reply.logins ?? before);
           const unsure = (clock.now() - sent) / 2;
           const offset = reply.wall && { ahead: Math.round(reply.wall + unsure - clock.wall()), unsure };
           return { ...reply, node: peer, ...(offset && { offset }) };
@@ -255,11 +264,13 @@ export function createHostWatch(deps: PartContext): HostWatch {
       if (reinspect) await waitAtMost(clock, REINSPECT_MS, system.run(false));
       const { volumes = [], backingDisks = [] } = system.latest() ?? {};
       const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));
+      const sshd = await Promise.all(SSHD.map((path) => deps.ports.files.stat(path).catch(() => undefined)));
       const hasKey = isUsableKey(key.latest());
       return {
         volumes,
         backingDisks,
         hasKey,
+        logins: sshd.map((one) => one?.changed).join(),
         wall: Math.round(clock.wall()),
         ...(first && { error: first.summary ?? first.text }),
       };

@@ -29,6 +29,8 @@ const SOFTWARE = [
   ...['qemu', 'qemu/firmware', 'qemu-kvm', 'seabios', 'OVMF'].map((name) => `/usr/share/${name}`),
   ...['/usr/lib/x86_64-linux-gnu/qemu', '/usr/lib/ipxe/qemu', '/usr/lib64/qemu-kvm', '/usr/bin/swtpm'],
 ];
+/** A trial may activate these daemons, so only their exit or restart is a change. */
+const HELPERS = ['virtlogd', 'virtlockd'].map((daemon) => `/run/${daemon}.pid`);
 /** Only the presence of these devices matters, because udev and logind keep changing their attributes. */
 const DEVICES = ['/dev/kvm', '/dev/net/tun'];
 
@@ -36,6 +38,8 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
   const { clock, files } = ports;
   let shared = { until: 0, asked: new Set<string>(), seen: new Map<string, string>(), mounts: '' };
   let stamps = { until: 0, byPath: new Map<string, Promise<string>>() };
+  const helpers = new Map<string, string>();
+  let helperExits = 0;
 
   function stamp(path: string): Promise<string> {
     if (clock.now() >= stamps.until) stamps = { until: clock.now() + OBSERVATION_AGE, byPath: new Map() };
@@ -80,7 +84,12 @@ export function createHostObserver(ports: ReportingHost['ports']): HostObserver 
         ...own.map(({ path }) => path),
         ...(emulator ? [emulator] : []),
       ];
-      return (await Promise.all(paths.map(stamp))).join(' ');
+      for (const path of HELPERS) {
+        const current = await stamp(path);
+        if (![undefined, '-', current].includes(helpers.get(path))) helperExits += 1;
+        helpers.set(path, current);
+      }
+      return [helperExits, ...(await Promise.all(paths.map(stamp)))].join(' ');
     },
     expire() {
       shared.until = 0;

@@ -1,5 +1,6 @@
 /** When a node tests its migration connections, and what it reports. */
 import { expect, test } from 'vitest';
+import { createLiveMedia } from '#src/cluster/guests/live-media.ts';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createStreamPorts } from '#src/cluster/health/stream-ports.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
@@ -24,6 +25,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     logins: [] as string[],
     broken: [] as string[],
     isBusy: false,
+    disk: '',
     members: [1, 2],
     state: 'started',
     routes: [FIRST, SECOND],
@@ -79,6 +81,19 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
         data: `tcp://${URL.parse(uri)?.host}`,
       })),
     streams: streamsOf(1),
+    media: createLiveMedia(
+      {
+        self: 1,
+        config: () => config,
+        ledger,
+        nodeName: () => 'node1',
+        rpc: () => ({ ask: async () => ({ missing: ['/a.iso'] }) }),
+      } as never,
+      {
+        liveDefinition: () => `<domain type="kvm"><name>a</name><devices>${host.disk}</devices></domain>`,
+        storedDefinition: async () => undefined,
+      },
+    ),
     async connect(uri) {
       host.logins.push(uri);
       if (host.isBusy) return { uri, why: 'timed out', timedOut: true };
@@ -203,6 +218,18 @@ test('the diagnosis of a failed migration tests the port that it used', async ()
   expect(await streams.test(2, 'tcp://10.0.0.2', 'failed')).toBe('open');
   host.isAllowed = (port) => port !== 49152;
   expect(await streams.test(2, 'tcp://10.0.0.2', 'failed')).toHaveProperty('cause');
+});
+
+test('an inserted medium that the target lacks is reported until it is ejected', async () => {
+  const { host, watch, run } = watching();
+  await run(60_000);
+  host.disk = '<disk type="file" device="cdrom"><source file="/a.iso"/><target dev="hdc"/><readonly/></disk>';
+  await run(10_000);
+  expect(watch.warnings()).toMatchObject([{ text: expect.stringContaining('change-media a hdc --eject') }]);
+  expect(await watch.refresh()).toMatchObject([{ services: ['service:a'] }]);
+  host.disk = '';
+  await run(10_000);
+  expect(watch.warnings()).toEqual([]);
 });
 
 test('timeouts cause a warning only if they last', async () => {

@@ -4,7 +4,7 @@ import { good } from '#src/apps/cli/setup/change.ts';
 import { createMigrationWatch } from '#src/cluster/guests/migration-watch.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Command } from '#src/host/ports.ts';
-import { testConnection } from '#src/preflight/guests/connection.ts';
+import { testConnection, testMigrationTarget } from '#src/preflight/guests/connection.ts';
 import { findPeers } from '#src/preflight/guests/fit-check.ts';
 
 const [LAN, CABLE] = ['192.0.2.2', '198.51.100.2'];
@@ -42,4 +42,16 @@ test.each([
   const reach = [{ node: 'n2', why: expect.stringMatching(why), ...blocked }];
   expect(await watch.reach([peers, peers])).toMatchObject([reach, reach]);
   expect(logins).toEqual(tried);
+});
+
+test.each([
+  ['u1', /both hosts have the UUID u1/],
+  ['u2', /^$/],
+])('a target with the host UUID %s', async (uuid, why) => {
+  async function run({ args }: Command): Promise<unknown> {
+    const stdout = `<capabilities><host><uuid>${args.join().includes(LAN) ? uuid : 'u1'}</uuid></host></capabilities>`;
+    return { kind: 'exited', code: 0, stdout, stderr: '' };
+  }
+  const ports = { clock: createClock(), commands: { run } } as never;
+  expect((await testMigrationTarget(ports, `qemu+ssh://${LAN}/system`)).why).toMatch(why);
 });

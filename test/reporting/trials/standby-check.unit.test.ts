@@ -46,6 +46,7 @@ function standby({
     '/iso/tools.iso': 'file',
     '/sys/class/net/br0': 'directory',
     '/run/libvirtd.pid': 'file',
+    '/run/virtlogd.pid': 'file',
     '/etc/libvirt/nwfilter': 'directory',
     [EMULATOR]: 'file',
   };
@@ -261,7 +262,7 @@ test('an unchanged guest is tried once, and a missing path needs no trial', asyn
   }
 });
 
-test.each([EMULATOR, '/run/libvirtd.pid', '/etc/libvirt/nwfilter'])(
+test.each([EMULATOR, '/run/libvirtd.pid', '/run/virtlogd.pid', '/etc/libvirt/nwfilter'])(
   'a change of %s causes a trial',
   async (path) => {
     const { host, after } = standby();

@@ -1,0 +1,75 @@
+/** Finds the media that were inserted into a running guest, but that a migration's target lacks. A standby checks only the definition. */
+import type { MigrationFault } from '#src/cluster/base/call-schemas.ts';
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { advise } from '#src/conditions/advise.ts';
+import { run } from '#src/conditions/step.ts';
+import { guestsOf, type KeptGuest } from '#src/config/guests.ts';
+import type { NodeConfig } from '#src/config/model.ts';
+import { type DomainDisk, parseDomain } from '#src/libvirt/domain-xml.ts';
+import { belongsToHost } from '#src/preflight/guests/fit-check.ts';
+import { providedFor } from '#src/preflight/provided.ts';
+
+export interface GuestTexts {
+  liveDefinition(guest: string): string | undefined;
+  storedDefinition(guest: string): Promise<string | undefined>;
+}
+
+export interface LiveMedia {
+  /** A text that changes when a medium is inserted or ejected on this node. */
+  state(): string;
+  /** Never rejects. */
+  faults(guests: readonly KeptGuest[], to: NodeConfig): Promise<readonly MigrationFault[]>;
+}
+
+export function createLiveMedia(
+  {
+    self,
+    config,
+    ledger,
+    nodeName,
+    rpc,
+  }: Pick<NodeContext, 'self' | 'config' | 'ledger' | 'nodeName' | 'rpc'>,
+  texts: GuestTexts,
+): LiveMedia {
+  function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
+    const live =
+      serviceEntry(ledger(), service)?.owner === self ? texts.liveDefinition(resource.name) : undefined;
+    const disks = live === undefined ? [] : (parseDomain(live)?.disks ?? []);
+    return disks.filter(({ readonly, optional, source }) => readonly && !optional && source.startsWith('/'));
+  }
+
+  async function faultsOf(guest: KeptGuest, to: NodeConfig): Promise<readonly MigrationFault[]> {
+    const { name } = guest.resource;
+    const media = mediaOf(guest).filter(({ source }) => belongsToHost(source, providedFor(config(), name)));
+    if (media.length === 0) return [];
+    const defined = parseDomain((await texts.storedDefinition(name)) ?? '')?.disks ?? [];
+    const paths = media.flatMap(({ source }) => (defined.some((one) => one.source === source) ? [] : source));
+    const reply =
+      paths.length === 0 ? { missing: paths } : await rpc().ask(to.id, 'missing-paths', { paths });
+    const from = nodeName(self);
+    return media
+      .filter(({ source }) => !(reply instanceof Error) && reply.missing.includes(source))
+      .map(({ target, source, device }) => {
+        const removal =
+          device === 'disk' ? ['detach-disk', name, target] : ['change-media', name, target, '--eject'];
+        return {
+          to: to.id,
+          services: [guest.service],
+          cause: `${name} uses ${source}, which does not exist on ${to.name}`,
+          fix: advise`copy the file to ${to.name}, or run on ${from}: ${run(from, 'virsh', ...removal, '--live')}`,
+          isConnected: true,
+          isMedium: true,
+        };
+      });
+  }
+
+  return {
+    state: () =>
+      [...guestsOf(config()).values()]
+        .flatMap(mediaOf)
+        .map(({ source }) => source)
+        .join(),
+    faults: async (guests, to) => (await Promise.all(guests.map((guest) => faultsOf(guest, to)))).flat(),
+  };
+}
