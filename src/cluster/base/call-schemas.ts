@@ -368,7 +368,7 @@ export type HostSummary = Infer<typeof HostSummary>;
 export const HostSummary = object({
   ...diskFields,
   wall: optional(number("The member's time")),
-  logins: optional(text('Changes with the settings or the keys of sshd')),
+  logins: optional(text('Changes with the settings of sshd and libvirt')),
   hasKey: optional(flag('The key file is usable')),
   error: optional(text("The first error in the member's status")),
 });

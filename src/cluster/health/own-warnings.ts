@@ -27,7 +27,7 @@ const CHECK_INTERVAL_MS: Millis = 2_000;
 const STORED_WITHIN_MS: Millis = 3_000;
 
 /** Matches the ID of a resource, which may follow the path of its parents. */
-const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb):/;
+const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb|vm):/;
 
 /**
  * Whether the other members must show this warning about a local resource too. DRBD is excluded, because every node

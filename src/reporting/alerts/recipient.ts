@@ -84,6 +84,7 @@ export function createRecipient(deps: RecipientDeps): Recipient {
   function track(problems: readonly Problem[], announced: Announced | undefined): readonly Problem[] {
     const known = new Set(announced?.ids);
     for (const one of problems) {
+      if (!one.isExpected) lastSeen.warning = clock.now();
       if (!one.isSettled && !known.has(one.id)) continue;
       lastSeen.warning = clock.now();
       if (one.severity === 'critical') lastSeen.critical = clock.now();

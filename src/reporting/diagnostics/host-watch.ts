@@ -44,7 +44,14 @@ export const INSPECTION_MS: Millis = HOST_CHECK_MS + 2_000;
 const REINSPECT_MS: Millis = 3_000;
 
 /** A directory changes when a file in it is replaced. */
-const SSHD = ['/etc/ssh', '/etc/ssh/sshd_config', '/etc/ssh/sshd_config.d', '/run/sshd.pid'];
+const LOGIN_FILES = [
+  '/etc/ssh',
+  '/etc/ssh/sshd_config',
+  '/etc/ssh/sshd_config.d',
+  '/run/sshd.pid',
+  '/etc/libvirt/libvirtd.conf',
+  '/etc/libvirt/virtqemud.conf',
+];
 const NOTHING: Found = { silent: [], skewed: [], blocked: [] };
 
 type Peer = HostSummary & {
@@ -73,7 +80,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
   const { self, core, clock, state, config } = deps;
   const node = deps.nodeName(self);
   let byDoctor = NOTHING;
-  /** The state of sshd on each peer, by its ID and its boot. */
+  /** The state of LOGIN_FILES on each peer, by its ID and its boot. */
   const logins = new Map<string, string | undefined>();
   let isReloaded = false;
 
@@ -264,13 +271,15 @@ export function createHostWatch(deps: PartContext): HostWatch {
       if (reinspect) await waitAtMost(clock, REINSPECT_MS, system.run(false));
       const { volumes = [], backingDisks = [] } = system.latest() ?? {};
       const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));
-      const sshd = await Promise.all(SSHD.map((path) => deps.ports.files.stat(path).catch(() => undefined)));
+      const files = await Promise.all(
+        LOGIN_FILES.map((path) => deps.ports.files.stat(path).catch(() => undefined)),
+      );
       const hasKey = isUsableKey(key.latest());
       return {
         volumes,
         backingDisks,
         hasKey,
-        logins: sshd.map((one) => one?.changed).join(),
+        logins: files.map((one) => one?.changed).join(),
         wall: Math.round(clock.wall()),
         ...(first && { error: first.summary ?? first.text }),
       };

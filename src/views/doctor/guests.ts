@@ -84,7 +84,8 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
   const summarize = (all: readonly GuestFinding[], about: readonly string[]): readonly Finding[] => {
     const worst = all.find(({ severity }) => severity === 'error') ?? all[0];
     if (worst === undefined) return [];
-    const more = all.length === 1 ? '' : ` (and ${all.length - 1} more)`;
+    const others = all.filter(({ severity }) => severity === worst.severity).length - 1;
+    const more = others === 0 ? '' : ` (and ${others} more)`;
     const text = `${name}: ${worst.text}${more}`;
     return [
       { code: 'guest.check-failed', area: 'guests', severity: worst.severity, nodes: about, text, steps },

@@ -99,6 +99,14 @@ test('a problem that ends within the settling time causes no alert', async () =>
   expect(await alertsOver(HOUR, (t) => [t < 30 && problem('link'), t < 15 && outage('down')])).toEqual([]);
 });
 
+test('a brief problem delays the end of an incident', async () => {
+  const alerts = await alertsOver(300, (t) => [
+    t < 60 && problem('link'),
+    t >= 90 && t < 115 && problem('disk'),
+  ]);
+  expect(lines(alerts)).toEqual(['30 began warning', '170 cleared ok']);
+});
+
 test('an incident begins, gets worse, improves, persists and clears, whatever its figures', async () => {
   const alerts = await alertsOver(
     3 * HOUR,
