@@ -942,6 +942,16 @@ export const WARNINGS = {
     impact: ({ node }) => `${node} cannot be drained, and its shutdown would restart its guests`,
     render: ({ fix }: Named<'node' | 'cause'> & { fix: Advice }) => ({ remedies: [fix] }),
   },
+  'migration.unproven': {
+    severity: 'warning',
+    area: 'guests',
+    meaning:
+      "A guest's last live migration has failed within the last hour, and no check has found the cause.",
+    render: ({ service, target, cause }: Named<'node' | 'service' | 'target' | 'cause'>) => ({
+      summary: `the last migration of ${service} to ${target} failed: ${cause}`,
+      remedies: [advise`correct the cause, then run: ${picket('move', service, target)}`],
+    }),
+  },
   'migration.cpu-differs': {
     severity: 'warning',
     area: 'guests',

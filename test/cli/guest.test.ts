@@ -152,6 +152,12 @@ db0    vm:db0   -           -           node1
     { kind: 'guests', names: [] },
     { kind: 'guests', names: ['db0'] },
   ]);
+  cluster.guestsResult = {
+    nodes: [],
+    guests: ['a', 'b'].map((name) => ({ ...REPORT, name, service: name })),
+  };
+  const { stdout } = await runCli('picket', ['doctor'], { socket: socketPath });
+  expect(stdout.match(/no bridge.*/g)).toEqual(['no bridge br0; this affects 2 guests']);
 });
 
 test('a node that cannot check its guests is shown as unknown, and doctor reports it once', async () => {

@@ -9,6 +9,7 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import { type GuardDeps, skip, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
+import { lastTrials } from '#src/cluster/ledger/trial-records.ts';
 import type { Candidate } from '#src/cluster/services/unencrypted-migrations.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import type { BlockedStream } from '#src/conditions/firewall.ts';
@@ -67,6 +68,8 @@ const RETRY_MS: Millis = 15_000;
 const LONGEST_RETRY_MS: Millis = 2 * 60_000;
 /** A restart of libvirt or sshd must not cause a warning. */
 const FAILURES_TO_WARN = 3;
+/** Only a migration can refute an unexplained failure, which must not cause a permanent warning. */
+const UNPROVEN_MS: Millis = 60 * 60_000;
 
 interface Route {
   readonly uri: string;
@@ -76,6 +79,8 @@ interface Route {
 interface Peer {
   dueAt: Millis;
   failures: number;
+  /** When the peer joined or last had a fault, which explains the failed migrations until then. Wall-clock ms. */
+  explainedAt: Millis;
   faults: readonly MigrationFault[];
   /** The next test must use the port that a migration would use. */
   isThorough?: boolean;
@@ -203,6 +208,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       (faults) => {
         peer.testing = undefined;
         peer.isThorough = false;
+        if (peer.faults.length + faults.length > 0) peer.explainedAt = clock.wall();
         peer.faults = faults;
         // A timeout may only mean that a host is busy, so it takes twice as many to cause a warning.
         const weight = faults.every(({ timedOut }) => timedOut) ? 0.5 : 1;
@@ -230,9 +236,28 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
     return config().nodes.flatMap((node) => {
       if (node.id === self || !members.includes(node.id)) return [];
       const failures = suspects.delete(node.id) ? FAILURES_TO_WARN : 0;
-      const peer = peers.get(node.id) ?? { dueAt: clock.now() + RETRY_MS, failures, faults: [] };
+      const peer = peers.get(node.id) ?? {
+        dueAt: clock.now() + RETRY_MS,
+        failures,
+        faults: [],
+        explainedAt: clock.wall(),
+      };
       peers.set(node.id, peer);
       return [[node, peer] as const];
+    });
+  }
+
+  function unexplainedFailures(): readonly Condition[] {
+    return [...guestsOf(config())].flatMap(([guest, { service }]) => {
+      const entry = serviceEntry(deps.ledger(), service);
+      const last = entry?.owner === self && entry.state === 'started' ? entry.notTo?.at(-1) : undefined;
+      const peer = last && peers.get(last.node);
+      if (last === undefined || peer === undefined || peer.faults.length > 0) return [];
+      const trial = lastTrials(deps.ledger(), last.node)?.guests.find((one) => one.guest === guest);
+      if (last.at <= Math.max(peer.explainedAt, trial?.reproduced ?? 0, clock.wall() - UNPROVEN_MS))
+        return [];
+      const names = { node: deps.nodeName(self), target: deps.nodeName(last.node) };
+      return condition('migration.unproven', { ...names, service, cause: last.why });
     });
   }
 
@@ -293,6 +318,7 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         )
         .map(({ cause, fix }) =>
           condition('migration.unreachable', { node: deps.nodeName(self), cause, fix }),
-        ),
+        )
+        .concat(unexplainedFailures().slice(0, 3)),
   };
 }

@@ -87,8 +87,11 @@ export function migrationTarget(
   const node = config.nodes.find((one) => one.id === id);
   // A guest leaves a dead uplink before the deadtime of that link may have passed.
   const isDown = (link: number): boolean => {
-    const { up, silentFor = 0 } = peer?.links[link] ?? {};
-    return up === false || silentFor - (peer?.silentFor ?? 0) >= config.heartbeat.warntime;
+    const { up, silentFor = 0, longest } = peer?.links[link] ?? {};
+    // A TCP stream stalls on a link that drops large packets.
+    return (
+      up === false || longest !== undefined || silentFor - (peer?.silentFor ?? 0) >= config.heartbeat.warntime
+    );
   };
   return node && { nodeName: node.name, addresses: migrationAddresses(config, node, isDown) };
 }

@@ -147,7 +147,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
   });
 
   const peers: Inspection<readonly Peer[]> = inspection('peers', {
-    interval: MINUTE,
+    interval: 40_000,
     read: (isRequested) => askPeers(false, isRequested ? byDoctor.silent : []),
     problems: (all) =>
       all.flatMap(({ node: peer, problem, error, offset }) => {

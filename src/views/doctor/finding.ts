@@ -15,6 +15,8 @@ export interface Finding {
   readonly code: Code | keyof typeof FINDINGS;
   /** With `host.check-failed`, the code of the host check. */
   readonly check?: string;
+  /** With `guest.check-failed`, the text without the guest's name. */
+  readonly cause?: string;
   readonly area: Area;
   /** `error`: something is wrong now, or would be at the next failure. */
   readonly severity: 'error' | 'warning';

@@ -88,7 +88,15 @@ function ofGuest({ name, findings, nodes }: GuestReport): readonly Finding[] {
     const more = others === 0 ? '' : ` (and ${others} more)`;
     const text = `${name}: ${worst.text}${more}`;
     return [
-      { code: 'guest.check-failed', area: 'guests', severity: worst.severity, nodes: about, text, steps },
+      {
+        code: 'guest.check-failed',
+        area: 'guests',
+        severity: worst.severity,
+        nodes: about,
+        text,
+        cause: worst.text,
+        steps,
+      },
     ];
   };
   const checked = nodes.filter((one) => whyUnchecked(one) === undefined);

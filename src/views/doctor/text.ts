@@ -12,7 +12,7 @@ export function reportText(
   now: Millis,
   { palette, width }: OutputStyle,
 ): string {
-  const lines = findings.flatMap((one) => {
+  const lines = withoutRepeatedCauses(findings).flatMap((one) => {
     const { severity, text, nodes, since, steps } = one;
     const paint = severity === 'error' ? palette.bad : palette.careful;
     const where =
@@ -44,6 +44,21 @@ export function reportText(
   return [...lines, ...(lines.length > 0 && rows.length > 0 ? [''] : []), ...columns(rows, width, 0)].join(
     '\n',
   );
+}
+
+/** Prints a fault of several guests once, and not at all if a condition names it. The JSON keeps every finding. */
+function withoutRepeatedCauses(findings: readonly Finding[]): readonly Finding[] {
+  return findings.flatMap((one) => {
+    const { cause, severity, nodes, text } = one;
+    if (cause === undefined) return one;
+    const similar = findings.filter(
+      (other) => other.severity === severity && other.nodes.join() === nodes.join(),
+    );
+    const same = similar.filter((other) => other.cause === cause);
+    const isNamed = similar.some((other) => other.code === 'guest.host-unfit' && other.text.includes(cause));
+    if (isNamed || same[0] !== one) return [];
+    return same.length === 1 ? one : { ...one, text: `${text}; this affects ${same.length} guests` };
+  });
 }
 
 function placeOf({ steps: [step] }: Finding): string {

@@ -25,6 +25,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     logins: [] as string[],
     broken: [] as string[],
     isBusy: false,
+    notTo: [] as object[],
     disk: '',
     members: [1, 2],
     state: 'started',
@@ -37,7 +38,15 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
   const clock = createClock(timeline, () => 0, { over: false });
   const ledger = () => {
     const migration = host.state === 'migrating' && { migration: { to: 2, by: 'picket', since: 0, why: '' } };
-    return ledgerOf(record('service:a', { ...entry('stopped'), owner: 1, state: host.state, ...migration }));
+    return ledgerOf(
+      record('service:a', {
+        ...entry('stopped'),
+        owner: 1,
+        state: host.state,
+        notTo: host.notTo,
+        ...migration,
+      }),
+    );
   };
   const streamsOf = (self: number): ReturnType<typeof createStreamPorts> =>
     createStreamPorts({
@@ -102,7 +111,14 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     redact: (text) => text,
   });
   watch.start();
-  return { host, config, watch, streams: streamsOf(1), run: (ms: number) => timeline.run(ms, () => {}) };
+  return {
+    host,
+    config,
+    watch,
+    clock,
+    streams: streamsOf(1),
+    run: (ms: number) => timeline.run(ms, () => {}),
+  };
 }
 
 test('all guests share one login every five minutes', async () => {
@@ -229,6 +245,16 @@ test('an inserted medium that the target lacks is reported until it is ejected',
   expect(await watch.refresh()).toMatchObject([{ services: ['service:a'] }]);
   host.disk = '';
   await run(10_000);
+  expect(watch.warnings()).toEqual([]);
+});
+
+test('a failed migration is a warning, until a test has found a cause and its repair', async () => {
+  const { host, watch, clock, run } = watching();
+  await run(60_000);
+  host.notTo = [{ node: 2, at: clock.wall(), why: 'refused' }];
+  await run(600_000);
+  expect(watch.warnings()).toMatchObject([{ code: 'migration.unproven', service: 'service:a' }]);
+  for (host.broken of [[FIRST, SECOND], []]) await watch.refresh();
   expect(watch.warnings()).toEqual([]);
 });
 
