@@ -103,6 +103,8 @@ function isSideEffect(one: State, { status, conditions, away }: Situation): bool
     return away.length > 0 || nodes.some(({ standby }) => standby !== undefined);
   // A node that has been updated first may offer more CPU features than the node whose turn it is.
   if (hasCode(one, 'migration.cpu-differs')) return nodes.some(({ standby }) => standby !== undefined);
+  // A return is retried, and its node may have just booted.
+  if (hasCode(one, 'migration.unproven')) return conditions.some((wait) => hasCode(wait, 'return.pending'));
   if (isResync(one, status)) return true;
   if (one.area === 'cluster.xml') return kinds.includes('config-apply') || kinds.includes('node-change');
   if (hasCode(one, 'node.other-key', 'key.unusable') && kinds.includes('key-rotate')) return true;
