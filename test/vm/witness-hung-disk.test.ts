@@ -29,23 +29,25 @@ async function throttle(pair: VirtualPair, host: string, limits: { bps?: number;
 async function hang(pair: VirtualPair, host: string) {
   await throttle(pair, host, { bps: 1 });
   await reported(pair, host, 'drbd.disk-hung');
-  // The peer's guest has continued, and no command is blocked on the host.
-  expect(await pair.shell(peerOf(host), 'cat /proc/drbd')).toContain('ds:UpToDate/Outdated C r');
+  // A busy peer can report the disk before its guest continues. The wait ends before a fence would have the same effect.
+  await expect
+    .poll(() => pair.shell(peerOf(host), 'cat /proc/drbd'), { timeout: 75_000, interval: 2_000 })
+    .toContain('ds:UpToDate/Outdated C r');
+  // No command is blocked on the host.
   expect(await pair.shell(host, 'timeout 30 drbdsetup status')).toContain('role:Primary');
 }
 
 async function createPair(): Promise<VirtualPair> {
   const pair = await obtainVirtualPair('witness');
   await replaceTimeout(pair, LAB_TIMEOUT, PEER_TIMEOUT);
-  async function destroy() {
-    for (const host of HOSTS) await pair.lab.throttleDisk(host, {});
-    await replaceTimeout(pair, PEER_TIMEOUT, LAB_TIMEOUT);
-  }
+  // Only hosts that outlive the test need their settings back.
+  if (process.env['PICKET_LAB_PAIR'] === undefined) return pair;
   return {
     ...pair,
     async destroy() {
       try {
-        await destroy();
+        for (const host of HOSTS) await pair.lab.throttleDisk(host, {});
+        await replaceTimeout(pair, PEER_TIMEOUT, LAB_TIMEOUT);
       } finally {
         await pair.destroy();
       }

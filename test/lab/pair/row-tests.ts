@@ -19,9 +19,10 @@ export function defineRowTests<Hosts extends Pair>(
   });
   afterEach(async ({ task }) => {
     if (pair === undefined || task.result?.state !== 'fail') return;
-    console.error(await pair.logs());
-    await pair.destroy();
+    const failed = pair;
     pair = undefined;
+    console.error(await failed.logs().catch(String));
+    await failed.destroy();
   });
   afterAll(() => pair?.destroy());
 
