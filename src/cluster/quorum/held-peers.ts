@@ -22,7 +22,10 @@ function heardPeers({ membership }: Deps): readonly PeerView[] {
     .filter(({ state }) => isHeard(state));
 }
 
-/** Whether the active view would have a majority with the held peers that respond. No other majority can form then. */
+/**
+ * Whether the active view would have a majority with the responding peers that are held or between views. This only
+ * postpones a stop. If such a peer joins another majority, that majority must still fence this node.
+ */
 export function hasMajorityWithHeld(deps: Deps): boolean {
   const { activeView, ledger } = deps.membership().agreement;
   // A view without quorum cannot record a hold, and a peer whose disk was repaired needs a moment to rejoin.
