@@ -48,6 +48,8 @@ export interface MembershipDelegate
   toLeave?(): boolean;
   /** Whether storage on this node is waiting for a peer to be fenced. */
   awaitsFence?(): boolean;
+  /** Whether services use replicated disks. Their stall causes a ledger write, often through the same controller. */
+  replicatesDisks?(): boolean;
   /** See cluster/fencing/futile-hold.ts. */
   servesNothing?(): boolean;
   canReplace?(held: NodeId): boolean;

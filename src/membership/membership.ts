@@ -34,6 +34,9 @@ import { createVerdicts, type Verdicts } from './verdicts.ts';
 import { createReminding, type Reminding } from './view-reminder.ts';
 import { createViewless } from './viewless.ts';
 
+/** With the timeouts before and after it, this gives a disk controller about a minute for its reset. */
+const DISK_STALL_MS: Millis = 40_000;
+
 export class Membership {
   readonly agreement: Agreement;
   readonly echoing: Echoing;
@@ -164,6 +167,7 @@ export class Membership {
       reportedState: (peer) => this.#detector.peer(peer, ports.clock.now())?.heartbeat?.state,
       isStarting: (peer) => this.peer(peer)?.heartbeat?.ready === false,
       held: (peer) => this.held(peer) !== undefined,
+      awaitsDisk: (peer) => this.#awaitsDisk(peer),
       steadySince: (peer) => this.#detector.steadySince(peer, this.#now()),
     });
     const { clock } = ports;
@@ -428,6 +432,16 @@ export class Membership {
     this.#moveSessions();
     this.#proposing.consider();
     this.#reminding.recheck();
+  }
+
+  /** No view can form during this wait, so it ends if another member needs a failover. */
+  #awaitsDisk(peer: NodeId): boolean {
+    const { self, delegate } = this.#deps;
+    const { unstored, view } = this.peer(peer)?.heartbeat ?? {};
+    const others = this.agreement.view?.members.filter(({ id }) => id !== self.id) ?? [];
+    if (unstored === undefined || view !== undefined || delegate.replicatesDisks?.() !== true) return false;
+    if (this.#viewless.longer(peer, DISK_STALL_MS, this.#now())) return false;
+    return others.some(({ id }) => id === peer) && others.every(({ id }) => isHeard(this.peer(id)?.state));
   }
 
   #moveSessions(): void {

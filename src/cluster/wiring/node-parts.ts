@@ -165,6 +165,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       toLeave: () => departure.postponed,
       raceTerms: () => raceTermsOf(config(), quorum.isIndependent()),
       awaitsFence: (): boolean => drbd.waits().length > 0,
+      replicatesDisks: () => local.prerequisites.known('drbd').length > 0,
       servesNothing: () => servesNothing(config(), local, watches.networks()),
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
