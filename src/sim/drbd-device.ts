@@ -22,6 +22,8 @@ export interface Side {
   closing: boolean;
   /** The disk was stalled when the connection was lost, so it may lack the Outdated mark. */
   stalled: boolean;
+  /** The peer has continued although this copy is UpToDate, so only the ledger prevents its use. */
+  needsBar: boolean;
   /** The guest's write that waits for a disk. `disks` lists the nodes that have not completed it. */
   pending: { readonly since: Millis; readonly disks: Set<number> } | undefined;
   /** Whether this side allows two Primaries. */
@@ -105,6 +107,7 @@ function newSide(): Side {
     frozen: false,
     closing: false,
     stalled: false,
+    needsBar: false,
     pending: undefined,
     twoPrimaries: false,
     standAlone: false,

@@ -203,6 +203,17 @@ function diskOf({ dead, missing, disk }: Side): string {
   return dead || missing ? 'Diskless' : disk;
 }
 
+/** Only the volumes that are closing their connection are simulated. */
+export function procDrbd({ devices }: DrbdWorld, node: number): string {
+  const lines = devices.flatMap(({ sides }, minor) => {
+    const one = sides[node - 1];
+    return one?.closing
+      ? ` ${minor}: cs:NetworkFailure ro:${one.role}/Unknown ds:${diskOf(one)}/DUnknown`
+      : [];
+  });
+  return lines.join('\n');
+}
+
 function statusText(world: DrbdWorld, device: Device, node: number): readonly string[] {
   const mine = world.side(device, node);
   const peer = world.side(device, 3 - node);

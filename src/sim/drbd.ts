@@ -32,8 +32,8 @@ export interface DrbdParts {
   readonly isActive: (service: string, node: number) => boolean;
   /** Whether a fence device has reported a false result, so that both sides may have continued. */
   readonly excused: () => boolean;
-  /** Whether the ledger on the node's disk records that the copy of `owner` has diverged. */
-  readonly knowsDivergence: (node: number, owner: number, resource: string) => boolean;
+  /** Whether the ledger on the node's disk forbids the use of its copy. */
+  readonly isBarred: (node: number, resource: string) => boolean;
   readonly report: ReportViolation;
 }
 
@@ -44,7 +44,7 @@ export interface DrbdWorld {
   isDelayed(device: Device, node: number): boolean;
   /** Whether a disk of the service hangs on the node. */
   isHung(service: string, node: number): boolean;
-  /** Whether the node's hung disk has blocked its own guest for long, or keeps the I/O of its peer suspended. */
+  /** Whether the node's hung disk has blocked its own guest for two minutes, or a second Primary for about one. */
   needsFence(node: number): boolean;
   /** Detaches the node's disk, unless its peer lacks the data. Like a failed disk, it later needs a full resync. */
   detachDisk(device: Device, node: number): boolean;
@@ -102,6 +102,7 @@ const HANDLER_MS: Millis = 60_000;
 /** `ko-count` times `timeout`, as `picket disk` configures them. */
 const PEER_TIMEOUT_MS: Millis = 9_000;
 const LONG_HANG_MS: Millis = 120_000;
+const TWO_PRIMARIES_HANG_MS: Millis = 55_000;
 const ASK_AGAIN_MS: Millis = 250;
 
 function isAttached(side: Side | undefined): boolean {
@@ -114,6 +115,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   const listeners = new Set<{ readonly node: number; readonly line: (text: string) => void }>();
   const all = [...devices].map(([name, use]) => newDevice(name, use));
   const cannotOutdate = new Set<number>();
+  let ticks = 0;
   let resyncTime = RESYNC_MS;
   let quietLoss = QUIET_LOSS;
   let lossTime: Millis | undefined;
@@ -179,11 +181,20 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
 
   /** Verifies that the peer cannot promote its copy, or has gone down since the last connection. */
   function verifyPeerOutdated(device: Device, node: number, peer: SimHost): true {
-    const { role, disk, missing, stalled } = side(device, peer.id);
-    // A stalled disk cannot store the mark, so the peer must have stored in its ledger that this copy continues.
-    const isBarred = stalled && parts.knowsDivergence(peer.id, node, device.name);
-    const isUsable = role === 'Primary' || (disk === 'UpToDate' && !missing && !isBarred);
+    const copy = side(device, peer.id);
+    // A stalled disk cannot store the mark, so the peer's ledger must replace it.
+    copy.needsBar = copy.stalled && parts.isBarred(peer.id, device.name);
+    const isUsable = copy.role === 'Primary' || (copy.disk === 'UpToDate' && !copy.missing && !copy.needsBar);
     return !isUsable || verifyPeerOff(device, node, peer);
+  }
+
+  /** The ledger must bar a stalled copy until DRBD or an operator has decided about it. */
+  function verifyBar(device: Device, node: number): void {
+    const copy = side(device, node);
+    copy.needsBar &&= copy.disk === 'UpToDate' && !device.connected && !copy.chosen && !device.decided;
+    if (!copy.needsBar || parts.isBarred(node, device.name)) return;
+    copy.needsBar = false;
+    parts.report('S6', `nothing prevents the use of the stale copy of ${device.name} on node ${node}`);
   }
 
   /** The handler script first reads the answer that picketd has prepared in advance. */
@@ -406,6 +417,10 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
   function tick(): void {
     const isLinked = parts.reaches();
     advanceDisks();
+    ticks += 1;
+    // Reading a ledger is expensive, so the devices take turns.
+    const due = all[ticks % Math.max(all.length, 10)];
+    if (due !== undefined) for (const node of [1, 2]) verifyBar(due, node);
     for (const device of all) {
       const reaches = isLinked && !device.broken && device.sides.every(({ up }) => up);
       write(device, reaches);
@@ -443,11 +458,11 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     isHung: (service, node) => disksOf(service, node).some((device) => hangs(device, node)),
     needsFence: (node) =>
       disks.speed(node) === 'hangs' &&
-      ((disks.isLocked(node) && all.some((device) => side(device, 3 - node).frozen)) ||
-        all.some((device, minor) => {
-          const isNeeded = side(device, node).role === 'Primary' || disks.isLocked(node);
-          return isNeeded && (disks.busyFor(node, minor) ?? 0) >= LONG_HANG_MS;
-        })),
+      all.some((device, minor) => {
+        const isPrimary = side(device, node).role === 'Primary';
+        const limit = isPrimary && side(device, 3 - node).frozen ? TWO_PRIMARIES_HANG_MS : LONG_HANG_MS;
+        return (isPrimary || disks.isLocked(node)) && (disks.busyFor(node, minor) ?? 0) >= limit;
+      }),
     detachDisk(device, node) {
       const peer = side(device, 3 - node);
       if (!device.connected || peer.disk !== 'UpToDate' || !isAttached(peer)) return false;

@@ -26,7 +26,7 @@ const MAX_SYNC_MS = 3;
 const MIN_SLOW_MS = 200;
 const MAX_SLOW_MS = 4_000;
 
-const BLOCK_FILES = /^\/(proc\/diskstats|sys\/class\/block)/;
+const BLOCK_FILES = /^\/(proc\/(diskstats|drbd)|sys\/class\/block)/;
 
 /** Only the existence of a reserve is simulated. */
 const RESERVE = new Uint8Array(1);

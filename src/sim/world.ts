@@ -23,7 +23,7 @@ import type { WorldParts } from './daemon-run.ts';
 import type { Wires } from './datagrams.ts';
 import { createDrbdWorld } from './drbd.ts';
 import type { DeviceUse } from './drbd-device.ts';
-import { drbdPrograms } from './drbd-tools.ts';
+import { drbdPrograms, procDrbd } from './drbd-tools.ts';
 import { meet, repair, settle } from './ending.ts';
 import { createGuests } from './guests.ts';
 import { createHost, type SimHost } from './host.ts';
@@ -293,9 +293,13 @@ export function createWorldFrom(
       hosts: () => hosts,
       report: invariants.report,
       reaches: replicates,
-      knowsDivergence(node, owner, resource) {
+      isBarred(node, resource) {
         const ledger = new Map(readLedger(host(node).disk)?.records.map((one) => [one.key, one]));
-        return copyRecordOf(ledger, owner, resource)?.diverged !== undefined;
+        const own = copyRecordOf(ledger, node, resource);
+        const mark = copyRecordOf(ledger, 3 - node, resource)?.diverged;
+        return (
+          own?.needsComparison === true || (mark !== undefined && !own?.supersedes?.includes(mark.since))
+        );
       },
       isActive: (service, node) => invariants.where(service).includes(node),
       excused: () => invariants.excused.size > 0,
@@ -366,7 +370,7 @@ export function createWorldFrom(
       locks,
       bridges,
       memory,
-      blockFiles: () => drbd.disks.kernelFiles(self.id),
+      blockFiles: () => new Map(drbd.disks.kernelFiles(self.id)).set('/proc/drbd', procDrbd(drbd, self.id)),
       readTimer: (timerReader ?? power.timerReader)(self.id),
       programs: new Map([
         [FENCE_PROGRAM, power.program(self.id)],

@@ -236,9 +236,9 @@ export const DISKS: readonly Sabotage[] = [
     rules: ['S6'],
     patches: [
       {
-        file: 'cluster/drbd/live-peer.ts',
-        find: 'return isBarred',
-        replace: 'return isBarred !== undefined',
+        file: 'cluster/drbd/outdate.ts',
+        find: 'return (await bar(name))',
+        replace: 'return bar !== undefined',
       },
     ],
     seeds: 0,
@@ -250,9 +250,9 @@ export const DISKS: readonly Sabotage[] = [
     rules: ['S6'],
     patches: [
       {
-        file: 'cluster/drbd/outdate.ts',
-        find: 'return appearsConnected(resource.name)',
-        replace: 'return appearsConnected === undefined',
+        file: 'cluster/drbd/stalled-copies.ts',
+        find: 'if (appearsConnected(resource)) {',
+        replace: 'if (appearsConnected(resource)) return Promise.resolve(true); {',
       },
     ],
     seeds: 0,

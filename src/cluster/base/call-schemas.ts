@@ -238,8 +238,6 @@ export const OutdateResult = object({
   state: oneOf(['outdated', 'detached', 'connected', 'refused']),
   /** A phrase that follows the name of the node. */
   why: text(),
-  /** Set if the copy stays UpToDate on a stalled disk. The result then applies only once the caller's mark is listed. */
-  storedMarks: optional(list(number())),
   /** Set if a refusal may end when the node's disk recovers. */
   isStalled: optional(flag()),
 });

@@ -44,7 +44,11 @@ export function createCallDecider(
       const copy = mayOutdate(drbd) ? livePeer.copyOf(call, drbd.role === 'Primary') : undefined;
       const overtaken = copies.whyOvertaken(call.note.resource);
       const isReplaceable = call.liveSince !== undefined && canReplaceThisNode(peer);
-      return decideDrbd({ ...drbdFacts(deps, { ...call, peer, copy }, drbd), overtaken, isReplaceable });
+      const { resource } = call.note;
+      const needsComparison =
+        deps.isConfigured(resource) && copies.copiesOf(resource).own.record?.needsComparison;
+      const facts = drbdFacts(deps, { ...call, peer, copy }, drbd);
+      return decideDrbd({ ...facts, overtaken, isReplaceable, needsComparison });
     }
     const { resource } = call.note;
     const isBack =

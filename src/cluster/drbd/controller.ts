@@ -22,6 +22,7 @@ import { committedLedger } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
+import { createBlockedQuery } from './blocked-query.ts';
 import { drbdWaits, hold, warningsOfCall } from './call.ts';
 import { type CallRunnerDeps, createCallRunner } from './call-runner.ts';
 import { createDrbdClaiming, type DrbdClaimingDeps } from './claim-requests.ts';
@@ -42,6 +43,7 @@ import { createOpenCalls, type OpenCallsDeps } from './open-calls.ts';
 import { createOutdater } from './outdate.ts';
 import { createProvenCopies } from './proven-copies.ts';
 import { createProvenOff } from './proven-off.ts';
+import { createStalledCopies, type StalledCopies } from './stalled-copies.ts';
 import { createStalledDisks, type StalledDisksDeps } from './stalled-disks.ts';
 import type { StartGuard } from './start-guard.ts';
 import { createSurvivalKeeper, type SurvivalDeps, type SurvivalKeeper } from './survival.ts';
@@ -122,7 +124,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     log: deps.log,
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
-  const copies = createCopyTracker({ ...deps, known });
+  const copies = createCopyTracker({ ...deps, known, isObsolete: (name) => stalled.isObsolete(name) });
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
   const disks = createStalledDisks({ ...deps, known, copies, claiming, kernelStatus });
   const connectionTimes = createConnectionTimes(clock);
@@ -164,6 +166,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     self: deps.self.id,
     copies,
     mayYield: claiming.mayYield,
+    suspendedFor: missed.suspendedFor,
     async probeStateDisk() {
       if (deps.inSyncPath === undefined) return;
       await deps.files.writeDurably(`${deps.inSyncPath}.probe`, new Uint8Array(1), 0o600).catch(() => {});
@@ -183,19 +186,21 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     cancel: ending.signal,
   });
   const outdate = createOutdater({
-    drbd: deps.drbd,
-    storedMarks: copies.storedMarks,
+    drbd: deps.drbd && { ...deps.drbd, query: createBlockedQuery(deps.drbd, deps.files, clock) },
     isStalled: disks.isStalled,
-    appearsConnected(resource) {
-      const isBehind = known().some(({ name, replica }) => name === resource && replica?.connected);
-      // DRBD sends no events while its worker thread waits for the disk.
-      if (isBehind) deps.refreshKnown();
-      return isBehind;
-    },
+    bar: (resource) => stalled.bar(resource),
     objection(resource) {
       if (copies.isAhead(resource)) return 'may have newer data';
       return calls.of(resource).some(({ state }) => state === 'held') ? 'is being promoted' : undefined;
     },
+  });
+  const stalled: StalledCopies = createStalledCopies({
+    ...deps,
+    known,
+    copies,
+    isStalled: disks.isStalled,
+    outdate: (resources) => outdate({ resources }),
+    cancel: ending.signal,
   });
 
   /**
@@ -283,6 +288,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
 
   function follow(): void {
     copies.follow();
+    stalled.follow();
     survival.follow();
     for (const [name, replica] of new Map(known().map((one) => [one.name, one.replica]))) {
       connectionTimes.observe(name, replica);

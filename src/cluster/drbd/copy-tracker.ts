@@ -51,6 +51,8 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   /** The DRBD resources of cluster.xml. */
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
   readonly unready: ServicePrerequisites['unready'];
+  /** See StalledCopies. */
+  readonly isObsolete?: (resource: string) => boolean;
   readonly sendReport: SendReport;
   /** See WatchdogController.overdueAt. */
   readonly overdueAt: () => Millis | undefined;
@@ -87,9 +89,9 @@ export interface CopyTracker {
    * Marks this copy as diverged before it continues without a live peer. DRBD forgets that the peer's copy is Outdated
    * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
    */
-  announceAlone(resource: string): Divergence;
-  /** The IDs of all nodes' marks that this node has stored. A coordinator may store a change later than its members. */
-  storedMarks(resource: string): readonly Millis[];
+  announceAlone(resource: string): void;
+  /** Forbids the use of this copy until DRBD has compared it. Resolves with true once this node has stored that. */
+  bar(resource: string): Promise<boolean>;
   /** Whether all members have stored that mark. True for a resource that is not in cluster.xml, which needs none. */
   isAnnounced(resource: string): boolean;
   /** Call this when DRBD can no longer act on the answer. The mark then follows the state of the copy again. */
@@ -102,6 +104,8 @@ export interface CopyTracker {
 }
 
 const STORE_MS: Millis = 20_000;
+/** The peer's request must not time out in the meantime. */
+const BAR_MS: Millis = 4_000;
 /** After a stall of the host, DRBD can report a lost connection as established for this long. */
 const LOSS_DETECTION_MS: Millis = 30_000;
 
@@ -192,11 +196,18 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     }
   }
 
+  async function awaitLedger(isStored: () => boolean, limit: Millis): Promise<boolean> {
+    const end = clock.now() + limit;
+    while (!isStored() && clock.now() < end) await deps.nextChange(end - clock.now());
+    return isStored();
+  }
+
   function follow(): void {
     adoptInvalidRecord();
     if (isOverdue()) for (const [name, record] of records) records.set(name, afterAbsence(record, boot));
     let survived: readonly string[] | undefined;
     for (const { name, replica, mayBeUp } of known()) {
+      if (deps.isObsolete?.(name)) continue;
       const missing = mayBeUp ? undefined : observeDown(copiesOf(name));
       if (missing !== undefined) records.set(name, missing);
       if (replica?.outdated !== true) beingForced.delete(name);
@@ -259,8 +270,6 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
     },
     async choose(resource, who, missingOn) {
       const since = Math.round(clock.wall());
-      const end = clock.now() + STORE_MS;
-      const isStored = (): boolean => stored(resource)?.diverged?.since === since;
       beingForced.add(resource);
       beforeChoice.set(resource, records.get(resource));
       const copies = copiesOf(resource);
@@ -269,8 +278,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
         missingOn === undefined ? choose(copies, who, since) : created(copies, who, since, missingOn),
       );
       publisher.follow();
-      while (!isStored() && clock.now() < end) await deps.nextChange(end - clock.now());
-      return isStored();
+      return awaitLedger(() => stored(resource)?.diverged?.since === since, STORE_MS);
     },
     withdraw(resource) {
       beingForced.delete(resource);
@@ -302,14 +310,20 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       const mark = announced.get(resource) ?? pendingMark(copiesOf(resource), Math.round(clock.wall()));
       announced.set(resource, mark);
       follow();
-      return mark;
     },
-    storedMarks: (resource) =>
-      deps
-        .config()
-        .nodes.flatMap(
-          ({ id }) => copyRecordOf(committedLedger(agreement()), id, resource)?.diverged?.since ?? [],
-        ),
+    async bar(resource) {
+      const record = records.get(resource);
+      if (record === undefined) return false;
+      records.set(resource, { ...record, needsComparison: true });
+      publisher.follow();
+      const key = drbdKey(self.id);
+      // A change in flight may lift the stored bar of an earlier loss.
+      const isSettled = (): boolean =>
+        agreement().intendedLedger.get(key) === committedLedger(agreement()).get(key);
+      const isBarred = (): boolean =>
+        [records.get(resource), stored(resource)].every((one) => one?.needsComparison);
+      return awaitLedger(() => isBarred() && isSettled(), BAR_MS);
+    },
     isAnnounced(resource) {
       if (!known().some(({ name }) => name === resource)) return true;
       const mark = stored(resource)?.diverged;

@@ -23,6 +23,8 @@ export interface DrbdFacts {
   readonly chosen: boolean;
   /** See CopyTracker.whyOvertaken. */
   readonly overtaken?: string | undefined;
+  /** See CopyRecord. */
+  readonly needsComparison?: boolean | undefined;
   /** Whether the peer is a live member that could fence this node, and then run all of its services. */
   readonly isReplaceable?: boolean;
   /** Whether the connection to the peer is established. */
@@ -100,6 +102,8 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
     const why = `${refusal.why}, so ${peer.name} fences it and takes over`;
     return { ...decision('yield', why, `${reconnected}, or this node is fenced`), remedy };
   }
+  if (drbd.role !== 'Primary' && facts.needsComparison && !facts.chosen)
+    return decision('refuse', `${peer.name} may have newer data`, reconnected);
   if (isFrozen(drbd) && facts.overtaken !== undefined) {
     const why = `${peer.name} may have newer data, because ${facts.overtaken}`;
     return decision('wait', why, `${reconnected}, or you reset this node`);

@@ -26,6 +26,8 @@ export interface LivePeerDeps extends Pick<NodeContext, 'clock' | 'config' | 'me
   readonly isConfigured: (resource: string) => boolean;
   /** See DrbdClaiming.mayYield. */
   readonly mayYield: () => boolean;
+  /** See MissedCalls. */
+  readonly suspendedFor: (resource: string) => Millis;
   /** See MigrationAborter.abort. */
   readonly abortMigrations: (resource: string, peer: Member) => void;
   /** Resolves when the disk of the state directory has responded to a write. */
@@ -41,7 +43,7 @@ export interface LivePeer {
 }
 
 /**
- * The delay before the first request. With `ping-int 2`, all resources have detected the loss by then, and a lost carrier
+ * The time from a loss to the first request. With `ping-int 2`, all resources have detected the loss by then, and a lost carrier
  * has been noticed. A host whose links fail in quick succession also leaves its peer able to take over.
  */
 const SETTLE_MS: Millis = 2_500;
@@ -104,11 +106,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
         return { state: 'refused', why: 'runs a release that cannot outdate its copy on request' };
       if (found.state !== 'detached')
         return { state: found.state, why: found.why, isStalled: found.isStalled };
-      if (!deps.isConfigured(name)) return { state: 'refused', why: found.why };
-      const isBarred = found.storedMarks?.includes(deps.copies.announceAlone(name).since) ?? true;
-      return isBarred
-        ? { state: 'outdated', why: found.why }
-        : { state: 'connected', why: 'has a stalled disk, and has not recorded the loss yet' };
+      return { state: deps.isConfigured(name) ? 'outdated' : 'refused', why: found.why };
     };
   }
 
@@ -133,13 +131,22 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     if (isNewlyRefused) deps.checkDevices();
   }
 
+  /** The start of the handler, which takes seconds on a busy host, is part of the wait. */
+  function settlingTime(calls: Negotiation['calls']): Millis {
+    const left = [...calls.keys()].filter(needsReply).map(({ note, askedAt }) => {
+      const handlerTime = deps.suspendedFor(note.resource) - (clock.now() - askedAt);
+      return SETTLE_MS - Math.max(0, handlerTime);
+    });
+    return Math.max(0, ...left);
+  }
+
   async function run(peer: NodeId, negotiation: Negotiation, isNewLoss: boolean): Promise<void> {
     const { calls } = negotiation;
     negotiation.isBusy = true;
     const limit = PROBE_DEADTIMES * config().heartbeat.deadtime;
     // A node whose state disk hangs is about to be fenced, and the peer then needs its copies.
     const probe = isNewLoss ? waitAtMost(clock, limit, deps.probeStateDisk(), deps.cancel) : undefined;
-    await pause(clock, isNewLoss ? SETTLE_MS : REPEAT_MS, deps.cancel);
+    await pause(clock, isNewLoss ? settlingTime(calls) : REPEAT_MS, deps.cancel);
     if ([...calls.keys()].some(({ note }) => deps.isConfigured(note.resource))) await probe;
     for (const call of calls.keys()) if (!needsReply(call)) calls.delete(call);
     const member = deps.membership().agreement.activeView?.members.find(({ id }) => id === peer);

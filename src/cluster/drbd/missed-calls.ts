@@ -28,6 +28,8 @@ export interface MissedCallsDeps extends Pick<NodeContext, 'clock' | 'config'> {
 
 export interface MissedCalls {
   observe(resource: string, replica: ReplicaState | undefined): void;
+  /** How long the resource's I/O has been observed as suspended. */
+  suspendedFor(resource: string): Millis;
   /** Call this when the handler has contacted the daemon. */
   handlerRan(resource: string): void;
   /**
@@ -44,7 +46,7 @@ const HANDLER_START_MS: Millis = 5_000;
 
 export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
   const { clock, self } = deps;
-  const suspended = new Map<string, { cancel: Cancel }>();
+  const suspended = new Map<string, { readonly since: Millis; cancel: Cancel }>();
   const ranAt = new Map<string, Millis>();
   /** When the handler first failed for each resource, wall-clock ms. */
   const failures = new Map<string, Millis>();
@@ -91,7 +93,7 @@ export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
         return void suspended.delete(resource);
       }
       if (suspended.has(resource)) return;
-      const watch = { cancel: (): void => {} };
+      const watch = { since: clock.now(), cancel: (): void => {} };
       const isCurrent = (): boolean => suspended.get(resource) === watch;
       const schedule = (): void => {
         if (!isCurrent()) return;
@@ -102,6 +104,7 @@ export function createMissedCalls(deps: MissedCallsDeps): MissedCalls {
       suspended.set(resource, watch);
       schedule();
     },
+    suspendedFor: (resource) => Math.max(0, clock.now() - (suspended.get(resource)?.since ?? Infinity)),
     handlerRan(resource) {
       ranAt.set(resource, clock.now());
       failures.delete(resource);

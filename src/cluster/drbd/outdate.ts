@@ -3,26 +3,29 @@
  * mark in its metadata and refuses to promote such a copy, so the peer can continue without fencing this node.
  *
  * On a hung disk, that command would never return, and would block all other DRBD commands on this host. Such a copy is
- * reported as detached instead, so that only the peer's record in the ledger prevents its use.
+ * barred in the ledger instead (stalled-copies.ts), and reported as detached.
  */
 
 import type { OutdateResult } from '#src/cluster/base/call-schemas.ts';
-import type { CallHandlers } from '#src/cluster/base/calls.ts';
 import type { Drbd, DrbdResource } from '#src/host/ports.ts';
 import { createSlots } from '#src/resources/node/slots.ts';
 import { isClosing, isFrozen } from './decision.ts';
 
 export interface OutdaterDeps {
-  readonly drbd: Pick<Drbd, 'query' | 'outdate'> | undefined;
+  readonly drbd:
+    | (Pick<Drbd, 'outdate'> & { query(names: readonly string[]): ReturnType<Drbd['query']> })
+    | undefined;
   /** Why the copy must not be outdated, although it is not in use. */
   readonly objection: (resource: string) => string | undefined;
   /** Whether the disk is known to hang or to be extremely slow. */
   readonly isStalled: (resource: string) => boolean;
-  /** Whether this daemon last observed the copy as connected. That observation would supersede the peer's record. */
-  readonly appearsConnected: (resource: string) => boolean;
-  /** See CopyTracker.storedMarks. */
-  readonly storedMarks: (resource: string) => readonly number[];
+  /** See CopyTracker.bar. */
+  readonly bar: (resource: string) => Promise<boolean>;
 }
+
+type Outdater = (request: {
+  readonly resources: readonly string[];
+}) => Promise<{ copies: Record<string, OutdateResult> }>;
 
 /** Thirty concurrent programs would delay the heartbeats. */
 const CONCURRENCY = 4;
@@ -30,17 +33,11 @@ const UNPROMOTABLE: ReadonlySet<string> = new Set(['Outdated', 'Inconsistent']);
 const WITHOUT_DISK: ReadonlySet<string> = new Set(['Diskless', 'Failed']);
 
 /** Returns the handler of the peer's request, which never rejects. */
-export function createOutdater({
-  drbd,
-  objection,
-  isStalled,
-  appearsConnected,
-  storedMarks,
-}: OutdaterDeps): CallHandlers['drbd-outdate'] {
+export function createOutdater({ drbd, objection, isStalled, bar }: OutdaterDeps): Outdater {
   const slots = createSlots(() => CONCURRENCY);
 
   async function inspect(names: readonly string[]): Promise<readonly (OutdateResult | undefined)[]> {
-    const found = (await drbd?.query()) ?? { problem: 'DRBD is not available' };
+    const found = (await drbd?.query(names)) ?? { problem: 'DRBD is not available' };
     if ('problem' in found)
       return names.map(() => refusal(`cannot query DRBD (${found.problem})`, found.silent));
     const blocker = found.find((one) => requiresFence(one, names.includes(one.name)));
@@ -48,23 +45,22 @@ export function createOutdater({
     const kept =
       blocker &&
       refusal(`keeps its copy, because ${blocker.name} cannot continue without a fence`, isClosing(blocker));
-    return names.map((name) => {
+    // A node whose disk is stalled will not be that survivor.
+    const isSurvivor = blocker !== undefined && !isClosing(blocker);
+    const results = names.map(async (name) => {
       const resource = found.find((one) => one.name === name);
-      return stateOf(resource) ?? kept ?? (resource && stalledState(resource));
+      const mustBar = resource !== undefined && !isSurvivor && (isClosing(resource) || isStalled(name));
+      return stateOf(resource) ?? (mustBar ? giveUp(name) : kept);
     });
+    return Promise.all(results);
   }
 
-  function stalledState(resource: DrbdResource): OutdateResult | undefined {
-    if (!isClosing(resource) && !isStalled(resource.name)) return undefined;
-    const why = objection(resource.name);
+  async function giveUp(name: string): Promise<OutdateResult> {
+    const why = objection(name);
     if (why !== undefined) return refusal(why);
-    return appearsConnected(resource.name)
-      ? CONNECTED
-      : {
-          state: 'detached',
-          why: 'has a stalled disk, and will not use its copy',
-          storedMarks: storedMarks(resource.name),
-        };
+    return (await bar(name))
+      ? { state: 'detached', why: 'has a stalled disk, and will not use its copy' }
+      : refusal('has a stalled disk, and has not recorded the loss in its ledger', true);
   }
 
   async function outdate(name: string): Promise<OutdateResult | undefined> {

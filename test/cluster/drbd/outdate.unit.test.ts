@@ -2,9 +2,7 @@
 import { expect, test } from 'vitest';
 import { createOutdater, type OutdaterDeps } from '#src/cluster/drbd/outdate.ts';
 import type { DrbdConnection, DrbdResource } from '#src/host/ports.ts';
-import { member } from '#test/membership/support/samples.ts';
 
-const CALLER = { from: member(2), epoch: undefined };
 const LOST: DrbdConnection = {
   name: 'n2',
   peerId: 1,
@@ -32,7 +30,7 @@ interface Case {
   readonly failure?: string;
   readonly objection?: string;
   readonly isStalled?: true;
-  readonly appearsConnected?: true;
+  readonly cannotStore?: true;
   /** DRBD does not respond after this many commands. */
   readonly hangsAfter?: number;
 }
@@ -54,10 +52,9 @@ async function request(states: readonly State[], given: Case = {}) {
   const { copies } = await createOutdater({
     drbd,
     objection: () => objection,
-    storedMarks: () => [],
     isStalled: () => given.isStalled === true,
-    appearsConnected: () => given.appearsConnected === true,
-  })({ resources: lost }, CALLER);
+    bar: async () => given.cannotStore !== true,
+  })({ resources: lost });
   return { reply: `${copies['r0']?.state}: ${copies['r0']?.why}`, commands };
 }
 
@@ -65,7 +62,14 @@ test.each<[string, readonly State[], RegExp, Case?]>([
   ['is down', [], /^detached: .*down/],
   ['waits for its disk', [CLOSING], /^detached: .*stalled/],
   ['is on a slow disk', [{}], /^detached: .*stalled/, { isStalled: true }],
-  ['waits for its disk, and is recorded as connected', [CLOSING], /^connected/, { appearsConnected: true }],
+  ['waits for its disk, and for the ledger', [CLOSING], /^refused: .*ledger/, { cannotStore: true }],
+  [
+    'is stalled beside a stalled Primary',
+    [CLOSING, { ...CLOSING, ...PRIMARY }],
+    /^detached/,
+    { lost: ['r0', 'r1'] },
+  ],
+  ['is stalled beside a working Primary', [CLOSING, PRIMARY], /^refused: .*r1/, { lost: ['r0', 'r1'] }],
   ['waits for its disk as Primary', [{ ...CLOSING, ...PRIMARY }], /^refused/],
   ['waits for its disk with newer data', [CLOSING], /^refused/, { objection: 'may have newer data' }],
   ['has no disk', [{ disks: ['Diskless', 'Failed'] }], /^detached: .*no disk/],
@@ -127,10 +131,9 @@ test('a host without DRBD refuses', async () => {
   const { copies } = await createOutdater({
     drbd: undefined,
     objection: () => undefined,
-    storedMarks: () => [],
     isStalled: () => false,
-    appearsConnected: () => false,
-  })({ resources: ['r0'] }, CALLER);
+    bar: async () => true,
+  })({ resources: ['r0'] });
   expect(copies).toEqual({ r0: { state: 'refused', why: expect.stringContaining('not available') } });
 });
 

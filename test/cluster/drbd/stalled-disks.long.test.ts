@@ -1,5 +1,5 @@
 /** Hung and slow data disks on the reference pair, as a client sees them. The world checks that no write is lost. */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords, setCable } from '#src/sim/pair/faults.ts';
 import { createPair } from '#src/sim/pair/pair.ts';
@@ -46,7 +46,9 @@ test('a copy that could not be outdated is not used when the disk recovers and t
   await pair.run(20_000);
   pullCords(pair, 2);
   pair.setSpeed(1, 'ok');
-  await pair.run(60_000);
+  await pair.run(3_000);
+  expect(pair.world.drbd.devices[1]?.sides[0].disk).toBe('Outdated');
+  await pair.run(57_000);
   expect(pair.client.guests()).toMatchObject([
     { servedBy: 1, boots: 0 },
     { servedBy: undefined, boots: 0 },
@@ -99,12 +101,20 @@ test('a host whose system disk hangs leaves the copies of its peer usable', asyn
   expect(pair.client.guests()).toMatchObject([{ servedBy: 2 }, { servedBy: 2, boots: 0 }]);
 });
 
-test.each([
-  ['a command', 50, 0],
-  ['a migration', 50, 0],
-  ['a migration', 65, 1],
-])('a stall that blocks %s for %i s causes %i fences', async (blocked, seconds, fences) => {
-  const { world, setSpeed, run, losses, client } = await started();
+test.each(sample([2, 1], 2))('a stall of both disks of node %i for 45 s reboots nothing', async (node) => {
+  const { world, setSpeed, run, until, isReady, losses, client } = await started();
+  for (const mode of ['hangs', 'ok'] as const) {
+    setSpeed(node, mode);
+    world.apply({ kind: 'disk', node, mode });
+    await run(mode === 'ok' ? 20_000 : 45_000);
+  }
+  expect(losses()).toEqual([0, 0]);
+  await until('"Failover ready"', isReady, 60_000);
+  expect(client.guests()).toMatchObject([1, 2].map((servedBy) => ({ servedBy, boots: 0 })));
+});
+
+test.each(['a command', 'a migration'])('a stall that blocks %s spares the healthy host', async (blocked) => {
+  const { world, setSpeed, run, until, isReady, losses, client } = await started();
   if (blocked === 'a migration') {
     const guest = { service: 'service:guest1', node: 1 };
     world.apply({ kind: 'behave', ...guest, operation: 'migrate', manner: 'slow' });
@@ -113,12 +123,57 @@ test.each([
   }
   setSpeed(2, 'hangs');
   if (blocked === 'a command') world.drbd.disks.lock(2, 0);
+  await run(75_000);
+  setSpeed(2, 'ok');
+  expect(losses()).toEqual([0, 0]);
+  await until('"Failover ready"', isReady, 120_000);
+  expect(client.guests()).toMatchObject([1, 2].map((servedBy) => ({ servedBy, boots: 0 })));
+  expect(client.guests()[0]?.gap).toBeLessThan(15_000);
+});
+
+test('the handler refuses the promotion of a stalled copy, although the peer is fenced', async () => {
+  const pair = await started();
+  pair.setSpeed(1, 'hangs');
+  await pair.run(20_000);
+  pullCords(pair, 2);
+  await pair.run(45_000);
+  const call = { resource: 'guest2', names: ['node2'], address: '', patience: 5_000 };
+  const answer = pair.world.host(1).daemon?.drbd.fencePeer(call);
+  await pair.run(6_000);
+  expect(await answer).toMatchObject({ outcome: 'frozen' });
+});
+
+test.each(
+  sample(
+    [
+      [50, 0],
+      [65, 1],
+    ] as const,
+    2,
+  ),
+)('a stall that blocks the promotion for a migration for %i s causes %i fences', async (seconds, fences) => {
+  const { world, setSpeed, run, losses, client } = await started(4);
+  world.apply({ kind: 'operator', service: 'service:guest1', node: 1, verb: 'migrate', target: 2 });
+  setSpeed(2, 'hangs');
   await run(seconds * 1_000);
   setSpeed(2, 'ok');
   await run(25_000);
   expect(losses()).toEqual([0, fences]);
-  expect(client.guests()).toMatchObject([
-    { servedBy: expect.any(Number), boots: 0 },
-    { servedBy: 2 - fences, boots: fences },
-  ]);
+  expect(client.guests()).toMatchObject(
+    [0, fences, 0, fences].map((boots) => ({ boots, servedBy: expect.any(Number) })),
+  );
+  expect(client.guests()[2]?.gap).toBeLessThan(15_000);
+});
+
+test('a handler that needs 4 s to start does not prolong the pause beyond 15 s', async () => {
+  const { world, setSpeed, run, client } = await started();
+  const { drbd } = world.host(2).daemon ?? expect.unreachable();
+  const { fencePeer } = drbd;
+  const { promise: hasStarted, resolve } = Promise.withResolvers<void>();
+  vi.spyOn(drbd, 'fencePeer').mockImplementation((call) => hasStarted.then(() => fencePeer(call)));
+  setSpeed(1, 'hangs');
+  await run(13_200);
+  resolve();
+  await run(5_000);
+  expect(client.guests()[1]?.gap).toSatisfy((gap: number) => gap > 13_000 && gap < 15_000);
 });
