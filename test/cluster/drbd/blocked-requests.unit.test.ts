@@ -28,9 +28,14 @@ test.each([
     membership: () => ({ agreement: { activeView: { members: [{ id: 2 }] } } }),
     isConfigured: () => isConfigured,
     probeStateDisk: () => new Promise(() => {}),
+    suspendedFor: () => 0,
     cutOff,
     cancel,
-  } as never).negotiate({ note: { resource: 'r0' }, state: 'held' } as never, { id: 2 } as never, true);
+  } as never).negotiate(
+    { note: { resource: 'r0' }, state: 'held', askedAt: Date.now() } as never,
+    { id: 2 } as never,
+    true,
+  );
   await vi.advanceTimersByTimeAsync(ms);
   expect(cutOff).toHaveBeenCalledTimes(rounds);
 });
