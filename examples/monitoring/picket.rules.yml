@@ -67,7 +67,7 @@ groups:
           description: "Run picket explain {{ $labels.service }} to see what the service is waiting for."
 
       - alert: PicketGuestCutOff
-        expr: max by (cluster) (picket_conditions{code=~"guest.cut-off|guest.detached"}) > 0
+        expr: max by (cluster) (picket_conditions{code=~"guest.cut-off|guest.detached|guest.port-down"}) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -1022,6 +1022,29 @@ export const WARNINGS = {
       ],
     }),
   },
+  'guest.port-down': {
+    severity: 'critical',
+    area: 'guests',
+    meaning: 'The bridge port of a running guest is down.',
+    title: ({ service, node }) => `${service} is disconnected from its bridge on ${node}`,
+    render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
+      cause: `its port ${device} is down`,
+      remedies: [advise`enable the port with: ${run(node, 'ip', 'link', 'set', device, 'up')}`],
+    }),
+  },
+  'guest.port-filtered': {
+    severity: 'warning',
+    area: 'guests',
+    meaning: 'A filter on the host keeps dropping the traffic that a running guest sends.',
+    title: ({ service, node }) => `A filter on ${node} drops the traffic of ${service}`,
+    render: ({ node, device }: Named<'service' | 'node' | 'device'>) => ({
+      cause: `the guest keeps sending frames through ${device}, but the bridge does not receive them`,
+      remedies: [
+        advise`compare the guest's addresses with its <filterref>, and with the rules of ebtables and nft on ${node}`,
+        advise`if this is deliberate, add the bridge to skip_network_probes in <rm>, with: ${picket('config', 'edit')}`,
+      ],
+    }),
+  },
   'guest.unresponsive': {
     severity: 'warning',
     area: 'guests',

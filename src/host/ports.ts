@@ -32,7 +32,7 @@ export type {
   Untrusted,
 } from './https-port.ts';
 export { type LockManager, type LockspaceEvent, MANAGED_BY_CONTROLD } from './lock-port.ts';
-export { GUEST_PORT, type Tap, type Taps } from './tap-port.ts';
+export { GUEST_PORT, type PortActivity, type Tap, type Taps } from './tap-port.ts';
 
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; never jumps with the wall clock. Use it for every decision. */

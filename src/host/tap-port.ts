@@ -13,7 +13,19 @@ export interface Tap {
   receive(): readonly Uint8Array[];
   /** Whether the bridge has learned the address on an uplink, so that it belongs to neither this host nor its guests. */
   isExternal(mac: string): boolean;
+  /** The other tap devices on the bridge. */
+  guestPorts(): readonly PortActivity[];
   close(): void;
+}
+
+export interface PortActivity {
+  readonly name: string;
+  readonly isDown: boolean;
+  /** The totals that the guest has sent. */
+  readonly frames: number;
+  readonly bytes: number;
+  /** The milliseconds since the bridge last accepted a frame from the port. 0 if the bridge does not record that. */
+  readonly idle: number;
 }
 
 /** The ports of Xen guests and of containers, which come and go with them. */

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { getSystemErrorName } from 'node:util';
 import { koffiFile } from './installation.ts';
-import { type Commands, GUEST_PORT, type Millis, type Tap, type Taps } from './ports.ts';
+import { type Commands, GUEST_PORT, type Millis, type PortActivity, type Tap, type Taps } from './ports.ts';
 import { USUAL_PATH } from './usual-path.ts';
 
 type Ioctl = (fd: number, request: number, argument: Buffer) => void;
@@ -19,7 +19,9 @@ const PORT_MTU = '65521';
 /** The numbers and layouts are those of x86-64 and arm64. */
 const [TUNSETIFF, TUNSETTXFILTER, SIOCSIFHWADDR] = [0x400454ca, 0x400454d1, 0x8924];
 const [IFF_TAP, IFF_NO_PI, ARPHRD_ETHER, IFNAMSIZ, IFREQ_BYTES] = [0x2, 0x1000, 1, 16, 40];
-const BR_STATE_FORWARDING = '3';
+const [BR_STATE_DISABLED, BR_STATE_FORWARDING] = ['0', '3'];
+const TICK_MS: Millis = 10;
+const SHORTEST_AGING_MS: Millis = 10_000;
 const FDB_ENTRY_BYTES = 16;
 const QUEUE_FRAMES = 1_000;
 const FRAME_BYTES = 128;
@@ -122,22 +124,46 @@ function tapOf(fd: number, name: string, bridge: string): Tap {
       return frames;
     },
     isExternal(mac) {
-      const learned = learnedPort(bridge, mac);
+      const learned = learnedAddresses(bridge).find((one) => one.mac === mac)?.port;
       return portsOf(bridge).some(
         (port) => isUplink(port) && Number(read(`${port}/brport/port_no`)) === learned,
       );
     },
+    guestPorts: () => activityOf(bridge, name),
     close: () => fs.closeSync(fd),
   };
 }
 
-/** An entry of brforward has the address at 0, the port number at 6 and 12, and the flag `is_local` at 7. */
-function learnedPort(bridge: string, mac: string): number | undefined {
+function activityOf(bridge: string, own: string): readonly PortActivity[] {
+  const taps = portsOf(bridge).filter((port) => port !== own && !isUplink(port) && !GUEST_PORT.test(port));
+  const learned = taps.length === 0 ? [] : learnedAddresses(bridge);
+  const remembers = Number(read(`${bridge}/bridge/ageing_time`)) * TICK_MS >= SHORTEST_AGING_MS;
+  return taps.map((name) => {
+    const state = read(`${name}/brport/state`);
+    const number = Number(read(`${name}/brport/port_no`));
+    const learns = remembers && state === BR_STATE_FORWARDING && read(`${name}/brport/learning`) === '1';
+    return {
+      name,
+      isDown: state === BR_STATE_DISABLED,
+      frames: Number(read(`${name}/statistics/rx_packets`) ?? 0),
+      bytes: Number(read(`${name}/statistics/rx_bytes`) ?? 0),
+      idle: learns
+        ? learned.reduce((least, { port, age }) => (port === number ? Math.min(least, age) : least), Infinity)
+        : 0,
+    };
+  });
+}
+
+/** An entry of brforward has the address at 0, the port number at 6 and 12, the flag `is_local` at 7, and the age at 8. */
+function learnedAddresses(bridge: string): readonly { mac: string; port: number; age: Millis }[] {
   const table = attempt(() => fs.readFileSync(`${NET}/${bridge}/brforward`)) ?? Buffer.alloc(0);
-  for (let at = 0; at + FDB_ENTRY_BYTES <= table.length; at += FDB_ENTRY_BYTES)
-    if (table.toString('hex', at, at + 6) === mac && table[at + 7] === 0)
-      return table.readUInt8(at + 6) + 256 * table.readUInt8(at + 12);
-  return undefined;
+  const found = [];
+  for (let at = 0; at + FDB_ENTRY_BYTES <= table.length; at += FDB_ENTRY_BYTES) {
+    if (table[at + 7] !== 0) continue;
+    const port = table.readUInt8(at + 6) + 256 * table.readUInt8(at + 12);
+    found.push({ mac: table.toString('hex', at, at + 6), port, age: table.readUInt32LE(at + 8) * TICK_MS });
+  }
+  return found;
 }
 
 function portsOf(bridge: string): readonly string[] {

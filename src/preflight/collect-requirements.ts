@@ -125,7 +125,11 @@ function ofCluster({ cluster, config, uses }: File): readonly Requirement[] {
       ? []
       : [{ kind: 'device', path, by: '<watchdog>', place: placeIn(element, 'device') }];
   });
-  return [...health, ...notify, ...watchdog, ...uses.flatMap(passwordScripts)];
+  const bridges = (config.skipNetworkProbes ?? []).map((name): Requirement => {
+    const by = 'skip_network_probes';
+    return { kind: 'bridge', name, by, place: placeIn(inside('rm')[0] ?? cluster, by) };
+  });
+  return [...health, ...bridges, ...notify, ...watchdog, ...uses.flatMap(passwordScripts)];
 }
 
 /** Password scripts are required on every node, because any node may run the fence agent. */

@@ -56,6 +56,7 @@ export const HOST_CHECKS: readonly Check[] = [
   check('volume-group-locks', 'expensive', 'blocks', ['lockspace'], groupLockFindings),
   check('mount-point', 'expensive', 'advises', ['mountpoint'], pathFindings),
   check('guest-name', 'expensive', 'advises', ['guest'], pathFindings),
+  check('bridge-name', 'expensive', 'advises', ['bridge'], pathFindings),
   check('unit-setup', 'expensive', 'advises', ['unit'], unitSetupFindings),
   check('node-address', 'expensive', 'advises', ['address'], addressFindings),
   check('drbd', 'expensive', 'advises', ['drbd'], drbdFindings),

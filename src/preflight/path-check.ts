@@ -10,7 +10,7 @@ import { createGuess, inspectPaths, listDirectories, type Observation } from './
 import type { Complaint, RequirementOf, UnmetRequirement } from './requirements.ts';
 
 type PathRequirement = RequirementOf<
-  'program' | 'file' | 'device' | 'directory' | 'mountpoint' | 'interface' | 'guest' | 'agent'
+  'program' | 'file' | 'device' | 'directory' | 'mountpoint' | 'interface' | 'bridge' | 'guest' | 'agent'
 >;
 
 const INTERFACES = '/sys/class/net';
@@ -93,6 +93,14 @@ function missing(
           hint: 'create the interface on this host, as on the other nodes',
           suggestion:
             meant(near) ?? `this host has ${names.filter((name) => name !== 'lo').join(', ') || 'only lo'}`,
+        },
+      ];
+    case 'bridge':
+      return [
+        {
+          message: `bridge ${wanted.name} does not exist`,
+          hint: 'correct the name',
+          suggestion: meant(near),
         },
       ];
     case 'guest': {

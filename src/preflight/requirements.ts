@@ -31,6 +31,8 @@ export type HostItem =
   /** A mount point, which is created if it is missing. */
   | { readonly kind: 'mountpoint'; readonly path: string }
   | { readonly kind: 'interface'; readonly name: string }
+  /** A bridge that is excluded from the probes. Its absence prevents nothing, but suggests a typo. */
+  | { readonly kind: 'bridge'; readonly name: string }
   /** The host's own address, used for heartbeats. */
   | { readonly kind: 'address'; readonly ip: string }
   /** The network of a service's address. */

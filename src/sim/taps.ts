@@ -47,6 +47,7 @@ export function simulateTaps(segments: Segments): (node: number, life: Life) => 
         send: (frame) => deliver(port, bridge, Buffer.from(frame)),
         receive: () => port.queue.splice(0),
         isExternal: () => true,
+        guestPorts: () => [],
         close,
       };
     },

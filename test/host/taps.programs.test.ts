@@ -41,6 +41,21 @@ const PROGRAM = `
   seen.addresses = sh('ip -o addr show dev picket0');
   sh('ip link set eth0 mtu 9000');
   seen.raised = bridge();
+  const guest = await taps.open('br0', '020000000003');
+  const activity = () => a.guestPorts().map(({ isDown, frames, idle }) => [isDown, frames, idle < Infinity]);
+  while (guest.state() !== 'forwarding') await setTimeout(50);
+  sh("nft 'add table bridge spoof; add chain bridge spoof c { type filter hook prerouting priority -300; policy drop; }'");
+  guest.send(probe('020000000003', '020000000003'));
+  seen.guest = activity();
+  sh('nft delete table bridge spoof');
+  // The table then spans several pages.
+  for (let n = 1000; n < 2000; n++) b.send(probe('02000000' + n, '020000000009'));
+  guest.send(probe('020000000003', '020000000003'));
+  for (let n = 2000; n < 3000; n++) b.send(probe('02000000' + n, '020000000009'));
+  seen.guest.push(...activity());
+  sh('ip link set picket2 down');
+  seen.guest.push(...activity());
+  guest.close();
   sh("nft 'add table ip filter; add chain ip filter FORWARD { type filter hook forward priority 0; policy drop; }'");
   a.send(probe(A, A));
   a.send(probe(A, B));
@@ -69,6 +84,11 @@ test.runIf(process.getuid?.() === 0)(
       external: [false, true],
       addresses: '',
       raised: 'fe:ff:ff:ff:ff:fe 9000',
+      guest: [
+        [false, 1, false],
+        [false, 2, true],
+        [true, 2, true],
+      ],
       filtered: 0,
       states: ['forwarding', 'blocked', 'gone', 'gone'],
       left: '',

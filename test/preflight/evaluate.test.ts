@@ -13,7 +13,12 @@ import { questionsOf } from '#src/preflight/questions.ts';
 import { type PretendedHost, pretend } from './pretended-host.ts';
 
 const HOST: PretendedHost = {
-  paths: { '/etc/hosts': 'file', '/etc/libvirt/qemu/mail0.xml': 'file', '/usr/bin/prepare': 'program' },
+  paths: {
+    '/sys/class/net/br0': 'directory',
+    '/etc/hosts': 'file',
+    '/etc/libvirt/qemu/mail0.xml': 'file',
+    '/usr/bin/prepare': 'program',
+  },
   units: { 'app.service': 'loaded disabled inactive User=app', 'db.service': 'loaded enabled' },
   groups: ['shared sanlock'],
   replicas: ['r0'],
@@ -36,17 +41,18 @@ const FAULTS: Readonly<Record<string, string>> = {
   'guest-name': '<vm name="mial0"/>',
   'unit-setup': '<systemd name="db"/>',
   'node-address': '',
+  'bridge-name': '',
   drbd: '<ocf name="r" agent="linbit:drbd" drbd_resource="r1"/>',
   lockspace: SHARED,
   xen: '<vm name="mail0" migrate_bandwidth="400"/>',
 };
 
-function callers(resources: string, host = HOST) {
+function callers(resources: string, host = HOST, skipped = '') {
   const node = (id: number): string =>
     `<clusternode name="n${id}" nodeid="${id}"><address link="a" ip="10.0.7.${id}"/><fence><method name="m"><device name="d" plug="${id}"/></method></fence></clusternode>`;
   const text = `<cluster name="c" config_version="1"><clusternodes>${node(1)}${node(2)}</clusternodes>
 <fencedevices><fencedevice name="d" agent="fence_x"/></fencedevices>
-<heartbeat><link name="a"/></heartbeat><rm><service name="web">${resources}</service></rm></cluster>`;
+<heartbeat><link name="a"/></heartbeat><rm skip_network_probes="${skipped}"><service name="web">${resources}</service></rm></cluster>`;
   const { config, fencePlaces, problems } = loadConfig(text, 'f', agents);
   if (config === undefined || fencePlaces === undefined) throw new Error(JSON.stringify(problems));
   const units = { ...host.units, 'lvmlockd.service': 'masked masked' };
@@ -70,7 +76,7 @@ test.each(HOST_CHECKS)(
   'all callers report the same finding of the check $code',
   async ({ code, cost, blocks }) => {
     expect(FAULTS).toHaveProperty([code]);
-    const { check, doctor, plan, readiness } = callers(FAULTS[code] ?? '');
+    const { check, doctor, plan, readiness } = callers(FAULTS[code] ?? '', HOST, 'br9');
     const found = messages(await check(), code);
     expect(found).not.toEqual([]);
     expect(messages(await doctor(), code)).toEqual(found);

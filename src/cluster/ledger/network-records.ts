@@ -65,7 +65,10 @@ export function cutOffFromClients(
 
 /** Whether a node's warning about a guest's bridge port is obsolete, which the node detects only at its next check. */
 export function hasMovedAway(warning: Condition, ledger: Ledger, node: NodeId): boolean {
-  return hasCode(warning, 'guest.detached') && serviceEntry(ledger, warning.service ?? '')?.owner !== node;
+  return (
+    hasCode(warning, 'guest.detached', 'guest.port-down', 'guest.port-filtered') &&
+    serviceEntry(ledger, warning.service ?? '')?.owner !== node
+  );
 }
 
 /** Returns a network that a guest might lose by moving from one node to another. */

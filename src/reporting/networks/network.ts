@@ -1,7 +1,7 @@
 /** Keeps a port on one guests' bridge, and confirms each verdict about it over several rounds. */
 import type { ProbeReport } from '#src/cluster/base/probe-report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
-import type { Millis, Tap, Taps } from '#src/host/ports.ts';
+import type { Millis, PortActivity, Tap, Taps } from '#src/host/ports.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { judge, type Verdict } from './judge.ts';
 import type { Neighbor } from './neighbors.ts';
@@ -21,6 +21,7 @@ export interface ProbedNetwork {
   /** Undefined unless the port is forwarding. */
   prober(): Prober | undefined;
   verdict(): Verdict | undefined;
+  guestPorts(): readonly PortActivity[];
   /** Removes the port until the next call of `probe`. */
   close(): void;
 }
@@ -96,6 +97,7 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
     },
     prober: () => prober,
     verdict: () => verdict,
+    guestPorts: () => (prober && tap?.guestPorts()) ?? [],
     close,
   };
 }

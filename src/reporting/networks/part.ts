@@ -12,6 +12,7 @@ import type { NodeId } from '#src/membership/types.ts';
 import { probeAddress } from '#src/wire/probe-frames.ts';
 import type { Part, PartContext } from '../part.ts';
 import { dropsEverything } from './firewall.ts';
+import { createGuestPortWatch } from './guest-ports.ts';
 import { neighborsOf } from './neighbors.ts';
 import { createProbedNetwork, type ProbedNetwork } from './network.ts';
 import { loadProvenPaths, type ProvenPaths } from './proven-paths.ts';
@@ -48,6 +49,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
   };
   if (host === undefined) return { methods };
 
+  const guestPorts = createGuestPortWatch(context);
   const loop = createLoop(context.clock, async () => {
     stored ??= await loadProvenPaths(ports.files, host.provenPath);
     stored.forget((name) => skipsProbes(config(), name));
@@ -56,6 +58,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     await probeAll(host.taps, stored);
     for (const node of peers) if (needsReport(node, stored)) void compareWith(node);
     publish();
+    await guestPorts.check([...networks.values()].flatMap((network) => network.guestPorts()));
     return round < quickUntil ? QUICK_ROUND_MS : ROUND_MS;
   });
 
@@ -131,6 +134,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
 
   return {
     methods,
+    warnings: guestPorts.warnings,
     start: loop.start,
     stop() {
       loop.stop();

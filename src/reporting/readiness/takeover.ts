@@ -1,7 +1,7 @@
 /** Runs the coordinator's placement on a copy of the services, as if one member had been fenced. */
 
 import type { ReadinessCause } from '#src/api/types/readiness.ts';
-import { faultText, isDown } from '#src/cluster/ledger/network-records.ts';
+import { faultText, isDown, skipsProbes } from '#src/cluster/ledger/network-records.ts';
 import { createMemoryBudget } from '#src/cluster/services/memory-budget.ts';
 import { createPlacement, type Placement, type PlacingDeps } from '#src/cluster/services/placer.ts';
 import { advise } from '#src/conditions/advise.ts';
@@ -156,11 +156,12 @@ export function placementOn(
   });
 }
 
+/** The configuration may be a planned one that disables the probes. */
 function networkCauses(survey: Survey, service: ServiceConfig, id: NodeId): readonly Cause[] {
   const node = nameOfNode(survey.config.nodes, id);
   return survey
     .networks(id, service)
-    .filter(isDown)
+    .filter((one) => isDown(one) && (one.probe === undefined || !skipsProbes(survey.config, one.name)))
     .map((network) => ({
       kind: 'network',
       node,

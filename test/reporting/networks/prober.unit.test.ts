@@ -25,6 +25,7 @@ async function setUp(isExternal = true) {
       send() {},
       receive: () => queue,
       isExternal: () => isExternal,
+      guestPorts: () => [],
       close() {},
     },
     clock: { now: () => round * 5_000 },

@@ -51,7 +51,7 @@ test.each(NODES)('the critical warning about node %i ends with the migration of 
   // The header does not repeat the cause and the fix of that warning.
   expect(readinessProblems(status())).toEqual([]);
   expect(readinessImpact(status())).toContainEqual(
-    expect.stringMatching(/without a network: \w+ has no uplink$/),
+    expect.stringMatching(/without a network: a guest network is down on \w+$/),
   );
 });
 
