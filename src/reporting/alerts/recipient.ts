@@ -44,6 +44,8 @@ export function createRecipient(deps: RecipientDeps): Recipient {
   const { clock, store, log } = deps;
   const unreported = new Map<string, Problem>();
   const lastSeen = { critical: clock.now(), warning: clock.now() };
+  /** Unlike `lastSeen`, this includes the problems that were too brief for an alert. */
+  let lastProblem = -Infinity;
   /** When each announced problem was last seen, or `over` once it has stayed away long enough to be news again. */
   let seenAt = new Map<string, Millis | 'over'>();
   let followed: Announced | undefined;
@@ -84,7 +86,6 @@ export function createRecipient(deps: RecipientDeps): Recipient {
   function track(problems: readonly Problem[], announced: Announced | undefined): readonly Problem[] {
     const known = new Set(announced?.ids);
     for (const one of problems) {
-      if (!one.isExpected) lastSeen.warning = clock.now();
       if (!one.isSettled && !known.has(one.id)) continue;
       lastSeen.warning = clock.now();
       if (one.severity === 'critical') lastSeen.critical = clock.now();
@@ -136,7 +137,9 @@ export function createRecipient(deps: RecipientDeps): Recipient {
       const ended = track(problems, announced);
       const missed = isUncertain ? [] : ended;
       if (isUncertain) lastSeen.critical = lastSeen.warning = now;
-      const calmFor = { critical: now - lastSeen.critical, warning: isChecking ? 0 : now - lastSeen.warning };
+      if (problems.some(({ isExpected }) => !isExpected)) lastProblem = now;
+      const isCalm = !isChecking && now - lastProblem >= holdOf(0);
+      const calmFor = { critical: now - lastSeen.critical, warning: isCalm ? now - lastSeen.warning : 0 };
       const due = dueAlert({ problems, missed, calmFor, announced, remind, now: Math.round(clock.wall()) });
       if (isBusy) return;
       dueSince = due && (dueSince ?? now);

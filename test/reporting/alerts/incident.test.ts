@@ -126,6 +126,14 @@ test('an incident begins, gets worse, improves, persists and clears, whatever it
   expect(new Set(alerts.map(({ incident }) => incident)).size).toBe(1);
 });
 
+test('the third incident in a row clears after 5 min, which a brief problem does not extend', async () => {
+  const alerts = await alertsOver(HOUR, (t) => [
+    t < 900 && t % 300 <= 30 && problem('fan'),
+    t === 800 && problem('link'),
+  ]);
+  expect(lines(alerts).slice(-3)).toEqual(['390 cleared ok', '630 began warning', '930 cleared ok']);
+});
+
 test('an intermittent problem settles, and stays one incident', async () => {
   const alerts = await alertsOver(HOUR, (t) => [t < 1_800 && t % 30 < 10 && problem('link')]);
   expect(alerts.map(({ phase }) => phase)).toEqual(['began', 'cleared']);
