@@ -364,6 +364,8 @@ export interface MonitorResult {
   readonly progress?: MigrationProgress;
   /** With `degraded`: the guest's liveness check fails. */
   readonly silent?: true;
+  /** With `degraded`: the guest is paused because its storage is full. Lists those of the affected disks that are files. */
+  readonly fullImages?: readonly string[];
   /** With `unknown`: a required program is not installed, so the resource cannot have been started here. */
   readonly notInstalled?: boolean;
   /** With `failed`: see OperationResult. */

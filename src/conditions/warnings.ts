@@ -868,14 +868,43 @@ export const WARNINGS = {
     impact: ({ node }) => `its guests cannot start on ${node} or migrate there`,
     render: ({ node }: DeadStorage) => ({ remedies: [restoreStorage(node)] }),
   },
+  'guest.storage-full': {
+    severity: 'critical',
+    area: 'storage',
+    meaning: 'QEMU has paused a guest because the storage of one of its disks is full.',
+    title: ({ resource, node }) => `The storage of ${resource} on ${node} is full`,
+    render: ({
+      node,
+      images,
+    }: Named<'service' | 'resource' | 'node' | 'cause'> & { images: readonly string[] }) => ({
+      remedies: [
+        images.length === 0
+          ? advise`extend the volume or the pool that holds the disk`
+          : advise`free up space on the file system of the image, or extend it. To show its usage, run on ${node}: ${run(node, 'df', '-h', ...images)}`,
+      ],
+    }),
+  },
   'guest.io-fault': {
     severity: 'critical',
     area: 'storage',
-    meaning: 'A disk request of a running guest has failed, or has been pending for 30 s.',
+    meaning:
+      'A disk request of a running guest has failed or has been pending for 30 s, or a disk is limited to less than 4 KiB/s.',
     title: ({ node }) => `Disk I/O of guests on ${node} fails or is stalled`,
-    render: ({ node, faults }: Named<'node'> & { faults: readonly string[] }) => ({
+    render: ({
+      node,
+      faults,
+      limited,
+    }: Named<'node'> & {
+      faults: readonly string[];
+      limited: readonly [guest: string, disk: string] | undefined;
+    }) => ({
       cause: firstOf(faults, 5),
       remedies: [
+        ...(limited === undefined
+          ? []
+          : [
+              advise`raise the limit, also in the guest's definition if it is set there. To remove it from the running guest, run on ${node}: ${run(node, 'virsh', 'blkdeviotune', ...limited, '--total-bytes-sec', '0', '--live')}`,
+            ]),
         advise`check the storage, and the access of ${node} to it. After the repair, restart any guest that no longer writes to its disk`,
       ],
     }),

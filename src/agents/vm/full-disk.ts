@@ -4,6 +4,7 @@
  */
 import type { MonitorResult, Operation } from '#src/agents/agent.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isJobLockTimeout } from '#src/libvirt/refusal.ts';
 import { instanceName } from '../instance.ts';
 import { endBackup } from './backup.ts';
@@ -62,9 +63,18 @@ export function createFullDisks(): FullDisks {
       if ((await readHandoverNote(operation)) !== undefined) return undefined;
       const disks = await findFullDisks(guest);
       if (disks === undefined || 'status' in disks) return disks;
-      const paused = `the guest is paused because there is no space left for disk ${disks.join(', ')}`;
+      const live = await guest.call(['dumpxml', name]);
+      const all = (live.kind === 'done' && parseDomain(live.stdout)?.disks) || [];
+      const full = all.filter(({ target }) => disks.includes(target));
+      const fullImages = full.flatMap(({ kind, source }) => (kind === 'file' ? source : []));
+      const sources = full.length === 0 ? '' : ` (${full.map(({ source }) => source).join(', ')})`;
+      const paused = `the guest is paused because there is no space left for disk ${disks.join(', ')}${sources}`;
       if (held.has(name) || (await operation.ports.files.stat(holdFile(operation))) !== undefined)
-        return { status: 'degraded', reason: `${paused}; it stays paused because it may be a second copy` };
+        return {
+          status: 'degraded',
+          reason: `${paused}; it stays paused because it may be a second copy`,
+          fullImages,
+        };
       // QEMU reports a full scratch disk of a backup as an error of the guest's own disk.
       if (operation.periodic === true) await endBackup(guest, 'the guest was paused because a disk is full');
       const job = await busyWith(guest);
@@ -75,7 +85,11 @@ export function createFullDisks(): FullDisks {
         const after = await guest.observe();
         if (after.kind === 'known' && !hasIoError(after)) return judgeState(after.domain, name);
       }
-      return { status: 'degraded', reason: `${paused}; it resumes automatically when there is space` };
+      return {
+        status: 'degraded',
+        reason: `${paused}; it resumes automatically when there is space`,
+        fullImages,
+      };
     },
     async hold(operation) {
       const { files } = operation.ports;

@@ -292,7 +292,12 @@ export const CALLS = {
     object({ status: StatusDocument }),
     10_000,
   ),
-  'host-summary': member(object({ reinspect: flag() }), schemas.HostSummary, 5_000),
+  /** With `hasChanged`, the caller's own summary has changed, so the member requests it. */
+  'host-summary': member(
+    object({ reinspect: flag(), hasChanged: optional(flag()) }),
+    schemas.HostSummary,
+    5_000,
+  ),
   /** Returns the size of each block device in bytes, and the location of each file on NFS. `disks` is absent after a timeout. */
   'measure-disks': member(
     object({ paths: texts }),

@@ -5,6 +5,7 @@ import { type GuardDeps, unguarded } from '#src/cluster/base/guard.ts';
 import { createLoop, type Monitor } from '#src/cluster/base/monitor.ts';
 import { createPublisher } from '#src/cluster/ledger/publisher.ts';
 import {
+  type StoredWarning,
   sameWarnings,
   type WarningsRecord,
   warningsKey,
@@ -23,19 +24,38 @@ export interface OwnWarnings extends Monitor {
   publish(): Promise<void>;
 }
 
+type Warnings = readonly StoredWarning[];
+
 const CHECK_INTERVAL_MS: Millis = 2_000;
 const STORED_WITHIN_MS: Millis = 3_000;
 
 /** Matches the ID of a resource, which may follow the path of its parents. */
-const SHARED_TYPES = /(?:^|\/)(?:ip|fs|btrfs|ocf|systemd|samba|smb|vm):/;
+const DRBD = /(?:^|\/)drbd:[^/]*$/;
 
 /**
  * Whether the other members must show this warning about a local resource too. DRBD is excluded, because every node
  * reports its own side of the replication.
  */
 export function isSharedResourceWarning(warning: Condition): boolean {
-  if (hasCode(warning, 'guest.unresponsive', 'guest.lock-held')) return true;
-  return hasCode(warning, 'resource.degraded') && SHARED_TYPES.test(warning.resource ?? '');
+  if (hasCode(warning, 'resource.degraded')) return !DRBD.test(warning.resource ?? '');
+  return hasCode(warning, 'guest.unresponsive', 'guest.lock-held', 'guest.storage-full');
+}
+
+/** Each warning is confirmed separately, so that one whose text keeps changing does not delay the others. */
+function confirmed(found: Warnings, seen: Warnings, published: Warnings): WarningsRecord {
+  const isIn = (all: Warnings, one: StoredWarning): boolean =>
+    all.some((other) => sameWarnings([one], [other]));
+  const stable = found.filter((one) => isIn(seen, one));
+  const changing = [...found, ...seen].filter((one) => !isIn(stable, one));
+  const kept = published.filter(
+    (one) =>
+      !isIn(stable, one) &&
+      changing.some(
+        ({ code, service, resource }) =>
+          code === one.code && service === one.service && resource === one.resource,
+      ),
+  );
+  return warningsRecord([...stable, ...kept]);
 }
 
 /** The other nodes detect the warnings of `findMore` on their own, so only their start time is tracked. */
@@ -65,7 +85,8 @@ export function createOwnWarnings(
     for (const text of since.keys()) if (!texts.has(text)) since.delete(text);
     for (const text of texts) if (!since.has(text)) since.set(text, deps.clock.wall());
     const found = warningsRecord(own.map((one) => ({ since: since.get(one.text) ?? 0, ...one })));
-    if (seen !== undefined && sameWarnings(found.warnings, seen.warnings)) lasting = found;
+    if (seen !== undefined)
+      lasting = confirmed(found.warnings, seen.warnings, lasting?.warnings ?? warningsOf(ledger(), self));
     seen = found;
     publisher.follow();
     return CHECK_INTERVAL_MS;

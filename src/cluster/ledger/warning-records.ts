@@ -42,7 +42,12 @@ export function warningsKey(node: NodeId): string {
 }
 
 export function warningsRecord(warnings: readonly StoredWarning[]): WarningsRecord {
-  const stored = warnings
+  // Thirty guests with one fault must not displace a warning of another kind.
+  const firsts =
+    warnings.length > MAX_WARNINGS
+      ? warnings.filter((one) => one === warnings.find(({ code }) => code === one.code))
+      : [];
+  const stored = [...new Set([...firsts, ...warnings])]
     .slice(0, MAX_WARNINGS)
     .map(({ text, steps, since, subject, code, node, summary, action, service, resource, cause, ends }) => ({
       text: abridged(text, MAX_LENGTH),

@@ -81,6 +81,8 @@ export type Culprit = PartName | 'reporter';
 interface OwnMethods {
   readonly status: {
     document(): StatusDocument;
+    /** The codes of the core's own errors. This is much cheaper than the document. */
+    localErrors(): readonly string[];
     firstWait(): StatusDocument['waits'][number] | undefined;
   };
   readonly why: { readonly why: HandlersOf<'why'>; readonly explainService: HandlersOf<'explain'> };

@@ -33,7 +33,7 @@ const WARNED_AS: Readonly<Partial<Record<ReadinessCause['kind'], readonly Code[]
   witness: ['witness.unreachable', 'witness.cannot-store'],
   data: ['drbd.copy-unusable', 'drbd.split-brain', 'drbd.disk-hung', 'drbd.disk-slow'],
   network: ['network.down', 'network.doubtful', 'guest.cut-off'],
-  storage: ['storage.unavailable', 'guest.stalled'],
+  storage: ['storage.unavailable', 'guest.stalled', 'guest.storage-full'],
   host: ['service.requirement-missing', 'guest.host-unfit'],
 };
 

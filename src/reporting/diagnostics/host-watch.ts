@@ -83,6 +83,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
   /** The state of LOGIN_FILES on each peer, by its ID and its boot. */
   const logins = new Map<string, string | undefined>();
   let isReloaded = false;
+  let announced = '';
 
   async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
     const { redact } = createRedactor(await core.secrets());
@@ -234,17 +235,30 @@ export function createHostWatch(deps: PartContext): HostWatch {
   );
   const own = [system, key, drbd, checks, strays, disks, ports];
 
-  async function round(): Promise<Millis> {
-    // These operations pass through states that would otherwise be faults.
-    const isChanging = state.operations.some(({ kind }) =>
+  /** Some errors of the core are not in the ledger, and the peers poll for them only once a minute. */
+  function announceChange(): void {
+    const codes = deps.use('status', (status) => status.localErrors())?.join() ?? announced;
+    if (codes === announced) return;
+    announced = codes;
+    for (const { id } of state.view?.members ?? [])
+      if (id !== self) void deps.rpc().ask(id, 'host-summary', { reinspect: false, hasChanged: true });
+  }
+
+  /** These operations pass through states that would otherwise be faults. */
+  function isChanging(): boolean {
+    return state.operations.some(({ kind }) =>
       ['storage', 'key-rotate', 'config-apply', 'node-change'].includes(kind),
     );
-    if (isReloaded && !isChanging) {
+  }
+
+  async function round(): Promise<Millis> {
+    announceChange();
+    if (isReloaded && !isChanging()) {
       isReloaded = false;
       await checks.run(false);
     }
     for (const one of [peers, ...own])
-      if (!loop.stopped.aborted && (!isChanging || one.conditions().length > 0)) await one.runIfDue();
+      if (!loop.stopped.aborted && (!isChanging() || one.conditions().length > 0)) await one.runIfDue();
     return CONFIRM_MS;
   }
   const loop = createLoop(clock, round, FIRST_DELAY_MS);
@@ -267,7 +281,8 @@ export function createHostWatch(deps: PartContext): HostWatch {
       await disks.run(true);
       loop.start();
     },
-    async summary({ reinspect }) {
+    async summary({ reinspect, hasChanged }) {
+      if (hasChanged && !isChanging()) void peers.run(false);
       if (reinspect) await waitAtMost(clock, REINSPECT_MS, system.run(false));
       const { volumes = [], backingDisks = [] } = system.latest() ?? {};
       const first = errorsOf(deps.status()).find((one) => !hasCode(one, 'node.has-errors'));

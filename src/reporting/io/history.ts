@@ -70,5 +70,7 @@ export function faultOf(guest: string, { waits, errors }: History): string | und
   const failed = errors.find(({ hiddenFor }) => hiddenFor === 0);
   if (failed !== undefined) return `${diskName(failed.target)} of ${guest} returned I/O errors`;
   const stalled = waits.find(({ age, disk }) => age >= STALL_MS + (disk?.delay ?? 0));
+  if (stalled?.disk?.stallingLimit !== undefined)
+    return `${diskName(stalled.disk.target)} of ${guest} is limited to ${stalled.disk.stallingLimit} bytes per second`;
   return stalled && `${diskName(stalled.disk?.target)} of ${guest} does not respond`;
 }

@@ -22,6 +22,7 @@ import {
   type Pending,
   pendingInQueues,
   pendingInThreads,
+  pendingInThrottles,
 } from './pending.ts';
 
 /** Guests without a sign of trouble are sampled in turn, so the idle cost does not depend on their number. */
@@ -114,7 +115,11 @@ export function createIoWatch(
     pid: string,
     disks: readonly LiveDisk[],
   ): Promise<Sample['pending']> {
-    const local = [...(await pendingInDevices(guest, disks)), ...(await pendingInThreads(ports.files, pid))];
+    const local = [
+      ...pendingInThrottles(disks),
+      ...(await pendingInDevices(guest, disks)),
+      ...(await pendingInThreads(ports.files, pid)),
+    ];
     const remote = disks.filter(({ isNetwork, queues }) => isNetwork && queues !== undefined);
     if (local.length + remote.length === 0) return [];
     // A paused guest keeps a failed request in its queue.
@@ -198,8 +203,15 @@ export function createIoWatch(
       const faults = [...histories].flatMap(([guest, history]) =>
         isHere(guest) && !isExplained(guest) ? (faultOf(guest, history) ?? []) : [],
       );
+      const [limited] = [...histories].flatMap(([guest, { waits }]) =>
+        waits.flatMap(({ disk }) =>
+          disk?.stallingLimit && disk.delay === 0 ? [[guest, disk.target] as const] : [],
+        ),
+      );
       const node = context.nodeName(self);
-      return faults.length === 0 ? [] : [condition('guest.io-fault', { node, faults: faults.toSorted() })];
+      return faults.length === 0
+        ? []
+        : [condition('guest.io-fault', { node, faults: faults.toSorted(), limited })];
     },
   };
 }

@@ -19,6 +19,8 @@ export interface LiveDisk {
   readonly queues: { readonly device: string; readonly first: number } | undefined;
   /** How long `<iotune>` may delay a request. */
   readonly delay: Millis;
+  /** A limit in `<iotune>` that makes the disk unusable, in bytes per second. */
+  readonly stallingLimit: number | undefined;
 }
 
 export interface Pending {
@@ -29,6 +31,8 @@ export interface Pending {
 }
 
 const LARGEST_REQUEST = 32 * 2 ** 20;
+/** A limit below one block per second is usually a number of megabytes that was entered as bytes. */
+const LOWEST_RATE = 4_096;
 const MAX_QUEUES = 256;
 
 /** The disks in the XML of a running guest, without its removable media. */
@@ -46,17 +50,20 @@ function liveDisk(disk: XmlNode): LiveDisk {
     virtio: { device: alias, first: 0 },
     scsi: { device: `scsi${value('address', 'controller')}`, first: 2 },
   };
+  const isReadOnly = find(disk, 'readonly').length > 0;
   const rates = (find(disk, 'iotune')[0]?.children ?? [])
     .filter(({ name, text }) => name.endsWith('_bytes_sec') && Number(text) > 0)
+    .filter(({ name }) => !isReadOnly || name !== 'write_bytes_sec')
     .map(({ text }) => Number(text));
   return {
     target: value('target', 'dev') ?? alias,
     index: value('source', 'index') ?? alias,
-    isReadOnly: find(disk, 'readonly').length > 0,
+    isReadOnly,
     blockDevice: value('source', 'dev'),
     isNetwork: disk.attributes['type'] === 'network',
     queues: byBus[value('target', 'bus') ?? ''],
     delay: (1_000 * LARGEST_REQUEST) / Math.min(...rates),
+    stallingLimit: rates.find((rate) => rate < LOWEST_RATE),
   };
 }
 
@@ -90,6 +97,13 @@ export async function pendingInQueues(
     }
   }
   return found.length === 0 && unknown > 0 ? 'unsupported' : found;
+}
+
+/** QEMU holds throttled requests where the kernel does not see them, so the limit itself is the evidence. */
+export function pendingInThrottles(disks: readonly LiveDisk[]): readonly Pending[] {
+  return disks.flatMap((disk) =>
+    disk.stallingLimit === undefined ? [] : { mark: `limit ${disk.target}`, disk: { ...disk, delay: 0 } },
+  );
 }
 
 /** The threads of QEMU that are in uninterruptible sleep, as on a frozen file system or a suspended device. */

@@ -19,7 +19,9 @@ import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.t
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { storageFaultOf, storageFaults } from '#src/cluster/ledger/storage-records.ts';
 import { clusterTrials, type GuestTrial } from '#src/cluster/ledger/trial-records.ts';
+import { warningsOf } from '#src/cluster/ledger/warning-records.ts';
 import { type Advice, advise, joined } from '#src/conditions/advise.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { mentions } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { restoreStorage } from '#src/conditions/remedies.ts';
@@ -80,6 +82,7 @@ export function createSurvey(input: SurveyInput): Survey {
   const entry = (service: ServiceConfig): ServiceEntry =>
     serviceEntry(ledger, service.id) ?? newEntry(service, now);
 
+  const full = fullStorage(input);
   const stored = clusterTrials(ledger, view);
   const trials = stored.size === 0 && ownTrials !== undefined ? new Map([ownTrials]) : stored;
   const guests = guestsOf(config);
@@ -150,7 +153,8 @@ export function createSurvey(input: SurveyInput): Survey {
     ports,
     members: [...members.keys()],
     entry,
-    obstacle: (node, service) => members.get(node)?.obstacle(service) ?? failedStart(node, service),
+    obstacle: (node, service) =>
+      members.get(node)?.obstacle(service) ?? full.get(service.id) ?? failedStart(node, service),
     doubt: (node, service) =>
       members.get(node)?.doubt(service) ?? untried(node, service) ?? unmeasured(node, service),
     unhealthy: (node, check) => members.get(node)?.unhealthy(check),
@@ -169,6 +173,20 @@ export function createSurvey(input: SurveyInput): Survey {
       return hasPrerequisites(service, agents) && (start ?? move) === undefined;
     },
   };
+}
+
+/** A guest whose storage is full would be paused again on any other node. The keys are service IDs. */
+function fullStorage({ config, ledger, view }: SurveyInput): ReadonlyMap<string, Cause> {
+  const causes = new Map<string, Cause>();
+  for (const { id } of view.members)
+    for (const { code = '', service = '' } of warningsOf(ledger, id))
+      if (hasCode({ code }, 'guest.storage-full'))
+        causes.set(service, {
+          kind: 'storage',
+          node: nameOfNode(config.nodes, id),
+          text: `the storage of ${service} is full`,
+        });
+  return causes;
 }
 
 /** The services that must move so that this one moves, because a service follows its hard dependencies. */

@@ -18,7 +18,14 @@ import { speedups } from './speedups.ts';
 import { timingStatus } from './timing.ts';
 
 export function createStatus(context: PartContext): Part<'status'> {
-  return { methods: { document: () => nodeStatus(context), firstWait: () => nodeStatus(context).waits[0] } };
+  return {
+    methods: {
+      document: () => nodeStatus(context),
+      firstWait: () => nodeStatus(context).waits[0],
+      localErrors: () =>
+        context.observe().warnings.flatMap(({ code, severity }) => (severity === 'error' ? code : [])),
+    },
+  };
 }
 
 function nodeStatus(context: PartContext): StatusDocument {

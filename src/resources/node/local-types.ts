@@ -4,8 +4,8 @@ import type {
   AgentRegistry,
   GuestAction,
   Handover,
-  MigrationProgress,
   MigrationTarget,
+  MonitorResult,
   Unready,
 } from '#src/agents/agent.ts';
 import type { Condition } from '#src/conditions/types.ts';
@@ -13,13 +13,10 @@ import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import type { Host, Log, Millis } from '#src/host/ports.ts';
 import type { LocalState, ServicePart, ServiceState } from '#src/resources/service-entry.ts';
 
-export interface Degraded {
+export interface Degraded extends Pick<MonitorResult, 'progress' | 'silent' | 'fullImages'> {
   readonly service: string;
   readonly resource: string;
   readonly reason: string;
-  /** See MonitorResult. */
-  readonly progress?: MigrationProgress | undefined;
-  readonly silent?: true | undefined;
 }
 
 export interface LocalServices {

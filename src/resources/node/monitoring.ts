@@ -45,8 +45,7 @@ export function createMonitoring(deps: MonitoringDeps): Monitoring {
       service,
       resource,
       first,
-      degraded: (reason, progress, silent) =>
-        reportDegraded({ service, resource: name, reason, progress, silent }),
+      degraded: (reason, details) => reportDegraded({ ...details, service, resource: name, reason }),
       failed: (reason, poweredOff) => {
         if (session.get(name) === own) session.delete(name);
         degraded.delete(`${service} ${name}`);

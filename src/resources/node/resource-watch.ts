@@ -1,5 +1,5 @@
 /** Monitors one running resource at its intervals, and reports its state. */
-import type { AgentTiming, MigrationProgress, MonitorResult } from '#src/agents/agent.ts';
+import type { AgentTiming, MonitorResult } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import { tolerate } from '#src/resources/independent.ts';
@@ -21,8 +21,8 @@ export interface Watched {
   readonly resource: ResourceConfig;
   /** The first monitor runs after one interval, or immediately at the cheapest depth. */
   readonly first: 'interval' | 'now';
-  /** Reports a degraded resource, or a healthy one if the reason is empty. See MonitorResult for the details. */
-  readonly degraded: (reason: string, progress?: MigrationProgress, silent?: true) => void;
+  /** Reports a degraded resource, or a healthy one if the reason is empty. */
+  readonly degraded: (reason: string, details?: Partial<MonitorResult>) => void;
   /** Called when the resource has failed and is no longer monitored. See MonitorResult.poweredOff. */
   readonly failed: (reason: string, poweredOff?: true) => void;
 }
@@ -125,7 +125,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     release();
   }
 
-  function judge(monitor: Monitor, { status, reason, progress, silent, poweredOff }: MonitorResult): void {
+  function judge(monitor: Monitor, { status, reason, poweredOff, ...details }: MonitorResult): void {
     const explained = (verdict: string): string => (reason === '' ? verdict : `${verdict}: ${reason}`);
     if (status === 'unknown') {
       repeat(monitor, explained('state unknown'));
@@ -133,7 +133,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     }
     schedule(monitor.depth);
     if (status === 'running') watched.degraded([...unknown.values()][0] ?? '');
-    else if (status === 'degraded') watched.degraded(reason || 'degraded', progress, silent);
+    else if (status === 'degraded') watched.degraded(reason || 'degraded', details);
     else fail(explained(status.replace('-', ' ')), poweredOff);
   }
 

@@ -83,11 +83,13 @@ function rowsOf(
           : undefined;
       const why =
         lost === undefined || service.frozen
-          ? whyText(service, urgency)
+          ? isPaused(service, status)
+            ? 'its storage is full'
+            : whyText(service, urgency)
           : `waiting for ${lost.name} to ${isSpared ? 'rejoin' : 'be fenced'}`;
       return [
         { text: service.id },
-        { text: stateText(service, orphaned), paint: paint(service, urgency, palette) },
+        { text: stateText(service, orphaned, status), paint: paint(service, urgency, palette) },
         { text: ownerText(service) },
         { text: since((lost ?? service).since, status.at) },
         { text: explained === true ? '' : why },
@@ -127,16 +129,22 @@ function assess(status: StatusDocument): Assessment[] {
     const { state, owner } = service;
     const states = serviceStates(service, status);
     const orphaned = status.nodes.some(({ name, standing }) => name === owner && standing === 'lost');
-    const isStuck = orphaned || states.some((one) => hasCode(one, 'service.failed'));
+    const isStuck =
+      orphaned || isPaused(service, status) || states.some((one) => hasCode(one, 'service.failed'));
     const isSettled =
       state === 'disabled' || (states.length === 0 && (state === 'started' || state === 'stopped'));
     return { service, orphaned, urgency: isStuck ? 0 : isSettled ? 2 : 1 };
   });
 }
 
-function stateText(service: ServiceStatus, orphaned: boolean): string {
+function isPaused({ id }: ServiceStatus, { conditions = [] }: StatusDocument): boolean {
+  return conditions.some((one) => one.service === id && hasCode(one, 'guest.storage-full'));
+}
+
+function stateText(service: ServiceStatus, orphaned: boolean, status: StatusDocument): string {
   const state = orphaned ? 'owner lost' : service.state;
   const flags = [
+    ...(isPaused(service, status) ? ['paused'] : []),
     ...(service.frozen ? ['frozen'] : []),
     ...(service.partial === undefined ? [] : ['partial']),
     ...(service.unsteady !== undefined && state === 'started' ? ['flapping'] : []),

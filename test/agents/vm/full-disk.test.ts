@@ -5,10 +5,22 @@ import { createVmAgent } from '#src/agents/vm/vm.ts';
 import { LATE, type Script, scriptLibvirt } from './scripted-libvirt.ts';
 
 const PAUSED = 'paused (I/O error)';
-const WAITING = { status: 'degraded', reason: expect.stringContaining('no space left for disk vdb') };
+const WAITING = {
+  status: 'degraded',
+  reason: expect.stringContaining('no space left for disk vdb (/nas/g.raw)'),
+  fullImages: ['/nas/g.raw'],
+};
+const DOMAIN = `<domain><name>g</name><devices>
+  <disk type="file"><source file="/nas/g.raw"/><target dev="vdb"/></disk>
+</devices></domain>`;
 
 function fullGuest(script: Script = {}) {
-  const libvirt = scriptLibvirt({ domstate: [PAUSED], domblkerror: ['vdb: no space\n'], ...script });
+  const libvirt = scriptLibvirt({
+    domstate: [PAUSED],
+    dumpxml: [DOMAIN],
+    domblkerror: ['vdb: no space\n'],
+    ...script,
+  });
   const { agent, operation, calls, during } = libvirt;
   return {
     ...libvirt,

@@ -59,7 +59,11 @@ it.skipIf(missing)('a guest on full storage stays paused, and continues when the
   );
   const operation = await fixture.operation(NODE, guest.name, { periodic: true });
   const monitor = () => fixture.agent(NODE).monitor(operation, 0);
-  const waiting = { status: 'degraded', reason: expect.stringContaining('no space left for disk vda') };
+  const waiting = {
+    status: 'degraded',
+    reason: expect.stringContaining('no space left for disk vda'),
+    fullImages: [expect.stringContaining('/run/store/')],
+  };
   expect(await fixture.agent(NODE).monitor({ ...operation, periodic: false, probe: true }, 0)).toEqual(
     waiting,
   );

@@ -172,6 +172,19 @@ test('faults are detected without doctor, and clear in about a minute', async ()
   expect(pair.inspections()).toBe(before);
 });
 
+test('an error that a member does not publish reaches its peer without waiting for the next poll', async () => {
+  const pair = await startPair();
+  for (const duration of [0, 170_000]) {
+    pair.set(FAULTS['node.has-errors']);
+    await pair.world.run(25_000);
+    expect(pair.verdicts()).toEqual(['WARNING', 'WARNING']);
+    await pair.world.run(duration);
+    pair.set({});
+    await pair.world.run(11_000);
+    expect(pair.verdicts()).toEqual(['OK', 'OK']);
+  }
+});
+
 test('neither a timeout nor a restart of the reporter clears a fault, but doctor does after the repair', async () => {
   const pair = await startPair();
   pair.set(FAULTS['host.check-failed']);

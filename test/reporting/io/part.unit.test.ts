@@ -73,6 +73,17 @@ test.each([
   expect(await after(300)).toEqual([]);
 });
 
+test.each([
+  ['write', '', ['disk vda of g0 is limited to 5 bytes per second']],
+  ['total', '<readonly/>', ['disk vda of g0 is limited to 5 bytes per second']],
+  ['write', '<readonly/>', []],
+])('a %s limit that makes a disk unusable is a stall %s', async (kind, more, expected) => {
+  const extra = `<iotune><${kind}_bytes_sec>5</${kind}_bytes_sec></iotune>${more}`;
+  const { calls, after } = host({ type: 'file', extra });
+  expect(await after(40)).toEqual(expected);
+  expect(calls).not.toContain('qemu-monitor-command');
+});
+
 test('a migrating guest is not queried', async () => {
   const { calls, setState, after } = host();
   await after(1);
