@@ -353,6 +353,27 @@ export const WAITS = {
     title: ({ node, nodes = [] }) => `the DRBD copies on ${node} are waiting for ${nodes.join(', ')}`,
     render: joinOrChoice,
   },
+  'drbd.peer-unmanaged': {
+    area: 'storage',
+    meaning: "DRBD is connected, but neither the peer's daemon nor the witness responds.",
+    title: ({ node }) => `neither picketd on ${node} nor the witness responds`,
+    render: ({
+      node,
+      migrating,
+      choice,
+    }: Named<'node'> & { migrating: readonly string[]; choice: Advice }) => ({
+      cause: [
+        `DRBD is still connected to ${node}`,
+        ...migrating.map((service) => `${service} may be paused, because its migration cannot complete`),
+      ].join('; '),
+      ends: [
+        advise`the witness responds, or picketd is started on ${node}: ${startDaemon(node)}`,
+        manual(
+          advise`as a last resort for a service that is down, unplug ${node}, which also stops its services. Then, ${choice}`,
+        ),
+      ],
+    }),
+  },
   'drbd.undecided': {
     area: 'storage',
     meaning:

@@ -28,6 +28,7 @@ import { nodeRecord } from '#src/membership/ledger.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import type { KnownPrerequisite } from '#src/resources/node/local-types.ts';
+import { isMigrating } from '#src/resources/rules/migrating.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { isMissing, isPeerMissing } from './copy-rules.ts';
 import type { CopyTracker } from './copy-tracker.ts';
@@ -83,8 +84,14 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   }
 
   /** A DRBD connection shows that the peer is running, even if it sends no heartbeats. */
-  const needsWaiver = (): boolean =>
-    deps.waiver().isNeeded() && !deps.known().some(({ replica }) => replica?.connected);
+  const isConnected = (): boolean => deps.known().some(({ replica }) => replica?.connected);
+  const needsWaiver = (): boolean => deps.waiver().isNeeded() && !isConnected();
+
+  /** The silent peer, if only its DRBD connection prevents a waiver. */
+  function unmanagedPeer(): NodeConfig | undefined {
+    if (!deps.waiver().isNeeded() || !deps.waiver().mayWaive() || !isConnected()) return undefined;
+    return config().nodes.find((node) => whyAlive(node) === undefined);
+  }
 
   function entriesOf(resource: string): readonly NonNullable<ReturnType<typeof serviceEntry>>[] {
     return deps
@@ -123,7 +130,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   function confirmation(peers: readonly NodeConfig[]): Advice {
     const node = listed(peers.map(({ name }) => name));
     const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
-    if (needsWaiver() && deps.waiver().mayWaive())
+    if (deps.waiver().isNeeded() && deps.waiver().mayWaive())
       return advise`if you have verified that ${premise(node)}, use the copies on ${self.name}: ${step}`;
     return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
   }
@@ -161,6 +168,18 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   }
 
   function waits(): readonly Condition[] {
+    const running = unmanagedPeer();
+    if (running !== undefined) {
+      const migrating = config().services.flatMap(({ id }) =>
+        isMigrating(serviceEntry(ledger(), id)) ? id : [],
+      );
+      const silentFor = Math.min(
+        membership().peer(running.id)?.silentFor ?? Infinity,
+        clock.now() - startedAt,
+      );
+      const facts = { node: running.name, migrating, since: Math.round(clock.wall() - silentFor) };
+      return [condition('drbd.peer-unmanaged', { ...facts, choice: confirmation([running]) })];
+    }
     const isWanted = (resource: string): boolean => entriesOf(resource).some((entry) => !needsEnable(entry));
     const lacksQuorum = needsWaiver();
     const resources = (lacksQuorum ? possiblyComplete() : undecided()).filter(isWanted);
@@ -207,6 +226,14 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         'INVAL',
         `the copies on ${request.node} can be chosen only there; run the command on ${request.node}`,
       );
+    // DRBD may not have detected yet that the operator has unplugged the peer.
+    if (request.confirmDown === true) await settle(() => unmanagedPeer() === undefined);
+    const running = unmanagedPeer()?.name;
+    if (running !== undefined)
+      return result(
+        'FAIL',
+        `DRBD is still connected to ${running}, so that host is running; see picket status`,
+      );
     const peer = config().nodes.find(({ id }) => id !== self.id);
     if (peer !== undefined && request.confirmDown !== true && uncompared().length > 0)
       return decideAgainstMember(request, peer);
@@ -243,7 +270,6 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     }
     const fenced = await deps.operators().fence({ node: peer.name, action: 'off' });
     if (fenced.code !== 'SUCCESS') return fenced;
-    const isConnected = (): boolean => deps.known().some(({ replica }) => replica?.connected);
     await settle(() => whyAlive(peer) === undefined && !isConnected());
     return undecided().length === 0 ? fenced : decideForWaiting(request);
   }

@@ -267,3 +267,33 @@ test('the witness is not waived without a confirmation, or for a peer that has p
     expect(places(pair)).toBe(' ');
   }
 });
+
+test.each(['started', 'unplugged'])(
+  'a migration that has lost the witness and the daemon of its source ends when the source is %s',
+  async (remedy) => {
+    const pair = createPair({ ...RECOMMENDED, watchdog: 'bmc' }, 1);
+    const { world, run } = pair;
+    await pair.start();
+    world.apply({ kind: 'operator', service: 'service:guest1', node: 1, verb: 'migrate', target: 2 });
+    await run(600);
+    pair.lan.set('witness', 'down');
+    world.apply({ kind: 'kill-daemon', node: 1, restart: false });
+    await run(30_000);
+    expect(places(pair)).toBe(' 2');
+    for (const text of ['service:guest1 may be paused', 'systemctl start picket', COMMAND])
+      expect(shown(pair, 'drbd.peer-unmanaged')).toContain(text);
+    if (remedy === 'started') {
+      const early = world.host(2).daemon?.drbd.useAllData({ node: 'node2', who: 'root', confirmDown: true });
+      await run(61_000);
+      expect(await early).toMatchObject({
+        code: 'FAIL',
+        message: expect.stringContaining('still connected'),
+      });
+      world.apply({ kind: 'start-daemon', node: 1 });
+    } else {
+      pullCords(pair, 1);
+      world.apply({ kind: 'follow-advice', node: 2, command: COMMAND });
+    }
+    await pair.until('both guests', () => /^\d 2$/.test(places(pair)), 90_000);
+  },
+);
