@@ -16,6 +16,8 @@ export interface Drbd {
   minors(resource: string): Promise<readonly string[]>;
   /** Detaches the backing disk once its requests have completed. DRBD refuses to leave a Primary without current data. */
   detach(resource: string): Promise<DrbdFailure | undefined>;
+  /** Drops the connection without the peer's consent, as a timeout does, and waits for a new one in the background. */
+  resetConnection(resource: string): Promise<DrbdFailure | undefined>;
   /** Makes this node Secondary. */
   demote(resource: string): Promise<DrbdFailure | undefined>;
   /** The resource's host names in DRBD's configuration, including diskless hosts. Empty if they cannot be determined. */
@@ -69,6 +71,8 @@ export interface DrbdConnection {
   readonly peerDisks: readonly string[];
   /** The peer is configured without a disk. */
   readonly isClient?: true;
+  /** An online verification of a volume is in progress. */
+  readonly isVerifying?: true;
   /** Volumes that are not in sync with the peer. Absent if all are in sync. */
   readonly resyncs?: readonly DrbdResync[];
 }

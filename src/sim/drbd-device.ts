@@ -69,6 +69,8 @@ export interface Device extends DeviceUse {
   era: number;
   /** Writes that were acknowledged to the guest. */
   written: number;
+  /** An online verification has locked the extent that the guest writes next. It ends with the connection. */
+  verifying: boolean;
   /** Percent of a resync in progress. */
   resync: number | undefined;
   /** One side continued after a false fence result. Violations are excused until reconnection with a working device. */
@@ -87,6 +89,7 @@ export function newDevice(name: string, use: DeviceUse): Device {
     connected: false,
     handshaking: false,
     broken: false,
+    verifying: false,
     resync: undefined,
     noticesAt: undefined,
     era: 0,

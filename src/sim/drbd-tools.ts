@@ -120,7 +120,7 @@ export async function drbdadm(
       mine.standAlone = false;
       return allow(device.shared);
     case 'disconnect':
-      world.disconnect(device, node);
+      world.disconnect(device, node, option === '--force');
       return undefined;
     case 'connect':
       if (!mine.standAlone)
@@ -226,7 +226,8 @@ function statusText(world: DrbdWorld, device: Device, node: number): readonly st
   if (!device.connected)
     return [`${head}  peer connection:${mine.closing ? 'NetworkFailure' : 'Connecting'}\n`];
   const direction = mine.disk === 'Inconsistent' ? 'SyncTarget' : 'SyncSource';
-  const sync = device.resync === undefined ? 'replication:Established' : `replication:${direction}`;
+  const steady = device.verifying ? `Verify${mine.role === 'Primary' ? 'T' : 'S'}` : 'Established';
+  const sync = `replication:${device.resync === undefined ? steady : direction}`;
   const progress = device.resync === undefined ? '' : ` done:${device.resync.toFixed(2)}`;
   return [`${head}  peer role:${peer.role}\n    ${sync} peer-disk:${diskOf(peer)}${progress}\n`];
 }

@@ -70,7 +70,7 @@ export interface DrbdWorld {
   /** Takes the node's side down and notifies the peer if it is reachable. */
   down(device: Device, node: number): void;
   /** The node drops its connection and does not retry. */
-  disconnect(device: Device, node: number): void;
+  disconnect(device: Device, node: number, isForced?: boolean): void;
   /** Fails or replaces the node's disk. Returns false if nothing has changed. */
   setDiskDead(resource: string, node: number, isDead: boolean): boolean;
   /** Removes the backing device of a disconnected Secondary, or reattaches it. Returns false if nothing has changed. */
@@ -226,6 +226,7 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     }
     device.connected = false;
     device.broken = false;
+    device.verifying = false;
     device.resync = undefined;
   }
 
@@ -371,7 +372,12 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
     const one = side(device, node);
     const { pending } = one;
     if (pending !== undefined && pending.disks.size > 0) {
-      if (pending.disks.has(3 - node) && timeline.now - pending.since > PEER_TIMEOUT_MS) {
+      // A write to a locked extent is not sent, so it has no timeout.
+      if (
+        !device.verifying &&
+        pending.disks.has(3 - node) &&
+        timeline.now - pending.since > PEER_TIMEOUT_MS
+      ) {
         lose(device);
         changed();
       }
@@ -508,8 +514,8 @@ export function createDrbdWorld(parts: DrbdParts, devices: ReadonlyMap<string, D
       disconnectGracefully(device, node);
       vanish(device, side(device, node));
     },
-    disconnect(device, node) {
-      disconnectGracefully(device, node);
+    disconnect(device, node, isForced) {
+      if (!isForced) disconnectGracefully(device, node);
       if (device.connected) lose(device);
       side(device, node).standAlone = true;
     },

@@ -42,7 +42,11 @@ export function connectionState(
 
 /** Whether a volume in this replication state is being resynced. `drbdadm verify` only compares the copies. */
 export function isResync(replication: string): boolean {
-  return !['Established', 'Off', 'VerifyS', 'VerifyT'].includes(replication);
+  return !['Established', 'Off'].includes(replication) && !isVerification(replication);
+}
+
+export function isVerification(replication: string): boolean {
+  return replication === 'VerifyS' || replication === 'VerifyT';
 }
 
 /** A resync that makes no progress for this long requires an operator. */

@@ -13,7 +13,7 @@ import type {
   DrbdResync,
   Millis,
 } from '#src/host/ports.ts';
-import { connectionState, isResync } from './condition.ts';
+import { connectionState, isResync, isVerification } from './condition.ts';
 import { DISK_BUSY, describeHolders } from './holders.ts';
 import { parseStatusText } from './status-text.ts';
 
@@ -119,6 +119,8 @@ export function createDrbd(
     forcePromote: (resource, timeout) => act(['primary', '--force', resource], timeout),
     outdate: (resource) => act(['outdate', resource]),
     detach: (resource) => act(['detach', resource], ADJUST_LIMIT),
+    resetConnection: async (resource) =>
+      (await act(['disconnect', '--force', resource])) ?? act(['connect', resource]),
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),
@@ -227,6 +229,7 @@ function connection(fields: Fields, volumes: number): DrbdConnection {
     peerRole,
     peerDisks: devices.map((device) => text(device, 'peer-disk-state')),
     ...(devices.some((device) => device['peer-client'] === true) && { isClient: true }),
+    ...(replication.some(isVerification) && { isVerifying: true }),
     ...(resyncs.length > 0 && { resyncs }),
   };
 }

@@ -14,7 +14,7 @@
  * list a StandAlone connection at all.
  */
 import type { DrbdConnection, DrbdResource, DrbdResync } from '#src/host/ports.ts';
-import { connectionState, isResync } from './condition.ts';
+import { connectionState, isResync, isVerification } from './condition.ts';
 
 type Draft<T> = { -readonly [K in keyof T]: T[K] };
 type ConnectionDraft = Draft<Omit<DrbdConnection, 'peerDisks' | 'resyncs'>> & {
@@ -69,6 +69,7 @@ export function parseStatusText(text: string): readonly DrbdResource[] | undefin
     ...resource,
     connections: resource.connections.map(({ replication, ...peer }) => ({
       ...peer,
+      ...(replication.some(isVerification) && { isVerifying: true }),
       state: connectionState(peer, replication, resource.disks.length),
     })),
   }));

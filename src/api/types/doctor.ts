@@ -83,6 +83,7 @@ const drbdConnection = object({
   peerRole: text(),
   peerDisks: list(text()),
   isClient: optional(onlyTrue('The peer is configured without a disk')),
+  isVerifying: optional(onlyTrue('An online verification is in progress')),
   resyncs: optional(list(object({ state: text(), done: optional(number('Percent')) }))),
 });
 

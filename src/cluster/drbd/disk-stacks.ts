@@ -28,7 +28,8 @@ export function createStackReader(
     const text = await readTextOrEmpty(files, '/proc/drbd');
     if (!text.startsWith('version: 9')) return new RegExp(`^ *${minor}: .*\\n.* lo:[1-9]`, 'm').test(text);
     const found = await kernelStatus.of(resource);
-    return found !== undefined && !('problem' in found) && isClosing(found);
+    if (found === undefined || 'problem' in found) return false;
+    return isClosing(found) || found.connections.some(({ isVerifying }) => isVerifying);
   }
 
   return async (resource) => {

@@ -28,6 +28,7 @@ import {
 import { createStackReader } from './disk-stacks.ts';
 import type { DrbdStatusCache } from './kernel-status.ts';
 import { mayDetach, resetObstacle, type StallFacts } from './stall-rules.ts';
+import { endStalledVerifications } from './stalled-verifications.ts';
 
 type Known = KnownPrerequisite & { readonly name: string };
 
@@ -35,7 +36,7 @@ export interface StalledDisksDeps
   extends Pick<NodeContext, 'clock' | 'config' | 'membership' | 'log'>,
     Pick<StallFacts, 'isGuest'> {
   readonly self: { readonly id: NodeId; readonly name: string };
-  readonly drbd: Pick<Drbd, 'minors' | 'detach'> | undefined;
+  readonly drbd: Pick<Drbd, 'minors' | 'detach' | 'resetConnection'> | undefined;
   readonly files: Files;
   readonly kernelStatus: DrbdStatusCache;
   readonly known: () => readonly Known[];
@@ -136,7 +137,10 @@ export function createStalledDisks(deps: StalledDisksDeps): StalledDisks {
     for (const name of detached.keys())
       if (before.size === 0 && !known().some((one) => one.name === name && one.replica === undefined))
         detached.delete(name);
-    if (before.size + stalls.size === 0) return SAMPLE_MS;
+    if (before.size + stalls.size === 0) {
+      await endStalledVerifications(deps);
+      return SAMPLE_MS;
+    }
     deps.stallsChanged();
     slowFor = affected('slow').length > 0 ? slowFor + SAMPLE_MS : 0;
     if (slowFor > PEER_REPORT_MS && !isDetaching) void detachSlowDisks();

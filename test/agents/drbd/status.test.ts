@@ -113,6 +113,7 @@ describe.each([
   test('the target of an online verification is not being resynced', () => {
     const volumes = [{ replication: 'VerifyT', disk: 'UpToDate', done: 17.16 }];
     expect(parse({ peers: [{ volumes }] }).map((one) => faultOf(one))).toEqual([undefined]);
+    expect(parse({ peers: [{ volumes }] })).toMatchObject([{ connections: [{ isVerifying: true }] }]);
   });
 
   test('the progress of a resync refers to the data to copy, not to the whole volume', () => {

@@ -58,11 +58,12 @@ test.each([
   [`version: 8.4.11\n${procEntry(' 1', 0)}${procEntry('11', 2)}`, 'Connected', false],
   ['version: 9.2.12\n', 'NetworkFailure', true],
   ['version: 9.2.12\n', 'Connecting', false],
+  ['version: 9.2.12\n', 'VerifyT', true],
 ])('DRBD confirms the wait of a Secondary (%#)', async (text, state, isWaiting) => {
   const read = createStackReader(
     { minors: async () => ['1'] },
     { list: async () => [], read: async () => Buffer.from(text) } as never,
-    { of: async () => ({ connections: [{ state }] }) as never },
+    { of: async () => ({ connections: [{ state, isVerifying: state === 'VerifyT' }] }) as never },
   );
   expect(await read('r0')).toMatchObject([{ isWaiting }]);
 });

@@ -177,3 +177,37 @@ test('a handler that needs 4 s to start does not prolong the pause beyond 15 s',
   await run(5_000);
   expect(client.guests()[1]?.gap).toSatisfy((gap: number) => gap > 13_000 && gap < 15_000);
 });
+
+test('a disk that hangs during a verification does not keep the guest of its peer waiting', async () => {
+  const { world, setSpeed, run, until, isReady, losses, client } = await started(1);
+  for (const device of world.drbd.devices) device.verifying = true;
+  setSpeed(2, 'hangs');
+  await run(45_000);
+  expect(client.guests()[0]?.gap).toSatisfy((gap: number) => gap > 20_000 && gap < 35_000);
+  setSpeed(2, 'ok');
+  await run(10_000);
+  expect(world.drbd.devices[0]?.connected).toBe(true);
+  await until('"Failover ready"', isReady, 60_000);
+  expect([losses(), client.guests()]).toMatchObject([[0, 0], [{ servedBy: 1, boots: 0 }]]);
+});
+
+test.each(sample(['UpToDate', 'Outdated'], 2))(
+  'an operator can choose a barred copy that is %s',
+  async (disk) => {
+    const pair = await started();
+    const { world, setSpeed, run, until, client } = pair;
+    world.drbd.setOutdateFails(1, disk === 'UpToDate');
+    setSpeed(1, 'hangs');
+    await run(20_000);
+    pullCords(pair, 2);
+    setSpeed(1, 'ok');
+    await run(60_000);
+    expect([world.drbd.devices[1]?.sides[0].disk, world.where('service:guest2')]).toEqual([disk, []]);
+    world.apply({
+      kind: 'follow-advice',
+      node: 1,
+      command: 'picket drbd use-data --all node1 --confirm-down',
+    });
+    await until('the start of guest2', () => client.guests()[1]?.servedBy === 1, 60_000);
+  },
+);
