@@ -58,3 +58,11 @@ test('a migration avoids a link that is silent, before that link is declared dow
   };
   expect(addressesWith(config.heartbeat.warntime + 100)).toEqual(addressesWith(100)?.toReversed());
 });
+
+test.each([0, 1_400])('a migration avoids a link that drops packets above %i bytes', (longest) => {
+  const addressesWith = (first: object): readonly string[] | undefined => {
+    const links = [{ up: true, ...first }, { up: true }];
+    return migrationTarget(good(xml('', '')), 2, { links } as unknown as PeerView)?.addresses;
+  };
+  expect(addressesWith({ longest })).toEqual(addressesWith({})?.toReversed());
+});

@@ -328,8 +328,8 @@ export function createGuestManager(deps: GuestManagerDeps): GuestManager {
       deps.coordinator() === undefined
         ? deps.rpc().forward('guest-accept-devices', request)
         : accept(request),
-    // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     texts: { storedDefinition, liveDefinition: (guest) => liveXml.get(guest) },
+    // libvirt's messages quote the addresses of other hosts, which may contain passwords.
     look: async (...args) => mapTexts(await commands.look(...args), deps.configManager().redact),
     add: async (command) => mapTexts(await commands.add(command), deps.configManager().redact),
     addSeveral: async (command) => mapTexts(await commands.addSeveral(command), deps.configManager().redact),

@@ -53,6 +53,8 @@ export interface MigrationWatch
   extends Required<Pick<Monitor, 'start' | 'reloaded' | 'follow' | 'warnings' | 'stop'>> {
   /** Tests the connections to all members now. Never rejects. */
   refresh(): Promise<readonly MigrationFault[]>;
+  /** Tests the connections after a change on a peer. A fault causes a warning once a second test confirms it. */
+  retest(): void;
   /** Tests the routes that are new in that configuration, without changing the warnings. Never rejects. */
   predict(next: ClusterConfig): Promise<readonly MigrationFault[]>;
   /** Tests the routes of each guest that is not managed yet, without changing the warnings. Never rejects. */
@@ -68,6 +70,7 @@ const RETRY_MS: Millis = 15_000;
 const LONGEST_RETRY_MS: Millis = 2 * 60_000;
 /** A restart of libvirt or sshd must not cause a warning. */
 const FAILURES_TO_WARN = 3;
+const CONFIRM_MS: Millis = 10_000;
 /** Only a migration can refute an unexplained failure, which must not cause a permanent warning. */
 const UNPROVEN_MS: Millis = 60 * 60_000;
 
@@ -84,6 +87,8 @@ interface Peer {
   faults: readonly MigrationFault[];
   /** The next test must use the port that a migration would use. */
   isThorough?: boolean;
+  /** Something has changed since the last test began. */
+  change?: 'media' | 'settings' | undefined;
   testing?: Promise<void> | undefined;
 }
 
@@ -204,7 +209,10 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
   }
 
   function test(node: NodeConfig, peer: Peer): Promise<void> {
-    peer.testing ??= findCurrentFaults(node.id, peer.isThorough === true).then(
+    if (peer.testing !== undefined) return peer.testing;
+    const { change } = peer;
+    peer.change = undefined;
+    peer.testing = findCurrentFaults(node.id, peer.isThorough === true).then(
       (faults) => {
         peer.testing = undefined;
         peer.isThorough = false;
@@ -215,6 +223,9 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
         peer.failures = faults.length === 0 ? 0 : peer.failures + weight;
         const retry = Math.min(RETRY_MS * 2 ** Math.ceil(peer.failures - 1), LONGEST_RETRY_MS);
         peer.dueAt = clock.now() + (faults.length === 0 ? INTERVAL_MS : retry);
+        if (change !== 'settings' || peer.failures !== 1) return;
+        peer.failures = FAILURES_TO_WARN - 1;
+        peer.dueAt = clock.now() + CONFIRM_MS;
       },
       (error: unknown) => {
         peer.testing = undefined;
@@ -263,9 +274,10 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
 
   function round(): Millis {
     const inserted = deps.media.state();
-    if (inserted !== media) for (const peer of peers.values()) peer.dueAt = clock.now();
+    if (inserted !== media) for (const peer of peers.values()) peer.change ??= 'media';
     media = inserted;
-    for (const [node, peer] of current()) if (clock.now() >= peer.dueAt) void guard(test, skip)(node, peer);
+    for (const [node, peer] of current())
+      if (peer.change || clock.now() >= peer.dueAt) void guard(test, skip)(node, peer);
     return TICK_MS;
   }
 
@@ -302,6 +314,9 @@ export function createMigrationWatch(deps: MigrationWatchDeps): MigrationWatch {
       for (const [, peer] of all)
         if (peer.failures > 0) peer.failures = Math.max(peer.failures, FAILURES_TO_WARN);
       return all.flatMap(([, { faults }]) => faults);
+    },
+    retest() {
+      for (const peer of peers.values()) peer.change = 'settings';
     },
     reach,
     predict: async (next) => (await Promise.all(next.nodes.map((to) => predictTo(to, next)))).flat(),

@@ -179,6 +179,8 @@ export interface Actions {
   findStrays(limit: Millis): Promise<{ readonly strays: readonly StrayCopy[]; readonly isComplete: boolean }>;
   readonly refreshDevices: DeviceWatch['refresh'];
   refreshConnections(): Promise<void>;
+  /** See MigrationWatch.retest. */
+  retestConnections(): void;
   predictUnencrypted(): Promise<readonly UnencryptedMigration[]>;
 }
 

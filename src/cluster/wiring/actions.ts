@@ -94,6 +94,7 @@ export function actionsOf(part: PartName, parts: NodeParts, coordinator: Coordin
     refreshDevices: (limit) => parts.watches.devices.refresh(limit),
     refreshConnections: async () =>
       void (await Promise.all([parts.connections?.refresh(), parts.watches.sessionPorts?.refresh()])),
+    retestConnections: () => parts.connections?.retest(),
     predictUnencrypted: parts.unencrypted.predict,
   };
 }

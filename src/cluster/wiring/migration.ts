@@ -20,6 +20,7 @@ import {
   createUnencryptedMigrations,
   type UnencryptedMigrations,
 } from '#src/cluster/services/unencrypted-migrations.ts';
+import { hasCode } from '#src/conditions/catalog.ts';
 import { type Millis, waitAtMost } from '#src/host/ports.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { virshAt } from '#src/libvirt/virsh.ts';
@@ -77,12 +78,20 @@ export function wireMigrationWatch(
       isDevice: true,
     }));
   }
+  const both = combined([connections, cpus]);
   return {
-    ...combined([connections, cpus]),
+    ...both,
     candidates: connections.candidates,
     streams,
     predict: async (next) => guard(connections.predict, () => [])(next),
     reach: connections.reach,
+    retest: connections.retest,
+    warnings() {
+      const explained = cpus.faults().flatMap(({ services }) => services);
+      return both
+        .warnings()
+        .filter((one) => !hasCode(one, 'migration.unproven') || !explained.includes(one.service ?? ''));
+    },
     oneWay: cpus.oneWay,
     async refresh() {
       const [faults, devices] = await Promise.all([connections.refresh(), deviceFaults()]);

@@ -42,7 +42,7 @@ export function migrationRoutes(
   }));
 }
 
-const SAME_HOST = 'libvirt refuses a migration, because both hosts have the UUID';
+const SAME_HOST = 'both hosts have the libvirt UUID';
 
 function hostUuid(capabilities: Answer): string {
   return capabilities.kind === 'done' ? textAt(readTree(capabilities.stdout), 'host', 'uuid') : '';
@@ -97,7 +97,7 @@ export function connectionFault(
 ): { readonly cause: string; readonly fix: Advice; readonly timedOut: boolean } {
   const { uri, why, timedOut = legacy.isLibvirtTimeout(why) } = test;
   const cause = why.startsWith(SAME_HOST)
-    ? `${from} and ${to}: ${why}`
+    ? `${from} cannot migrate guests to ${to}, because ${why}`
     : `${from} cannot connect to libvirt on ${to} (${uri}): ${why}`;
   return { cause, fix: connectionRemedy(from, { ...test, timedOut }), timedOut };
 }

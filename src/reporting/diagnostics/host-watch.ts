@@ -217,7 +217,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
           const boot = `${id} ${incarnation.boot}`;
           const before = logins.get(boot);
           // A login is too expensive to test every minute, so a change on the peer triggers the test.
-          if (before && reply.logins && before !== reply.logins) void core.refreshConnections();
+          if (before && reply.logins && before !== reply.logins) void core.retestConnections();
           logins.set(boot, reply.logins ?? before);
           const unsure = (clock.now() - sent) / 2;
           const offset = reply.wall && { ahead: Math.round(reply.wall + unsure - clock.wall()), unsure };

@@ -258,6 +258,21 @@ test('a failed migration is a warning, until a test has found a cause and its re
   expect(watch.warnings()).toEqual([]);
 });
 
+test.each([
+  { broken: [FIRST, SECOND], warnings: 1 },
+  { broken: [], warnings: 0 },
+])('a fault after a change of sshd must outlast its restart: $warnings', async (after) => {
+  const { host, watch, run } = watching();
+  await run(60_000);
+  host.broken = [FIRST, SECOND];
+  watch.retest();
+  await run(6_000);
+  expect(watch.warnings()).toEqual([]);
+  host.broken = after.broken;
+  await run(15_000);
+  expect(watch.warnings()).toHaveLength(after.warnings);
+});
+
 test('timeouts cause a warning only if they last', async () => {
   const { host, watch, run } = watching();
   host.isBusy = true;

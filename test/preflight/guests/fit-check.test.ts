@@ -45,7 +45,7 @@ test.each([
 });
 
 test.each([
-  ['u1', /both hosts have the UUID u1/],
+  ['u1', /both hosts have the libvirt UUID u1/],
   ['u2', /^$/],
 ])('a target with the host UUID %s', async (uuid, why) => {
   async function run({ args }: Command): Promise<unknown> {
