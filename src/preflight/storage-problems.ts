@@ -63,19 +63,24 @@ interface HostDisks extends Pick<HostFacts, 'volumes' | 'backingDisks'> {
   readonly node: string;
 }
 
+type OnPeers<List extends 'volumes' | 'backingDisks'> = readonly (NonNullable<HostDisks[List]>[number] & {
+  readonly peer: string;
+})[];
+
 /** Compares the disks of a host with those of its peers. */
 export function diskDifferences(own: HostDisks, peers: readonly HostDisks[]): readonly HostProblem[] {
-  return [...largerSectors(own, peers), ...smallerVolumes(own, peers)];
+  const onPeers = <Disk>(disksOf: (host: HostDisks) => readonly Disk[] | undefined) =>
+    peers.flatMap((host) => disksOf(host)?.map((disk) => ({ ...disk, peer: host.node })) ?? []);
+  const backingDisks = onPeers((host) => host.backingDisks);
+  const volumes = onPeers((host) => host.volumes);
+  return [...largerSectors(own, backingDisks), ...smallerVolumes(own, volumes)];
 }
 
 /** Reports the DRBD backing disks of this node that would reject a peer's smallest write. */
 function largerSectors(
   { node, backingDisks = [] }: HostDisks,
-  peers: readonly HostDisks[],
+  everywhere: OnPeers<'backingDisks'>,
 ): readonly HostProblem[] {
-  const everywhere = peers.flatMap((peer) =>
-    (peer.backingDisks ?? []).map((disk) => ({ ...disk, peer: peer.node })),
-  );
   return backingDisks.flatMap(({ resource, index, path, sectorSize }) => {
     const smaller = everywhere.find(
       (other) => other.resource === resource && other.index === index && other.sectorSize < sectorSize,
@@ -90,11 +95,8 @@ function largerSectors(
 /** Reports the shared volumes that are smaller on this node than on another, because it has missed their growth. */
 function smallerVolumes(
   { node, volumes = [] }: HostDisks,
-  peers: readonly HostDisks[],
+  everywhere: OnPeers<'volumes'>,
 ): readonly HostProblem[] {
-  const everywhere = peers.flatMap((peer) =>
-    (peer.volumes ?? []).map((volume) => ({ ...volume, peer: peer.node })),
-  );
   return volumes.flatMap(({ kind, name, size, refresh }) => {
     const [largest] = everywhere
       .filter((other) => other.kind === kind && other.name === name && other.size > size)

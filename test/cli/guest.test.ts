@@ -174,7 +174,7 @@ test('a node that cannot check its guests is shown as unknown, and doctor report
   cluster.guestsResult = { nodes: [{ node: 'node1', problem: '', findings: [] }], guests };
   expect((await runCli('picket', ['guest', 'list'], { socket })).stdout).toMatch(/- +unknown\n/);
   const named = await runCli('picket', ['doctor', 'web0'], { socket });
-  expect(named.stdout).toContain('node1: unknown');
+  expect(named.stdout).toMatch(/node1: unknown.*\n +not checked: /);
   const all = await runCli('picket', ['doctor'], { socket });
   expect(all.stdout.match(/no reporter/g)).toHaveLength(1);
   expect(all.stdout).not.toContain('can start on every node');

@@ -36,7 +36,8 @@ function verdict(host: GuestNode, colors: Palette): string {
     : colors.careful('can run on this node, but cannot migrate to it');
 }
 
-export function linesOf({ severity, text, fix }: GuestFinding, colors: Palette): readonly string[] {
-  const label = severity === 'error' ? colors.bad('error') : colors.careful('warning');
+export function linesOf({ severity, unknown, text, fix }: GuestFinding, colors: Palette): readonly string[] {
+  const name = severity === 'error' && unknown ? 'not checked' : severity;
+  const label = name === 'error' ? colors.bad(name) : colors.careful(name);
   return [`  ${label}: ${oneLine(text)}`, ...(fix === '' ? [] : [`    ${colors.dim(oneLine(fix))}`])];
 }
