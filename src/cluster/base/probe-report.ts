@@ -29,7 +29,10 @@ export const ProbeReport = object({
 export type ProbeFinding = Infer<typeof ProbeFinding>;
 export const ProbeFinding = object({
   name: text(),
-  /** This host is at fault with `filtered` (its firewall) and `silent` (its uplink), and may be with `doubtful`. */
-  kind: strict(oneOf(['filtered', 'silent', 'doubtful', 'unchecked'])),
+  /**
+   * This host is at fault with `filtered` (its firewall) and `silent` (its uplink), and may be with `doubtful`.
+   * With `pending`, the first probes have no result yet.
+   */
+  kind: strict(oneOf(['filtered', 'silent', 'doubtful', 'unchecked', 'pending'])),
   why: text(),
 });

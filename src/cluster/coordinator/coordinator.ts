@@ -15,7 +15,7 @@ import {
 import { differingResources } from '#src/cluster/ledger/difference-records.ts';
 import { createDirectives } from '#src/cluster/ledger/directives.ts';
 import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
-import { cannotStart } from '#src/cluster/ledger/fitness-records.ts';
+import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
 import { faultText, lostByMove, regainedByMove } from '#src/cluster/ledger/network-records.ts';
@@ -228,7 +228,8 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     networks: health.networks,
     storageFault: health.storageFault,
     isUnfit: (node, service) =>
-      cannotStart(deps.currentLedger(), view, node, service.id) && canMoveExternally(service, deps.agents),
+      whyCannotStart(deps.currentLedger(), view, node, service.id) !== undefined &&
+      canMoveExternally(service, deps.agents),
     evacuationReason: (service, from, to) => networkLoss(service, from, to) ?? diskLoss(service, from),
     migratable: (service) => migratableAmong(config().services, service, deps.agents),
     canMoveExternally: (service) => canMoveExternally(service, deps.agents),
@@ -262,7 +263,16 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     prerequisites,
   });
   const movesBlocked = (): string | undefined => startsBlocked() ?? missed();
-  const returns = createReturns({ services, directives, config, members, clock, nodeName, movesBlocked });
+  const returns = createReturns({
+    services,
+    directives,
+    config,
+    ledger: deps.currentLedger,
+    members,
+    clock,
+    nodeName,
+    movesBlocked,
+  });
   const drain = createDrain({
     returns,
     services,

@@ -41,8 +41,8 @@ export function createUplinkWatch(
   const { clock, files } = deps.ports;
   const histories = new Map<string, UplinkHistory>();
   let networks: readonly NetworkState[] = [];
-  let findings: readonly ProbeFinding[] = [];
-  let probedAt: Millis = 0;
+  let findings: readonly ProbeFinding[] | undefined;
+  let probedAt: Millis = clock.now();
   const loop = createLoop(clock, round);
 
   function servicesByNetwork(): ReadonlyMap<string, readonly string[]> {
@@ -72,13 +72,16 @@ export function createUplinkWatch(
     return worksOnPeer && !skipsProbes(deps.config(), name) && interfaceExists(files, name);
   }
 
-  function probeResult(name: string): Partial<Pick<NetworkState, 'why' | 'probe' | 'unchecked'>> {
-    const found = findings.find((one) => one.name === name);
+  function probeResult(
+    name: string,
+  ): Partial<Pick<NetworkState, 'why' | 'probe' | 'unchecked' | 'isPending'>> {
+    const found = findings?.find((one) => one.name === name);
     if (!deps.config().networkProbes) return { unchecked: PROBES_DISABLED };
     if (skipsProbes(deps.config(), name)) return { unchecked: 'skip_network_probes is set' };
-    if (found === undefined) return {};
-    if (found.kind === 'unchecked') return { unchecked: found.why };
-    return clock.now() - probedAt < FINDING_MS ? { probe: found.kind, why: found.why } : {};
+    if (found?.kind === 'unchecked') return { unchecked: found.why };
+    if (clock.now() - probedAt >= FINDING_MS) return {};
+    if (findings === undefined || found?.kind === 'pending') return { isPending: true };
+    return found === undefined ? {} : { probe: found.kind, why: found.why };
   }
 
   async function check(name: string, services: readonly string[]): Promise<readonly NetworkState[]> {

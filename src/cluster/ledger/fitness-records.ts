@@ -74,18 +74,21 @@ export function fitnessOf(ledger: Ledger, node: NodeId, boot: string | undefined
 /** Placement queries each record once per service, so its validation is cached. */
 const validity = new WeakMap<object, FitnessRecord | undefined>();
 
-/** Whether the member has a definite finding against the start of the service. */
-export function cannotStart(ledger: Ledger, { members }: View, node: NodeId, service: string): boolean {
+/** Returns the member's first definite finding against the start of the service. */
+export function whyCannotStart(
+  ledger: Ledger,
+  { members }: View,
+  node: NodeId,
+  service: string,
+): string | undefined {
   const stored = ledger.get(fitnessKey(node));
-  if (stored === undefined) return false;
+  if (stored === undefined) return undefined;
   if (!validity.has(stored))
     validity.set(stored, conforms(FitnessRecord, stored.value) ? stored.value : undefined);
   const found = validity.get(stored);
   const isCurrent = members.some(({ id, incarnation }) => id === node && incarnation.boot === found?.boot);
-  return (
-    isCurrent &&
-    (found?.services[service] ?? []).some(({ prevents, unknown }) => prevents === 'start' && !unknown)
-  );
+  if (!isCurrent) return undefined;
+  return found?.services[service]?.find(({ prevents, unknown }) => prevents === 'start' && !unknown)?.cause;
 }
 
 /** Omits the kinds of findings that only a newer version knows. */

@@ -42,6 +42,8 @@ const NetworkState = object({
   probe: optional(oneOf(['filtered', 'silent', 'doubtful'])),
   /** Why only the carrier is monitored. */
   unchecked: optional(text()),
+  /** The first probes have no result yet. This delays only a return, a failback and a rolling reboot. */
+  isPending: optional(flag()),
 });
 
 /** A file system or device with guests' disks that hangs or fails. See storage-records.ts. */

@@ -3,6 +3,7 @@ import { hasCode } from '#src/conditions/catalog.ts';
 import { networkFault } from '#src/conditions/networks.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { nameOfNode } from '#src/config/node-names.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
@@ -39,6 +40,16 @@ export function skipsProbes(
   network: string,
 ): boolean {
   return !networkProbes || onNetworkLoss === 'ignore' || skipNetworkProbes.includes(network);
+}
+
+/** Describes a network of the node whose probes have had no result since its boot, if there is one. */
+export function pendingProbe(config: ClusterConfig, ledger: Ledger, node: NodeId): string | undefined {
+  const { boot, networks } = healthRecord(ledger, node) ?? {};
+  const isOutdated = boot !== nodeRecord(ledger, node).incarnation?.boot;
+  const found = networks?.find(
+    ({ name, isPending }) => (isOutdated || isPending) && !skipsProbes(config, name),
+  );
+  return found && `no probe has passed through ${found.name} on ${nameOfNode(config.nodes, node)} yet`;
 }
 
 export function faultText({ name, why, probe }: NetworkState): string {
@@ -93,6 +104,6 @@ export function regainedByMove(
 
 /** Since when all these networks have been stable, wall-clock ms. Undefined if one of them is not. */
 export function stableSince(networks: readonly NetworkState[]): Millis | undefined {
-  if (networks.some(({ state }) => state !== 'up')) return undefined;
+  if (networks.some(({ state, isPending }) => state !== 'up' || isPending)) return undefined;
   return Math.max(0, ...networks.map(({ since }) => since));
 }

@@ -8,6 +8,7 @@ import type { Ledger } from '#src/membership/types.ts';
 import { abandonedReturn, awayFrom } from '#src/resources/rules/home.ts';
 import { needsEnable } from '#src/resources/rules/service-record.ts';
 import { standbyDirective } from './directive-records.ts';
+import { pendingProbe } from './network-records.ts';
 import type { RollingRebootRecord } from './planned-reboot-records.ts';
 import { prerequisiteRecordOf } from './prerequisite-records.ts';
 import { lastReboot } from './reboot-records.ts';
@@ -31,6 +32,10 @@ export function rollingObstacle(
       (node, index) => nodeObstacle(config, ledger, node, index + 1 - record.begun) ?? [],
     ),
     ...(unsynced === undefined ? [] : [{ kind: 'recovery', why: unsynced } as const]),
+    ...record.nodes.slice(0, record.begun).flatMap(({ id }): readonly Obstacle[] => {
+      const why = pendingProbe(config, ledger, id);
+      return why === undefined ? [] : [{ kind: 'recovery', why }];
+    }),
     ...config.services.flatMap(
       ({ id }) => (record.services.includes(id) && serviceObstacle(config, ledger, record, id)) || [],
     ),

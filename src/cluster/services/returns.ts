@@ -5,6 +5,7 @@
 
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { Directives } from '#src/cluster/ledger/directives.ts';
+import { pendingProbe } from '#src/cluster/ledger/network-records.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Cancel, Millis } from '#src/host/ports.ts';
@@ -18,7 +19,7 @@ import { needsEnable } from '#src/resources/rules/service-record.ts';
 import type { ServiceEntry } from '#src/resources/service-entry.ts';
 import type { ServiceController } from './controller.ts';
 
-export interface ReturnsDeps extends Pick<NodeContext, 'clock' | 'config' | 'nodeName'> {
+export interface ReturnsDeps extends Pick<NodeContext, 'clock' | 'config' | 'ledger' | 'nodeName'> {
   readonly services: Pick<
     ServiceController,
     'entry' | 'apply' | 'move' | 'mustQueue' | 'moveRanks' | 'migratable' | 'index' | 'committed'
@@ -108,6 +109,7 @@ export function createReturns(deps: ReturnsDeps): Returns {
   }
 
   function isReady(service: ServiceConfig, node: NodeId): boolean {
+    if (pendingProbe(deps.config(), deps.ledger(), node) !== undefined) return false;
     return groupOf(service).every(([{ id }, entry]) => {
       const isSettled = entry.state === 'started' && !entry.frozen && entry.evacuation === undefined;
       return isSettled && abandonedReturn(entry) === undefined && rankOn(node, id)?.eligible === true;

@@ -21,6 +21,8 @@ export interface ProbedNetwork {
   /** Undefined unless the port is forwarding. */
   prober(): Prober | undefined;
   verdict(): Verdict | undefined;
+  /** Whether a probe has reached another node since this reporter started. */
+  hasPassed(): boolean;
   guestPorts(): readonly PortActivity[];
   /** Removes the port until the next call of `probe`. */
   close(): void;
@@ -33,6 +35,7 @@ const CONFIRMATIONS: Readonly<Record<Verdict['kind'], number>> = {
   silent: 2,
   doubtful: 4,
   unchecked: 10,
+  pending: 1,
 };
 
 export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | undefined): ProbedNetwork {
@@ -42,6 +45,7 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
   let retryAt = -Infinity;
   let firewall: { readonly at: Millis; readonly drops: boolean } | undefined;
   let verdict = remembered;
+  let hasPassed = false;
   let pending: { readonly kind: Verdict['kind']; readonly rounds: number } | undefined;
 
   function close(): void {
@@ -86,6 +90,7 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
       prober ??= createProber({ ...deps, tap });
       prober.exchange(round, reports);
       const own = prober.report();
+      hasPassed ||= own.reaches === 'node';
       if (own.forwards) firewall = undefined;
       const dropsEverything = own.forwards === false && (await readFirewall());
       if (deps.stopped.aborted) return;
@@ -97,6 +102,7 @@ export function createProbedNetwork(deps: NetworkDeps, remembered: Verdict | und
     },
     prober: () => prober,
     verdict: () => verdict,
+    hasPassed: () => hasPassed,
     guestPorts: () => (prober && tap?.guestPorts()) ?? [],
     close,
   };

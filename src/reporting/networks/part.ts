@@ -24,6 +24,9 @@ const QUICK_ROUND_MS: Millis = 1_000;
 const QUICK_ROUNDS = 10;
 /** A path that has never worked may stay that way, so the nodes compare their observations only once a minute. */
 const UNPROVEN_ROUNDS = 12;
+/** A verdict takes about half as many rounds. There is none at all if the peer sends no probes. */
+const PENDING_ROUNDS = 40;
+const PENDING = { kind: 'pending', why: '' } as const;
 
 export function createNetworkProbes(context: PartContext): Part<'networks'> {
   const { self, config, ports, state, networkProbes: host } = context;
@@ -34,6 +37,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
   let key = '';
   let round = 0;
   let quickUntil = 0;
+  let roundsWithPeers = 0;
   let stored: ProvenPaths | undefined;
 
   const report = (): ProbeReport => ({
@@ -55,6 +59,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
     stored.forget((name) => skipsProbes(config(), name));
     const peers = state.view?.members.flatMap(({ id }) => (id === self ? [] : id)) ?? [];
     for (const node of reports.keys()) if (!peers.includes(node)) reports.delete(node);
+    if (peers.length > 0) roundsWithPeers += 1;
     await probeAll(host.taps, stored);
     for (const node of peers) if (needsReport(node, stored)) void compareWith(node);
     publish();
@@ -81,7 +86,7 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
           quickUntil = round + QUICK_ROUNDS;
         },
       },
-      published.get()?.find((one) => one.name === name),
+      published.get()?.find((one) => one.name === name && one.kind !== 'pending'),
     );
   }
 
@@ -122,7 +127,8 @@ export function createNetworkProbes(context: PartContext): Part<'networks'> {
 
   function publish(): void {
     const findings = [...networks].flatMap(([name, network]) => {
-      const verdict = network.verdict();
+      const isPending = !network.hasPassed() && roundsWithPeers < PENDING_ROUNDS;
+      const verdict = network.verdict() ?? (isPending ? PENDING : undefined);
       return verdict === undefined ? [] : { name, ...verdict };
     });
     const hasChanged = !sameJson(findings, published.get() ?? []);

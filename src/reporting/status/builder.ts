@@ -9,6 +9,7 @@ import { fenceHistory, fenceWaits, powerOnWarnings, recentFalseProofs } from '#s
 import { publishedByPeers } from '#src/cluster/health/published-warnings.ts';
 import { unstoredWarnings } from '#src/cluster/health/unstored.ts';
 import { isRebootPending, standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { healthRecord, UNFENCE_CHECK } from '#src/cluster/ledger/health-records.ts';
 import { invalidRecordWarnings } from '#src/cluster/ledger/invalid-records.ts';
 import { memoryOf } from '#src/cluster/ledger/memory-records.ts';
@@ -364,6 +365,7 @@ function waitsOfServices(input: StatusInput): readonly Condition[] {
     elsewhere,
     entry,
     memory: (node) => memoryOf(ledger, node),
+    hostFault: (node, service) => whyCannotStart(ledger, view, node, service),
   });
   if (shutdownOf(ledger, view.members) === undefined) return waits;
   return waits.filter(({ code }) => code === 'service.stop-delayed');

@@ -2,6 +2,7 @@
 
 import type { ServiceStatus } from '#src/api/types/status.ts';
 import { standbyDirective } from '#src/cluster/ledger/directive-records.ts';
+import { pendingProbe } from '#src/cluster/ledger/network-records.ts';
 import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
 import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { directiveReason } from '#src/cluster/reporter/directive-fields.ts';
@@ -27,6 +28,7 @@ export function returnWaits({ config, ledger }: DirectiveStatusInput): readonly 
     const cause =
       (entry.frozen ? 'it is frozen' : directiveReason(ledger)) ||
       (prerequisiteRecordOf(ledger, home.id)?.services[service]?.move ??
+        pendingProbe(config, ledger, home.id) ??
         (failure && `the last migration failed (${failure.why})`));
     return condition('return.pending', { ...facts, cause });
   });

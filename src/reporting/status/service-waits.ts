@@ -31,6 +31,8 @@ export interface ServiceWaitsInput {
   readonly now: Millis;
   readonly entry: (service: string) => ServiceEntry | undefined;
   readonly memory?: ((node: NodeId) => NodeMemory | undefined) | undefined;
+  /** The finding of a node's checks that prevents the start of the service. */
+  readonly hostFault?: (node: NodeId, service: string) => string | undefined;
   readonly memoryHolders: (node: NodeId) => readonly string[];
   /** Why a service is not placed, from the coordinator; undefined on other members. */
   readonly unplaced: (service: string) => string | undefined;
@@ -125,7 +127,7 @@ function placedElsewhere(service: ServiceConfig, input: ServiceWaitsInput): read
       ...input,
       unplaced: () => `${frozen.flat().join(', ')} cannot yield while frozen`,
     });
-  const failed = failedStarts(record, input.config);
+  const failed = failedStarts(service, record, input);
   if (failed === undefined) return [];
   return [
     condition('service.start-failed', {
@@ -158,12 +160,21 @@ function undecided(input: ServiceWaitsInput): readonly Condition[] {
 
 /** Summarizes the failed starts, as in `no such program (on n1 and n2)`. Undefined when no start has failed. */
 function failedStarts(
+  service: ServiceConfig,
   { failedOn, since }: ServiceEntry,
-  { nodes }: Pick<ClusterConfig, 'nodes'>,
+  { config: { nodes }, hostFault }: ServiceWaitsInput,
 ): { readonly cause: string; readonly since: Millis } | undefined {
   if (failedOn.length === 0) return undefined;
   const latest = [...new Map(failedOn.map((failure) => [failure.node, failure])).values()];
-  const reasons = Map.groupBy(latest, failureSummary);
+  const hasGuest = startOrder(service).some(({ type }) => type === 'vm');
+  const reasons = Map.groupBy(latest, (failure) => {
+    // libvirt often reports only a symptom, such as a missing file instead of a missing mount.
+    const found = hasGuest ? hostFault?.(failure.node, service.id) : undefined;
+    const reported = failureSummary(failure);
+    const isKnown =
+      found === undefined || found.includes(reported.replace(/^vm:\S+: /, '')) || reported.includes(found);
+    return isKnown ? reported : `${found}; ${reported}`;
+  });
   const where = [...reasons].map(([why, failures]) => {
     const names = nodes.filter(({ id }) => failures.some(({ node }) => node === id)).map(({ name }) => name);
     return `${why} (on ${names.join(' and ')})`;
@@ -185,7 +196,7 @@ function placeWait(service: ServiceConfig, input: ServiceWaitsInput): readonly C
     until: next?.at,
     retries: next !== undefined,
   };
-  const failed = next && failedStarts(record, config);
+  const failed = next && failedStarts(service, record, input);
   if (failed !== undefined) return [condition('service.start-failed', { ...facts, ...failed })];
   const nodes = config.nodes.filter(({ id }) => !members.includes(id)).map(({ name }) => name);
   const standby = next === undefined ? (keptByStandby?.(service.id) ?? []) : [];

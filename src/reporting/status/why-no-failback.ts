@@ -122,7 +122,7 @@ export function whyNotOnPreferredNode(
     if (fault !== undefined)
       return { because: [`${prefers}, which has failed the guest checks: ${fault.cause}`], next: [] };
     const networks = networksOf(healthRecord(ledger, node.id), incarnation?.boot, service.id);
-    const unstable = networks.find(({ state }) => state !== 'up');
+    const unstable = networks.find(({ state, isPending }) => state !== 'up' || isPending);
     const when = unstable === undefined ? '' : ` once the uplink of ${unstable.name} is stable there`;
     return { because: [`${prefers}, so it will fail back automatically${when}`], next: [] };
   }

@@ -130,18 +130,29 @@ test('a peer without a reporter is no fault, and its finding expires', async () 
   expect(faults(pair)).toEqual([]);
 });
 
-test('a rolling reboot stops at a host whose network does not return', async () => {
-  const pair = await startedPair();
-  const { world } = pair;
-  for (const node of NODES) pair.setBootTime(node, 20_000);
-  // The wait for returning guests would otherwise outlast the probes.
-  await migrate(pair, 'guest2', 'node1');
-  await pair.until('readiness', () => statusOf(world, 1).readiness?.state === 'ready', 90_000);
-  world.apply({ kind: 'reboot-all', node: 1 });
-  await pair.until('the first reboot', () => world.host(2).daemon === undefined, 120_000);
-  world.network.cut(1, 2, { link: LAN });
-  const { daemon } = world.host(1);
-  await pair.run(120_000);
-  expect(world.host(1).daemon === daemon).toBe(true);
-  expect(statusOf(world, 1).rollingReboot?.state).toBe('failed');
-});
+test.each(['node1', 'node2'])(
+  'a rolling reboot stops at a host without its network, with guest2 on %s',
+  async (home) => {
+    const pair = await startedPair();
+    const { world } = pair;
+    for (const node of NODES) pair.setBootTime(node, 20_000);
+    await migrate(pair, 'guest2', home);
+    await pair.until('readiness', () => statusOf(world, 1).readiness?.state === 'ready', 90_000);
+    world.apply({ kind: 'reboot-all', node: 1 });
+    await pair.until('the first reboot', () => world.host(2).daemon === undefined, 120_000);
+    world.network.cut(1, 2, { link: LAN });
+    const { daemon } = world.host(1);
+    const progress = () =>
+      statusOf(world, 1).conditions?.find(({ code }) => code === 'reboot.rolling')?.text ?? '';
+    await pair.until('the wait', () => progress().includes('no probe has passed'), 60_000);
+    const seen = new Set<string>();
+    for (let seconds = 0; seconds < (home === 'node1' ? 160 : 70); seconds += 5) {
+      await pair.run(5_000);
+      seen.add(places(world));
+    }
+    expect([...seen]).toEqual(['1 1']);
+    expect(world.host(1).daemon === daemon).toBe(true);
+    // The wait for a guest that cannot return lasts until the timeout.
+    expect(statusOf(world, 1).rollingReboot?.state).toBe(home === 'node1' ? 'failed' : 'running');
+  },
+);
