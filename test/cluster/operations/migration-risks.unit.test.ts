@@ -10,7 +10,7 @@ test.each([
 ])('%j did not respond to the test, and %j would migrate', (untested, migrate, warnings) => {
   const context = {
     untested,
-    config: () => clusterConfig({ nodes: 2 }),
+    config: () => clusterConfig({ nodes: 2, services: [] }),
     ledger: () => new Map(),
     coordinator: { view: { members: [] } },
   };
