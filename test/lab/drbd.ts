@@ -238,6 +238,7 @@ export async function installDrbd(
     if (tool === 'drbdsetup' && rest[0] === 'events2') return follow(node, rest[1] ?? 'all', socket);
     const host: ToolHost = {
       node,
+      handlers,
       resource: (name) => resources.get(name)?.resource,
       shown: () => shown(node),
     };

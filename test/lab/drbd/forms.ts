@@ -96,7 +96,10 @@ ${address(true)}
 }
 
 /** `drbdadm dump-xml`. */
-export function configXml(all: readonly Shown[]): string {
+export function configXml(all: readonly Shown[], handlers: Readonly<Record<string, string>>): string {
+  const options = Object.entries(handlers).map(
+    ([name, value]) => `            <option name="${name}" value="${value}"/>`,
+  );
   const resources = all.map(
     ({ name, minor, hosts }) => `    <resource name="${name}" conf-file-line="/etc/drbd.d/${name}.res:1">
 ${hosts
@@ -116,6 +119,9 @@ ${hosts
         </section>
         <section name="disk">
             <option name="fencing" value="resource-and-stonith"/>
+        </section>
+        <section name="handlers">
+${options.join('\n')}
         </section>
     </resource>
 `,

@@ -11,6 +11,7 @@ export interface Answer {
 /** The resources on one host. */
 export interface ToolHost {
   readonly node: string;
+  readonly handlers: Readonly<Record<string, string>>;
   resource(name: string): Resource | undefined;
   /** By name; also those that are down. */
   shown(): readonly Shown[];
@@ -102,7 +103,7 @@ export async function drbdadm(argv: readonly string[], host: ToolHost): Promise<
     return { code: 1, errors: `'${strange}' not defined in your config (for this host).` };
   const shown = all.filter(({ name }) => everything || wanted.includes(name));
   if (query !== undefined) return { code: 0, output: lines(shown.map(query)) };
-  if (act === undefined) return { code: 0, output: configXml(shown) };
+  if (act === undefined) return { code: 0, output: configXml(shown, host.handlers) };
   for (const { name, minor } of shown) {
     const answer = await act(host.resource(name) as Resource, host.node, options);
     if (answer.code === 0) continue;
