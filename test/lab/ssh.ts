@@ -19,6 +19,7 @@ export async function openSsh({ lab, shell }: SystemdHosts): Promise<void> {
         `rm -rf /root/.ssh /etc/ssh/ssh_host_*; install -d -m 700 /root/.ssh
          install -m 600 ${directory}/host /etc/ssh/ssh_host_ed25519_key
          install -m 600 ${directory}/root /root/.ssh/id_ed25519
+         cp ${directory}/root.pub /root/.ssh/id_ed25519.pub
          cp ${directory}/root.pub /root/.ssh/authorized_keys
          printf '%s\\n' ${known.map((line) => `"${line}"`).join(' ')} >/root/.ssh/known_hosts
          printf 'UsePAM no\\nUseDNS no\\n' >/etc/ssh/sshd_config.d/lab.conf; systemctl start ssh`,

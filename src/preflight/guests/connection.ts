@@ -84,6 +84,7 @@ export function createRouteTest(
       tests.set(uri, attempt);
       const result = await attempt;
       if (result.why === '') return undefined;
+      if (result.why.startsWith(SAME_HOST)) return result;
       failures.push(result);
     }
     return failures.find(({ changedKey }) => changedKey !== undefined) ?? failures[0];

@@ -58,7 +58,8 @@ export function createGuestPortWatch(context: PartContext): GuestPortWatch {
           : [];
         const fault = faultOf(rounds, before?.fault);
         const service = fault && (before?.fault ? before.service : await serviceOf(port));
-        next.set(port.name, { port, rounds, fault, service });
+        const isRepaired = before?.fault !== undefined && fault === undefined;
+        next.set(port.name, { port, rounds: isRepaired ? [] : rounds, fault, service });
       }
       histories = next;
     },

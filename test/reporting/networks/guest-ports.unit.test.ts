@@ -7,6 +7,7 @@ import { fakeContext } from '../fake-context.ts';
 test.each([
   ['a filter that passes ARP', 'affaffaff', 'vnet0', ['guest.port-filtered']],
   ['a repaired filter', 'afffffffaaa', 'vnet0', []],
+  ['a quiet round after the repair', 'afffffffaaa1', 'vnet0', []],
   ['a filter for stray frames', 'a111ff11111', 'vnet0', []],
   ['a filter for announcements', 'arrrrrrrrr', 'vnet0', []],
   ['a port that is down', 'addd', 'vnet0', ['guest.port-down']],
