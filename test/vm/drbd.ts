@@ -18,6 +18,8 @@ export interface DrbdFiles {
   readonly fenceTimeout?: number;
   /** Replaces the packaged `ping-int`, in seconds. */
   readonly pingInterval?: number;
+  /** Replaces the lab's long `timeout` and `ping-timeout` settings. */
+  readonly peerTimeout?: string;
 }
 
 /**
@@ -29,6 +31,7 @@ export async function drbdFiles({
   fenceTimeout = 600,
   shared = false,
   pingInterval,
+  peerTimeout = 'timeout 100; ping-timeout 50;',
 }: DrbdFiles = {}): Promise<Readonly<Record<string, string>>> {
   const packaged = await readFile(PACKAGED, 'utf8');
   const tolerant = packaged
@@ -42,7 +45,7 @@ export async function drbdFiles({
   disk /dev/vdc;
   meta-disk internal;
   disk { c-plan-ahead 0; resync-rate ${rate}; }
-  net { timeout 100; ping-timeout 50; connect-int 5; verify-alg crc32c; allow-two-primaries ${shared ? 'yes' : 'no'}; }
+  net { ${peerTimeout} connect-int 5; verify-alg crc32c; allow-two-primaries ${shared ? 'yes' : 'no'}; }
   on n1 { address ${nodeAddress('lan1', 0)}:7789; }
   on n2 { address ${nodeAddress('lan1', 1)}:7789; }
 }
