@@ -50,7 +50,7 @@ async function trigger(cluster: TestCluster, part: PartName, bug: string) {
 /** Resolves with the message about the fault. */
 async function inject(cluster: TestCluster, n1: Daemon, part: PartName, bug: string) {
   await trigger(cluster, part, bug);
-  return (await until(`the failure of ${part}`, () => n1.log().find((line) => line['part'] === part), 60_000))
+  return (await until(`the failure of ${part}`, () => n1.log().find((line) => line['part'] === part), 90_000))
     .msg;
 }
 

@@ -9,7 +9,6 @@ import { legacy } from '#src/conditions/legacy.ts';
 import { run } from '#src/conditions/step.ts';
 import { migrationAddresses } from '#src/config/addresses/migration.ts';
 import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
-import { readTree, textAt } from '#src/config/xml/tree.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { type Answer, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
 import type { PeerReach } from './guest-types.ts';
@@ -44,8 +43,9 @@ export function migrationRoutes(
 
 const SAME_HOST = 'both hosts have the libvirt UUID';
 
+/** The document lists every machine type, and is too large to parse between heartbeats. */
 function hostUuid(capabilities: Answer): string {
-  return capabilities.kind === 'done' ? textAt(readTree(capabilities.stdout), 'host', 'uuid') : '';
+  return capabilities.kind === 'done' ? (/<host>\s*<uuid>([^<]+)/.exec(capabilities.stdout)?.[1] ?? '') : '';
 }
 
 /** Also detects cloned hosts. libvirt may take long to list its capabilities, which is no fault. Never rejects. */

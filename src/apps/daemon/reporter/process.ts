@@ -45,7 +45,8 @@ const LOADER = `import(require('node:url').pathToFileURL(process.argv[1])).catch
 const TICK_MS: Millis = 2_000;
 /** The limits count ticks instead of time, so that a stall of the whole host is no fault of the reporter. */
 const HANG_TICKS = 5;
-const START_TICKS = 30;
+/** For the start, and for a reporter that keeps waiting for a CPU. */
+const MAX_TICKS = 30;
 /** An endless loop that logs or sends requests would otherwise keep the core busy. */
 const MESSAGES_PER_TICK = 2_000;
 
@@ -58,6 +59,8 @@ export function startProcess(
   let isBusy = true;
   let isEnded = false;
   let silentTicks = 0;
+  /** Samples of the total time that the reporter has waited for a CPU, taken since its last response. */
+  let cpuWaits: Millis[] = [];
   let allowance = MESSAGES_PER_TICK;
 
   const read = async (path: string): Promise<string> =>
@@ -93,6 +96,7 @@ export function startProcess(
   function ready(): void {
     isBusy = false;
     silentTicks = 0;
+    cpuWaits = [];
     handlers.ready();
   }
 
@@ -124,13 +128,24 @@ export function startProcess(
     if (Number(kib) * 1024 > MEMORY_LIMIT_BYTES) kill(OUT_OF_MEMORY);
   }
 
+  async function sampleCpuWait(pid: string): Promise<void> {
+    const samples = cpuWaits;
+    const nanoseconds = /^\d+ (\d+)/.exec(await read(`/proc/${pid}/schedstat`))?.[1];
+    if (nanoseconds !== undefined) samples.push(Number(nanoseconds) / 1e6);
+  }
+
+  function allowedTicks(): number {
+    const waited = (cpuWaits.at(-1) ?? 0) - (cpuWaits[0] ?? 0);
+    return connection ? Math.min(HANG_TICKS + Math.round(waited / TICK_MS), MAX_TICKS) : MAX_TICKS;
+  }
+
   function tick(): Millis {
     allowance = MESSAGES_PER_TICK;
     if (!isBusy) send(() => ({ messages: [] }));
-    else if (++silentTicks >= (connection ? HANG_TICKS : START_TICKS))
-      kill(`no response for ${(silentTicks * TICK_MS) / 1_000} s`);
+    else if (++silentTicks >= allowedTicks()) kill(`no response for ${(silentTicks * TICK_MS) / 1_000} s`);
     // A hung disk can block the thread pool, so the ticks do not wait for the result.
-    else if (connection !== undefined) void checkMemory(connection.pid);
+    else if (connection !== undefined)
+      void Promise.all([checkMemory(connection.pid), sampleCpuWait(connection.pid)]);
     return TICK_MS;
   }
 
