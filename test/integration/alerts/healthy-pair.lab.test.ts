@@ -16,7 +16,7 @@ const alertFile = () => `${pair.hosts.lab.shared}/alerts`;
 
 beforeAll(async () => {
   pair = await createNamespacePair({ witness: true });
-  const program = `#!/bin/sh\necho "$PICKET_PHASE $PICKET_SUBJECT $(tr -d '\\n')" >>${alertFile()}\n`;
+  const program = `#!/bin/sh\ncat >/dev/null; echo "$PICKET_PHASE $PICKET_SUBJECT" >>${alertFile()}\n`;
   for (const host of HOSTS) await pair.hosts.write(host, '/usr/local/bin/alert', program, 0o755);
   await failoverReady(pair);
   await pair.shell('n1', 'picket notify add program /usr/local/bin/alert --yes');
