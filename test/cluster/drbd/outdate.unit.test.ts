@@ -64,12 +64,12 @@ test.each<[string, readonly State[], RegExp, Case?]>([
   ['is on a slow disk', [{}], /^detached: .*stalled/, { isStalled: true }],
   ['waits for its disk, and for the ledger', [CLOSING], /^refused: .*ledger/, { cannotStore: true }],
   [
-    'is stalled beside a stalled Primary',
+    'is stalled next to a stalled Primary',
     [CLOSING, { ...CLOSING, ...PRIMARY }],
     /^detached/,
     { lost: ['r0', 'r1'] },
   ],
-  ['is stalled beside a working Primary', [CLOSING, PRIMARY], /^refused: .*r1/, { lost: ['r0', 'r1'] }],
+  ['is stalled next to a working Primary', [CLOSING, PRIMARY], /^refused: .*r1/, { lost: ['r0', 'r1'] }],
   ['waits for its disk as Primary', [{ ...CLOSING, ...PRIMARY }], /^refused/],
   ['waits for its disk with newer data', [CLOSING], /^refused/, { objection: 'may have newer data' }],
   ['has no disk', [{ disks: ['Diskless', 'Failed'] }], /^detached: .*no disk/],
@@ -87,7 +87,7 @@ test.each<[string, readonly State[], RegExp, Case?]>([
     { lost: ['r0', 'r1'] },
   ],
   [
-    'is beside a suspended resource with two peers',
+    'is next to a suspended resource with two peers',
     [{}, { ...TWO_PEERS, ...PRIMARY, suspended: ['fencing'] }],
     /^refused: .*r1/,
   ],
@@ -99,7 +99,7 @@ test.each<[string, readonly State[]]>([
   ['is UpToDate', [{}]],
   ['is Consistent and StandAlone', [{ disks: ['Consistent'], connections: [] }]],
   ['has only one Outdated volume', [{ disks: ['Outdated', 'UpToDate'] }]],
-  ['is beside resources that were not lost', [{}, PRIMARY, TWO_PEERS]],
+  ['is next to resources that were not lost', [{}, PRIMARY, TWO_PEERS]],
 ])('a copy that %s is outdated', async (_, states) => {
   expect(await request(states)).toEqual({ reply: expect.stringMatching(/^outdated/), commands: ['r0'] });
 });
