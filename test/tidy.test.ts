@@ -145,7 +145,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'apps/storage/': [
     ...BASE,
     'host/link-speed.ts',
-    'host/remote-port.ts',
+    'host/remote/port.ts',
     'agents/drbd/holders.ts',
     'agents/drbd/status-text.ts',
     'agents/mapped/block-device.ts',

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { copyFile, createNode, type Node, UNLIMITED, USUAL } from '#src/apps/storage/node.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { openRemoteHost, type RemoteConnection } from '#src/host/remote-client.ts';
-import { CHUNK_BYTES } from '#src/host/remote-port.ts';
+import { openRemoteHost, type RemoteConnection } from '#src/host/remote/client.ts';
+import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 
 const open = (script: string): Promise<RemoteConnection> =>
   openRemoteHost({ file: 'sh', args: ['-c', script], env: { PATH: process.env['PATH'] ?? '' } });

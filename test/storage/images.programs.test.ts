@@ -13,7 +13,7 @@ import { readGuests } from '#src/apps/storage/tools/libvirt.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Clock } from '#src/host/ports.ts';
-import { openRemoteHost } from '#src/host/remote-client.ts';
+import { openRemoteHost } from '#src/host/remote/client.ts';
 import { must } from '#test/lab/run.ts';
 import { realNode } from './real-node.ts';
 

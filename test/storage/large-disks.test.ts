@@ -5,7 +5,7 @@ import { createNode } from '#src/apps/storage/node.ts';
 import { zeroVolume } from '#src/apps/storage/zeroing.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Clock } from '#src/host/ports.ts';
-import type { RemoteHost } from '#src/host/remote-port.ts';
+import type { RemoteHost } from '#src/host/remote/port.ts';
 import type { DrbdDefinition } from '#src/preflight/drbd/definitions.ts';
 import { resyncLimit, resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
 import { resyncNotes } from '#src/views/doctor/resync-rate.ts';

@@ -4,7 +4,7 @@ import { buffer } from 'node:stream/consumers';
 import type { SurveyedNode } from '#src/apps/storage/designs/design.ts';
 import { createNode } from '#src/apps/storage/node.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { CHUNK_BYTES } from '#src/host/remote-port.ts';
+import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 import { run } from '#test/lab/run.ts';
 
 export function realNode(name: string): SurveyedNode {

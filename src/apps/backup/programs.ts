@@ -7,7 +7,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
-import { NOT_FOUND } from '#src/host/remote-port.ts';
+import { NOT_FOUND } from '#src/host/remote/port.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { fail } from '../storage/node.ts';
 

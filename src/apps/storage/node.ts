@@ -14,7 +14,7 @@ import {
   NOT_FOUND,
   type RemoteHost,
   type RunOptions,
-} from '#src/host/remote-port.ts';
+} from '#src/host/remote/port.ts';
 
 export interface Cluster {
   readonly config: ClusterConfig;

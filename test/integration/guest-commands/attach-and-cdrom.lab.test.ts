@@ -13,7 +13,7 @@ import { createNode, fail } from '#src/apps/storage/node.ts';
 import { execute } from '#src/apps/storage/plan.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createRandom } from '#src/host/random.ts';
-import { openRemoteHost } from '#src/host/remote-client.ts';
+import { openRemoteHost } from '#src/host/remote/client.ts';
 import { type BareHosts, createBareHosts } from '#test/lab/bare-hosts.ts';
 import { drbdMissing, installDrbd, type LabDrbd } from '#test/lab/drbd.ts';
 import { addDisk, type Guest } from '#test/lab/libvirt.ts';

@@ -10,7 +10,7 @@ import { createNode, type Node } from '#src/apps/storage/node.ts';
 import { runAll } from '#src/apps/storage/plan.ts';
 import { MIB } from '#src/apps/storage/values.ts';
 import type { NodeConfig } from '#src/config/model.ts';
-import { CHUNK_BYTES } from '#src/host/remote-port.ts';
+import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
 import { guestDisk, readConsole } from '#test/lab/guest/guest.ts';
 import { createGuestHosts, type GuestHosts } from '#test/lab/guest-hosts.ts';

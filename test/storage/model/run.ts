@@ -5,7 +5,7 @@ import { createNode, fail } from '#src/apps/storage/node.ts';
 import { execute } from '#src/apps/storage/plan.ts';
 import { type Clock, HostError } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import type { RemoteHost } from '#src/host/remote-port.ts';
+import type { RemoteHost } from '#src/host/remote/port.ts';
 import { configOf, createClient } from './daemon.ts';
 import { DRBD_CHANGES, DRBD_QUERIES } from './drbd.ts';
 import { LIBVIRT_CHANGES, LIBVIRT_QUERIES } from './libvirt.ts';

@@ -6,7 +6,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import { abridgedOutput } from '#src/config/secrets/abridged-output.ts';
 import { createClock } from '#src/host/clock.ts';
 import type { Millis } from '#src/host/ports.ts';
-import { NOT_FOUND } from '#src/host/remote-port.ts';
+import { NOT_FOUND } from '#src/host/remote/port.ts';
 import { type Program, startProgram } from '../programs.ts';
 import type { Repository } from './location.ts';
 

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { mkdir, open } from 'node:fs/promises';
 import { fail } from '#src/apps/storage/node.ts';
 import type { Millis } from '#src/host/ports.ts';
-import type { Exit } from '#src/host/remote-port.ts';
+import type { Exit } from '#src/host/remote/port.ts';
 import { type BackupPaths, backupPaths } from '#src/libvirt/backup-record.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { failureText } from '../programs.ts';

@@ -104,7 +104,7 @@ export function declareStorage(program: Command, end: End): void {
     .description('execute the requests of a storage command from standard input')
     .action(async () => {
       if (process.stdin.isTTY) throw new CliError('this command is internal; see picket disk --help', 2);
-      await (await import('#src/host/remote-server.ts')).serveRemoteHost();
+      await (await import('#src/host/remote/server.ts')).serveRemoteHost();
     });
 }
 

@@ -1,7 +1,7 @@
 /** The state of a copied guest apart from its disks: the UEFI variables, the TPM state, and any saved memory. */
 import { basename, dirname, join } from 'node:path';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
-import { CHUNK_BYTES } from '#src/host/remote-port.ts';
+import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 import { digestOf } from '../guest-disks.ts';
 import { filesAt, type Node } from '../node.ts';
 import { element, rewritten, withChild, withoutAttributes, withoutChildren } from './definition.ts';

@@ -1,6 +1,6 @@
 /** Copies or compares a disk image with qemu-img, and reports the progress. */
 import type { Clock } from '#src/host/ports.ts';
-import type { RunOptions } from '#src/host/remote-port.ts';
+import type { RunOptions } from '#src/host/remote/port.ts';
 import { fail, type Node, UNLIMITED } from '../node.ts';
 import type { Report } from '../plan.ts';
 import { progressMeter } from '../progress.ts';

@@ -2,7 +2,7 @@
 import { parseStatusText } from '#src/agents/drbd/status-text.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import type { DrbdResource } from '#src/host/ports.ts';
-import { NOT_FOUND } from '#src/host/remote-port.ts';
+import { NOT_FOUND } from '#src/host/remote/port.ts';
 import { type DrbdDefinition, type DrbdHost, parseDefinitions } from '#src/preflight/drbd/definitions.ts';
 import { isVerifying } from '#src/preflight/drbd/verify-log.ts';
 import { fail, type Node } from '../node.ts';

@@ -1,13 +1,14 @@
-/** `picket storage-helper`: executes the requests of remote-client.ts from standard input. */
+/** `picket storage-helper`: executes the requests of client.ts from standard input. */
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { execa } from 'execa';
-import { createFiles } from './files.ts';
-import { errorCode } from './host-error.ts';
-import { parseJson } from './json.ts';
-import { errorMessage } from './ports.ts';
+import { createFiles } from '../files.ts';
+import { errorCode } from '../host-error.ts';
+import { parseJson } from '../json.ts';
+import { errorMessage } from '../ports.ts';
+import { USUAL_PATH } from '../usual-path.ts';
 import {
   CHUNK_BYTES,
   type Exit,
@@ -16,8 +17,7 @@ import {
   type RemoteRequest,
   type RunOptions,
   SILENCE_MS,
-} from './remote-port.ts';
-import { USUAL_PATH } from './usual-path.ts';
+} from './port.ts';
 
 /** Resolves when the client is gone. The process exits, and releases its lock, only when its last program has exited. */
 export async function serveRemoteHost(): Promise<void> {

@@ -1,5 +1,5 @@
 /** Root access to a node for the storage commands. No argument is passed through a shell. */
-import type { Millis } from './ports.ts';
+import type { Millis } from '../ports.ts';
 
 /** Every method rejects with HostError if the connection is lost. */
 export interface RemoteHost {

@@ -1,8 +1,9 @@
 /** The real RemoteHost: `picket storage-helper`, started locally or through ssh. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { parseJson } from './json.ts';
-import { HostError, type Millis, type Program } from './ports.ts';
+import { parseJson } from '../json.ts';
+import { HostError, type Millis, type Program } from '../ports.ts';
+import { whenEnded } from '../shell.ts';
 import {
   type Exit,
   KEEPALIVE_MS,
@@ -10,8 +11,7 @@ import {
   type RemoteReply,
   type RemoteRequest,
   type RunOptions,
-} from './remote-port.ts';
-import { whenEnded } from './shell.ts';
+} from './port.ts';
 
 /** This includes the time for the operator to enter a password. */
 const REPLY_MS: Millis = 180_000;
