@@ -52,7 +52,7 @@ test.each([
   ['recommended 1 blackout cable', ['unproven-copy', 'requested-fence']],
   ['recommended 1 standby:1/120 +30 cords:2 +50 restart:1', ['unproven-fence']],
   ['recommended 1 standby:1 +30 cords:2', ['standby']],
-  ['recommended 3 +64.2 leave:2 +0.8 leave:1/10.4 +2.8 switch/29.8', ['unproven-copy']],
+  ['recommended 1 standby:1/100 +30 standby:2 +30 leave:2 +10 leave:1/10', ['unproven-copy', 'standby']],
   ['recommended 1 load data-disk:1 +0.2 cable', ['storage-fence']],
   ['recommended 1 load migrate:1 +4 cords:1 blackout', ['unproven-copy']],
   ['recommended 69 disk-read-only:1 +20 cable +10 cords:1', []],
