@@ -119,8 +119,12 @@ export function createDrbd(
     forcePromote: (resource, timeout) => act(['primary', '--force', resource], timeout),
     outdate: (resource) => act(['outdate', resource]),
     detach: (resource) => act(['detach', resource], ADJUST_LIMIT),
-    resetConnection: async (resource) =>
-      (await act(['disconnect', '--force', resource])) ?? act(['connect', resource]),
+    async resetConnection(resource) {
+      // A disconnection that has timed out may still take effect.
+      const failure = await act(['disconnect', '--force', resource]);
+      const reconnection = await act(['connect', resource]);
+      return reconnection && (failure ?? reconnection);
+    },
     demote: (resource) => act(['secondary', resource]),
     allowTwoPrimaries: (resource, allowed) =>
       act(['net-options', `--allow-two-primaries=${allowed ? 'yes' : 'no'}`, resource]),
