@@ -65,7 +65,7 @@ export function createInspection<Facts>(
     const age = (one: Condition): Millis => now - (seen.get(keyOf(one)) ?? now);
     const confirmed = all.flatMap((one) => {
       const since = before.find((other) => keyOf(other) === keyOf(one))?.since;
-      const isLasting = age(one) >= patienceWith(one);
+      const isLasting = age(one) >= confirmationTime(one);
       return isRequested || isLasting || since !== undefined
         ? { ...one, since: since ?? Math.round(clock.wall()) }
         : [];
@@ -111,7 +111,7 @@ export function createInspection<Facts>(
   };
 }
 
-function patienceWith(one: Condition): Millis {
+function confirmationTime(one: Condition): Millis {
   if (hasCode(one, 'clock.skew')) return SKEW_MS;
   return hasCode(one, 'check.unavailable') ? BUSY_MS : CONFIRM_MS / 2;
 }
