@@ -20,6 +20,8 @@ export interface GuestWatch {
   seenOn(guest: string, node: string): Promise<void>;
   /** The number of rounds in which every host responded. */
   rounds(): number;
+  /** Does not poll during `work`, which measures the load on libvirt. */
+  paused<T>(work: () => Promise<T>): Promise<T>;
   /** The last round is over when it resolves. */
   stop(): Promise<void>;
 }
@@ -31,6 +33,7 @@ export function watchGuests(lab: Lab): GuestWatch {
   const places = new Map<string, string[]>();
   let rounds = 0;
   let stopped = false;
+  let pauses = 0;
 
   /** The guests that run on the node; undefined if libvirt does not respond. */
   async function running(node: string): Promise<ReadonlySet<string> | undefined> {
@@ -71,7 +74,7 @@ export function watchGuests(lab: Lab): GuestWatch {
 
   const over = (async () => {
     while (!stopped) {
-      await round();
+      if (pauses === 0) await round();
       await sleep(PAUSE_MS);
     }
     for (const shell of shells.values()) shell.close();
@@ -88,6 +91,12 @@ export function watchGuests(lab: Lab): GuestWatch {
       );
     },
     rounds: () => rounds,
+    paused(work) {
+      pauses += 1;
+      return work().finally(() => {
+        pauses -= 1;
+      });
+    },
     async stop() {
       stopped = true;
       await over;

@@ -15,6 +15,8 @@ export interface GuestOptions {
   readonly idle?: boolean;
   /** The serial port is a pseudo-terminal, for `virsh console`. */
   readonly pty?: boolean;
+  /** The guest has a network card on this bridge. It sends nothing. */
+  readonly bridge?: string;
   /** Memory besides `fill`, MiB; it needs 4. */
   readonly memory?: number;
   /** QEMU allocates all memory when it starts, in transparent huge pages or in pages of 4 KiB. */
@@ -66,7 +68,7 @@ export function guestUuid(name: string): string {
 export function domainXml(
   name: string,
   { disk, console, isFile = false }: GuestFiles,
-  { fill = 0, memory = 4, pages, pty }: GuestOptions,
+  { fill = 0, memory = 4, pages, pty, bridge }: GuestOptions,
 ): string {
   return `<domain type='qemu'>
   <name>${name}</name>
@@ -87,10 +89,15 @@ export function domainXml(
       <source ${isFile ? 'file' : 'dev'}='${disk}'/>
       <target dev='vda' bus='virtio'/>
     </disk>
-    <serial ${pty ? `type='pty'><log file` : `type='file'><source path`}='${console}' append='on'/></serial>
+    <serial ${pty ? `type='pty'><log file` : `type='file'><source path`}='${console}' append='on'/></serial>${bridge === undefined ? '' : interfaceXml(name, bridge)}
   </devices>
 </domain>
 `;
+}
+
+function interfaceXml(name: string, bridge: string): string {
+  const mac = `52:54:00${guestUuid(name).slice(0, 6).replaceAll(/../g, ':$&')}`;
+  return `<interface type='bridge'><mac address='${mac}'/><source bridge='${bridge}'/><model type='virtio'/><rom enabled='no'/></interface>`;
 }
 
 export interface ConsoleLine {
