@@ -3,6 +3,8 @@
  * daemon's interface, so it does not matter whether a scenario, a test or the end of a run sends them.
  */
 import type { CommandResult, FenceCommand, ServiceVerb } from '#src/api/types/commands.ts';
+import { rollingReboot } from '#src/cluster/ledger/planned-reboot-records.ts';
+import { standbyField } from '#src/cluster/reporter/directive-fields.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { SimHost } from './host.ts';
 import type { SimulatedNode } from './node.ts';
@@ -56,9 +58,14 @@ function membersOf({ daemon }: SimHost): readonly number[] {
   return daemon?.activeView?.members.map(({ id }) => id) ?? [];
 }
 
+/** Whether the status shows a planned reboot. Building a status for every sample would dominate the run time. */
 function hasPlannedReboot({ daemon }: SimHost): boolean {
-  const { rollingReboot, nodes = [] } = daemon?.status() ?? {};
-  return rollingReboot?.state === 'running' || nodes.some(({ reboot }) => reboot?.failed === null);
+  if (daemon === undefined) return false;
+  const { ledger, config } = daemon.core.state;
+  return (
+    daemon.reporter.use('status', () => rollingReboot(ledger)?.state) === 'running' ||
+    config.nodes.some(({ id }) => standbyField(ledger, id).reboot?.failed === null)
+  );
 }
 
 export function createRequests({ hosts, now, left }: RequestsDeps): Requests {

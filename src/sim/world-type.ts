@@ -68,8 +68,8 @@ export interface World {
   report(text: string): void;
   /** Advances time. Rejects with a Violation, including the seed and the end of the log, if a rule is violated. */
   run(ms: number): Promise<void>;
-  /** Advances time until the predicate holds. Rejects after `within` ms. */
-  until(what: string, predicate: () => boolean, within?: number): Promise<void>;
+  /** Advances time until the predicate holds. Rejects after `within` ms. A status is expensive, so poll it with a longer `interval` in a long wait. */
+  until(what: string, predicate: () => boolean, within?: number, interval?: number): Promise<void>;
   /**
    * Repairs all faults and runs until all nodes are in one view and all enabled services are running; see ending.ts.
    * Rejects with Violation if that takes too long (L1) or a directive was lost (S8).

@@ -619,13 +619,13 @@ export function createWorldFrom(
     },
     report: (text) => recordEvent('world', text),
     run,
-    async until(what, predicate, within = 60_000) {
+    async until(what, predicate, within = 60_000, interval = POLL_MS) {
       const end = timeline.now + within;
       while (!predicate()) {
         if (timeline.now >= end) {
           throw new Error(`seed ${seed}: ${what}: timed out after ${within} ms\n${log.tail(LOG_TAIL)}`);
         }
-        await run(POLL_MS);
+        await run(interval);
       }
     },
     async repair() {

@@ -6,6 +6,7 @@ import { asked, eventsOf, isWhole, runningCluster, statusOf } from '#test/cluste
 
 const THREE = { nodes: 3, services: [{ name: 'web' }] };
 const HOUR = 3_600_000;
+const POLL_MS = 1_000;
 
 const armed = (world: Awaited<ReturnType<typeof runningCluster>>, at: number, of: number) =>
   statusOf(world, at).nodes[of - 1]?.fencing;
@@ -38,7 +39,7 @@ describe('a device that one node cannot use', () => {
       expect(armed(world, at, 1)?.armed).toBe('yes');
     }
     world.power.setMode(2, 'ok');
-    await world.until('all is well', () => statusOf(world, 2).warnings.length === 0, HOUR);
+    await world.until('all is well', () => statusOf(world, 2).warnings.length === 0, HOUR, POLL_MS);
     expect(armed(world, 2, 2)?.armed).toBe('yes');
   });
 
@@ -75,7 +76,7 @@ test('a device that reports off for a live node is shown as faulty on every node
   const world = await runningCluster(THREE);
   await world.run(20_000);
   world.power.setMode(2, 'lies');
-  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
+  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR, POLL_MS);
   expect(statusOf(world, 1).warnings).toEqual([
     expect.stringMatching(
       /^fence device bmc2 of node2 does not work .*reports that node2 is off, but node2 is alive/,
@@ -83,13 +84,13 @@ test('a device that reports off for a live node is shown as faulty on every node
   ]);
   expect(armed(world, 1, 2)?.why).toContain('node2 is alive');
   world.power.setMode(2, 'ok');
-  await world.until('all is well', () => statusOf(world, 1).warnings.length === 0, HOUR);
+  await world.until('all is well', () => statusOf(world, 1).warnings.length === 0, HOUR, POLL_MS);
 });
 
 test('such a device proves a fence only if it reported on before the power-off command', async () => {
   const world = await runningCluster({ ...THREE, services: [{ name: 'web' }] });
   world.power.setMode(2, 'lies');
-  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
+  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR, POLL_MS);
   for (const other of [1, 3]) world.network.cut(2, other);
   const wait = () => statusOf(world, 1).waits.find(({ what }) => what.includes('node2 is lost'))?.what ?? '';
   await world.until('it is not believed', () => wait().includes('not trusted until it reports on'));
@@ -106,10 +107,10 @@ test('such a device proves a fence only if it reported on before the power-off c
 test('such a device stays untrusted when its node stops responding or it cannot be read', async () => {
   const world = await runningCluster(THREE);
   world.power.setMode(2, 'lies');
-  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR);
+  await world.until('both have found it', () => armed(world, 1, 2)?.armed === 'no', HOUR, POLL_MS);
   world.power.setMode(2, 'wrong-password');
   const isUnread = () => statusOf(world, 1).warnings.some((text) => text.includes('Unable to connect'));
-  await world.until('it can not be read', isUnread, HOUR);
+  await world.until('it can not be read', isUnread, HOUR, POLL_MS);
   world.power.setMode(2, 'lies');
   // This is long enough for the devices of a late node to be checked again.
   await world.run(30_000);
@@ -131,7 +132,7 @@ test('such a device does not exclude its node when heartbeats resume', async () 
   const world = await runningCluster({ ...THREE, nodes: 2 });
   for (const node of [1, 2]) world.power.setMode(node, 'lies');
   const isKnown = (at: number) => armed(world, at, 3 - at)?.armed === 'no';
-  await world.until('both are found', () => isKnown(1) && isKnown(2), HOUR);
+  await world.until('both are found', () => isKnown(1) && isKnown(2), HOUR, POLL_MS);
   world.network.cut(1, 2);
   const hasFailed = (at: number) => eventsOf(world, at).some(({ name }) => name === 'fence.failed');
   await world.until('both fences have failed', () => hasFailed(1) && hasFailed(2));

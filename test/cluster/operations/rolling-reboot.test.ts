@@ -20,7 +20,7 @@ function rebootAll(world: World, more: RollingRebootCommand = {}): Promise<PlanR
 
 async function ends(world: World, state: string): Promise<void> {
   const current = (): string => world.host(2).daemon?.status().rollingReboot?.state ?? 'running';
-  await world.until('it ends', () => current() !== 'running', 400_000);
+  await world.until('it ends', () => current() !== 'running', 400_000, 1_000);
   expect(current(), waitsOn(world, 2)).toBe(state);
 }
 
