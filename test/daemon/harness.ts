@@ -5,7 +5,8 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, readlink, rm, writeFile } from 'node:fs/promises';
+import { readFileSync, readlinkSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
@@ -279,12 +280,21 @@ async function processesOf(cluster: string): Promise<readonly Living[]> {
 
 /** The environment is empty during an exec. A service is then recognized by its log, and its environment is read again. */
 function environmentOf(pid: string, cluster: string): Promise<string> {
-  return until(`the environment of process ${pid}`, async () => {
-    const text = await readFile(`/proc/${pid}/environ`, 'latin1').catch(() => '');
+  return until(`the environment of process ${pid}`, () => {
+    const text = orEmpty(() => readFileSync(`/proc/${pid}/environ`, 'latin1'));
     if (text !== '') return text;
-    const log = await readlink(`/proc/${pid}/fd/1`).catch(() => '');
+    const log = orEmpty(() => readlinkSync(`/proc/${pid}/fd/1`));
     return log.includes(`picketd-test-${cluster}/`) && log.includes('/run/process/') ? undefined : '';
   });
+}
+
+/** Tests poll all processes, and asynchronous reads would take several times as much CPU time. */
+function orEmpty(read: () => string): string {
+  try {
+    return read();
+  } catch {
+    return '';
+  }
 }
 
 function hasCrashed({ exitCode, signalCode }: ChildProcess): boolean {
