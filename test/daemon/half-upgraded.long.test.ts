@@ -12,13 +12,13 @@ const owners = async (daemon: Daemon) => (await daemon.status()).services.map(({
 
 const OTHER_ROLES = [
   ['member', 'eb1dfd59', 'n2'],
+  ['member', 'd5b010b7', 'n2'],
   ['coordinator', 'd5b010b7', 'n1'],
   ['coordinator', '9313c084', 'n1'],
 ] as const;
 
 test.each([
   ['coordinator', 'eb1dfd59', 'n1'],
-  ['member', 'd5b010b7', 'n2'],
   ['member', '9313c084', 'n2'],
   ...(thorough ? OTHER_ROLES : []),
 ] as const)('the %s runs release %s', async (_, release, old) => {

@@ -6,10 +6,12 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { hasFeature } from '#src/sim/scenario/features.ts';
-import { thorough } from '#test/runner/full-length.ts';
+import { ifThorough, thorough } from '#test/runner/full-length.ts';
 
-const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '30');
+const SEEDS = process.env['PICKET_SEEDS'] ?? (thorough ? '80' : '8');
 const FIRST = process.env['PICKET_FIRST_SEED'] ?? '1';
+/** Each worker spends seconds on loading and compiling, and CI has no idle CPU for a second one. */
+const JOBS = thorough ? '2' : '1';
 const DEADLINE_MS = 3_000_000;
 
 interface Summary {
@@ -48,7 +50,7 @@ describe('random scenarios', () => {
   test('violate no rule under all kinds of faults, and cause real failovers', {
     timeout: DEADLINE_MS,
   }, async () => {
-    const ended = await sim('--clusters', '--seeds', SEEDS, '--from', FIRST, '--jobs', '2');
+    const ended = await sim('--clusters', '--seeds', SEEDS, '--from', FIRST, '--jobs', JOBS);
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     const summary = summaryOf(ended);
     expect(summary).toMatchObject({ seeds: Number(SEEDS), violations: 0 });
@@ -71,7 +73,7 @@ describe('random scenarios', () => {
       '--from',
       FIRST,
       '--jobs',
-      '2',
+      JOBS,
     );
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     const { faults } = summaryOf(ended);
@@ -79,18 +81,22 @@ describe('random scenarios', () => {
     expect(faults['loss-when-ready']).toBeGreaterThan(thorough ? 10 : 4);
   });
 
-  test('are sequences for odd seeds, with a command that replays them', {
-    timeout: DEADLINE_MS,
-  }, async () => {
-    const { stdout } = await sim('--seeds', '2', '--trace');
-    expect(stdout).toContain('# Seed 2.');
-    const replayed = await sim('--replay', /--replay '(.*)'/.exec(stdout)?.[1] ?? '');
-    expect(replayed.code, replayed.stderr).toBe(0);
-    expect(stdout).toContain(replayed.stdout.trimEnd().split('\n').slice(0, -1).join('\n  '));
-  });
+  ifThorough(test)(
+    'are sequences for odd seeds, with a command that replays them',
+    {
+      timeout: DEADLINE_MS,
+    },
+    async () => {
+      const { stdout } = await sim('--seeds', '2', '--trace');
+      expect(stdout).toContain('# Seed 2.');
+      const replayed = await sim('--replay', /--replay '(.*)'/.exec(stdout)?.[1] ?? '');
+      expect(replayed.code, replayed.stderr).toBe(0);
+      expect(stdout).toContain(replayed.stdout.trimEnd().split('\n').slice(0, -1).join('\n  '));
+    },
+  );
 
   test('violate no rule with fast failover, and cause early fences', { timeout: DEADLINE_MS }, async () => {
-    const ended = await sim('--fast-failover', '--seeds', '10', '--from', '1001', '--jobs', '2');
+    const ended = await sim('--fast-failover', '--seeds', '10', '--from', '1001', '--jobs', JOBS);
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     expect(summaryOf(ended).earlyFences).toBeGreaterThanOrEqual(5);
   });
@@ -106,12 +112,13 @@ describe('random scenarios', () => {
   test('violate no rule with one fault or operation on the reference pair', {
     timeout: DEADLINE_MS,
   }, async () => {
-    const ended = await sim('--calm', '--seeds', thorough ? '100' : '4', '--jobs', '2');
+    const ended = await sim('--calm', '--seeds', thorough ? '100' : '4', '--jobs', JOBS);
     expect(ended.code, `${ended.stdout}${ended.stderr}`).toBe(0);
     expect(ended.stdout).toMatch(/^ +0 {2}L2: the fenced node was in contact/m);
   });
 
-  test('produce the same trace on every run', async () => {
+  // In CI, determinism.simulation.test.ts covers this.
+  ifThorough(test)('produce the same trace on every run', async () => {
     const once = await sim('--seeds', '2', '--from', '11', '--nodes', '3', '--trace');
     expect(once.code, once.stdout).toBe(0);
     const again = await sim('--seeds', '2', '--from', '11', '--nodes', '3', '--trace');

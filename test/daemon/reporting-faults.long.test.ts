@@ -8,6 +8,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { PART_NAMES, type PartName } from '#src/cluster/reporter/contract.ts';
 import { PICKET_HOME } from '#test/lab/install.ts';
 import { until } from '#test/lab/until.ts';
+import { sample } from '#test/runner/full-length.ts';
 import { bothAreMembers, createCluster, type Daemon, type TestCluster } from './harness.ts';
 import { TOLERANT } from './settings.ts';
 
@@ -54,24 +55,27 @@ async function inject(cluster: TestCluster, n1: Daemon, part: PartName, bug: str
     .msg;
 }
 
+/** The detection of a loop or a leak takes seconds, and restarts the process. The sample includes the status part. */
+const SOME_PARTS = sample(PART_NAMES, 7, PART_NAMES.indexOf('status'));
+
 test.each([
-  ['exception', 'TypeError: planted'],
-  ['rejection', 'TypeError: planted'],
-  ['loop', 'no response'],
-  ['leak', 'out of memory'],
+  ['exception', 'TypeError: planted', PART_NAMES],
+  ['rejection', 'TypeError: planted', PART_NAMES],
+  ['loop', 'no response', SOME_PARTS],
+  ['leak', 'out of memory', SOME_PARTS],
 ])(
-  '%s in each part: no service restarts, and a dead node still fails over',
+  '%s in one part after another: no service restarts, and a dead node still fails over',
   { timeout: 400_000 },
-  async (bug, cause) => {
+  async (bug, cause, parts) => {
     const cluster = await createCluster();
     const [n1, n2] = await cluster.startPair({}, { picketd });
     const before = await processes(cluster);
     expect(before).toHaveLength(2);
 
-    for (const [index, part] of PART_NAMES.entries()) {
+    for (const [index, part] of parts.entries()) {
       expect(await inject(cluster, n1, part, bug)).toContain(cause);
       // Exactly the faulty parts have failed, each of them once.
-      expect(n1.log().flatMap((line) => line['part'] ?? [])).toEqual(PART_NAMES.slice(0, index + 1));
+      expect(n1.log().flatMap((line) => line['part'] ?? [])).toEqual(parts.slice(0, index + 1));
       expect(faults(await n1.status()).map(({ resource }) => resource)).toContain(part);
     }
     await n2.statusWhere('the peer shows the faults', (status) => faults(status).length > 0);
