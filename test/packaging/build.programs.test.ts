@@ -14,6 +14,8 @@ import { addFile, filesOf, layOutTree, ROOT } from '../../tools/package/tree.ts'
 
 const MINUTES = 60_000;
 const RELEASE = { version: '0.1.0+20260102030405.abcdef01', epoch: 1_700_000_000 };
+/** Only the .deb has these. */
+const CONFFILES = ['etc/needrestart/conf.d/picket.conf', 'etc/needrestart/restart.d/picket.service'];
 const missing = await run(['rpmbuild', '--version']).then(
   () => undefined,
   () => 'needs rpm',
@@ -101,9 +103,10 @@ test.skipIf(missing)('all packages have the same files, which belong to root', a
       .split('\n')
       .filter((line) => !line.startsWith('d'));
     expect(lines.filter((line) => !/ root(\/| +)root /.test(line))).toEqual([]);
-    const paths = lines.map((line) => / \.?\/?(usr\/\S+)/.exec(line)?.[1] ?? line);
+    const paths = lines.map((line) => / \.?\/?((usr|etc)\/\S+)/.exec(line)?.[1] ?? line);
     const own = ['usr/lib/picket/files', 'usr/lib/picket/setup', 'usr/share/lintian/overrides/picket'];
-    expect(paths.filter((path) => !own.includes(path)).sort()).toEqual(files);
+    const expected = text === listed[0] ? [...CONFFILES, ...files] : files;
+    expect(paths.filter((path) => !own.includes(path)).sort()).toEqual(expected);
   }
 });
 

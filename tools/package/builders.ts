@@ -1,11 +1,11 @@
 /** Builds one package of each kind from the tree. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, globSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import type { Release } from './release.ts';
 import { scriptOf } from './scripts.ts';
-import { addFile, filesOf } from './tree.ts';
+import { addFile, filesOf, ROOT } from './tree.ts';
 
 interface BuildOptions extends Release {
   readonly tree: string;
@@ -101,6 +101,18 @@ function within<T>(options: BuildOptions, work: (directory: string) => T): T {
   }
 }
 
+/** The files below packaging/ that the .deb installs below /etc, with their modes. needrestart reads no other directory. */
+const CONFFILES = { 'needrestart/conf.d/picket.conf': 0o644, 'needrestart/restart.d/picket.service': 0o755 };
+
+function addConffiles({ tree, epoch }: BuildOptions): void {
+  for (const [path, mode] of Object.entries(CONFFILES)) {
+    addFile(`${tree}/etc/${path}`, readFileSync(`${ROOT}/packaging/${path}`), mode, epoch);
+    for (let parent = dirname(`etc/${path}`); parent !== '.'; parent = dirname(parent)) chmodSync(`${tree}/${parent}`, 0o755);
+  }
+  const lines = Object.keys(CONFFILES).map((path) => `/etc/${path}\n`);
+  addFile(`${tree}/DEBIAN/conffiles`, lines.join(''), 0o644, epoch);
+}
+
 function buildDeb(options: BuildOptions): string {
   const [arch] = architecture(options);
   const { tree, version, epoch, output, quick } = options;
@@ -126,6 +138,7 @@ function buildDeb(options: BuildOptions): string {
     addFile(`${lintian}/overrides/picket`, scriptOf('lintian-overrides'), 0o644, epoch);
     for (const path of [lintian, `${lintian}/overrides`]) chmodSync(path, 0o755);
     addFile(`${directory}/control`, `${control.join('\n')}\n`, 0o644, epoch);
+    addConffiles(options);
     // The triggers install the libvirt hook if libvirt is installed after Picket.
     const triggers = ['libvirtd', 'virtqemud'].map((name) => `interest-noawait /usr/sbin/${name}\n`);
     // The initramfs needs the udev rules.
@@ -140,7 +153,7 @@ function buildDeb(options: BuildOptions): string {
     run(options, ['dpkg-deb', '--root-owner-group', `-Z${form}`, '--build', tree, file]);
     return file;
   } finally {
-    for (const path of [directory, lintian]) rmSync(path, { recursive: true, force: true });
+    for (const path of [directory, lintian, `${tree}/etc`]) rmSync(path, { recursive: true, force: true });
   }
 }
 

@@ -36,6 +36,7 @@ const PLACES: Readonly<Record<string, string>> = {
   'packaging/backup.env': `${HOME}/packaging/backup.env`,
   'packaging/drbd': `${HOME}/packaging/drbd`,
   'packaging/libvirt': `${HOME}/packaging/libvirt`,
+  'packaging/needrestart': `${HOME}/packaging/needrestart`,
   'packaging/selinux': `${HOME}/packaging/selinux`,
   ...UDEV_PLACES,
   'packaging/firewalld': 'usr/lib/firewalld/services',
