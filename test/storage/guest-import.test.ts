@@ -1,6 +1,6 @@
 /** `picket guest import` in the model. crashes.simulation.test.ts interrupts it, and import-disks.programs.test.ts uses real images. */
 import { expect, test } from 'vitest';
-import { withoutDisks } from '#src/apps/storage/copies/definition.ts';
+import { withoutDiscard, withoutDisks } from '#src/apps/storage/copies/definition.ts';
 import { readTree, renderTree } from '#src/config/xml/tree.ts';
 import { guestRemove, IMAGE } from './commands.ts';
 import { diskElement, domainXml, firmwareOn, guestImport, withOriginal } from './copies.ts';
@@ -40,6 +40,24 @@ test.each(DESIGNS)('only the disks change, and the result says how to go back (%
   await succeed(world, guestRemove('old'));
   expect(local.files.get(SAVED)).toMatchObject({ content: original, mode: 0o600 });
   expect([local.files.has(IMAGE), contentsOf(world, 'backup')[0]]).toEqual([true, 'data of backup']);
+});
+
+const discarding = (disk: string): string => disk.replace('<driver ', "<driver discard='unmap' ");
+
+test.each(DESIGNS)('discard is disabled unless the new disk is a file (%s)', async (design) => {
+  const world = await populatedWorld(design);
+  withOriginal(world, discarding(FILE));
+  await succeed(world, guestImport());
+  expect(world.hosts[0].definitions.get('old')?.includes('discard')).toBe(design === 'gfs2');
+});
+
+test.each([
+  ['/dev/drbd0', '/dev/drbd12', true],
+  ['/dev/san/old', '/dev/san/old-r2', true],
+  ['/dev/vg0/old', '/dev/drbd0', false],
+])('a copy from %s to %s keeps discard: %s', (from, to, isKept) => {
+  const domain = readTree(domainXml('old', discarding(diskElement('vda', from)))) ?? expect.unreachable();
+  expect(renderTree(withoutDiscard(domain, new Map([['vda', to]]))).includes('discard')).toBe(isKept);
 });
 
 test('a volume with the name of the guest is kept, and a name that LVM rejects gets a valid disk name', async () => {

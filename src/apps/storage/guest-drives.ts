@@ -32,7 +32,7 @@ export interface DiskDrive {
   readonly serial: string;
 }
 
-/** With a host cache, a migration or failover would lose writes. */
+/** With a host cache, a migration or failover would lose writes. A discard could make DRBD's copies differ (docs/disks.md). */
 export function diskXml({ path, serial }: DiskDrive, target: Target): string {
   const [type, source] = path.startsWith('/dev/') ? ['block', 'dev'] : ['file', 'file'];
   return `<disk type="${type}" device="disk"><driver name="qemu" type="raw" cache="none" io="native"/><source ${source}="${escaped(path)}"/>${targetXml(target)}<serial>${serial}</serial></disk>`;

@@ -105,6 +105,22 @@ export function emptyDrive(disk: XmlNode): XmlNode {
   return { ...withoutChildren(disk, IMAGE_ELEMENTS), attributes: { ...disk.attributes, type: 'file' } };
 }
 
+/**
+ * Disables discard for the disks that move onto a volume from another kind of storage. virt-install enables it by default,
+ * but DRBD passes a discard to both backing disks, which may then return different data.
+ */
+export function withoutDiscard(domain: XmlNode, paths: ReadonlyMap<string, string>): XmlNode {
+  const poolOf = (path = ''): string | undefined => /^\/dev\/(drbd|[^/]+)/.exec(path)?.[1];
+  return rewritten(domain, ['devices', 'disk'], (disk) => {
+    const { target, source } = diskOf(disk);
+    const pool = poolOf(paths.get(target));
+    if (pool === undefined || pool === poolOf(source)) return disk;
+    return rewritten(disk, ['driver'], (driver) =>
+      withoutAttributes(driver, (name) => name.startsWith('discard')),
+    );
+  });
+}
+
 /** `paths` has the new disk of each target. With a host cache, a migration or failover would lose writes. */
 export function withDisks(domain: XmlNode, paths: ReadonlyMap<string, string>): XmlNode {
   return rewritten(domain, ['devices', 'disk'], (disk) => {

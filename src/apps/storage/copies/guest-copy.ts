@@ -17,7 +17,7 @@ import { type GuestDisks, planDisks } from '../guest-disks.ts';
 import { type Inventory, nodesOfDomain } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Plan, type Step, settled } from '../plan.ts';
-import { rewritten, withDisks, withoutAttributes, withoutDisks } from './definition.ts';
+import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
   type FirmwareFiles,
   firmwarePathsOf,
@@ -125,7 +125,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
         const { local } = inventory;
         const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
         const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
-        const text = withPasswordsOf(saved, renderTree(withDisks(domain, paths)));
+        const text = withPasswordsOf(saved, renderTree(withDisks(withoutDiscard(domain, paths), paths)));
         await defineGuest(local, text);
         // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
         if (service === undefined && !text.includes(' passwd=')) return;
