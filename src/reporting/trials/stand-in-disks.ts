@@ -100,7 +100,7 @@ export function diskRule(provided: Provided, images: NetworkImage[]): Rule {
       }),
       ...(device === 'floppy'
         ? []
-        : [element('source', { file: `${SCRATCH}/${isDisk ? 'disk' : 'medium'}` })]),
+        : [element('source', { file: `${SCRATCH}/${isDisk ? 'disk' : 'medium.iso'}` })]),
       element(isDisk ? 'shareable' : 'readonly'),
       ...childrenOf(node, { ...DISK, ...imageRules(node, node) }, coverage),
     ]);

@@ -23,13 +23,16 @@ type Rejection = Exclude<Answer, { kind: 'done' }> & { readonly log: string };
 
 const LOG = `/var/log/libvirt/qemu/${STAND_IN}.log`;
 
-/** libvirt gives its own directory to the user that QEMU runs as, even without `dynamic_ownership`. */
+/**
+ * libvirt gives its own directory to the user that QEMU runs as, even without `dynamic_ownership`. In /run, AppArmor lets
+ * virt-aa-helper read only files with certain names, such as `disk` and `*.iso`.
+ */
 const PREPARE = `set -e
 umask 022
 mkdir -p "$1"
 umask 077
-truncate -s 1M "$1/disk" "$1/medium"
-chown --reference=/var/lib/libvirt/qemu "$1/disk" "$1/medium"`;
+truncate -s 1M "$1/disk" "$1/medium.iso"
+chown --reference=/var/lib/libvirt/qemu "$1/disk" "$1/medium.iso"`;
 
 /** Returns undefined if the stand-in started. The caller must hold the host's queue of trials. */
 export async function launchStandIn(

@@ -342,7 +342,7 @@ END
   test('has a stand-in that is small, is not listed as a guest, and sends no frame even if it is resumed', async () => {
     const standIn = standInFor(readTree(busyGuest(DATA)) as never, () => true, NOTHING);
     await writeFile(`${fixture.lab.shared}/resumed.xml`, 'xml' in standIn ? standIn.xml : '');
-    await sh(`mkdir ${SCRATCH}; truncate -s 1M ${SCRATCH}/disk ${SCRATCH}/medium
+    await sh(`mkdir ${SCRATCH}; truncate -s 1M ${SCRATCH}/disk ${SCRATCH}/medium.iso
       virsh -q create --paused ${fixture.lab.shared}/resumed.xml`);
     const residentKiB = Number(await sh(`ps -o rss= -p $(cat /run/libvirt/qemu/${STAND_IN}.pid)`));
     expect(residentKiB).toBeLessThan(128 * 1024);
