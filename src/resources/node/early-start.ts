@@ -18,7 +18,7 @@ export function withEarlyStarts(
   const isDisk = ({ type }: ResourceConfig): boolean => registry.find(type)?.prerequisites !== undefined;
 
   async function beginEarly(order: Order, slot: Promise<() => void>): Promise<() => void> {
-    const place = early.acquire();
+    const place = early.acquire(order.priority);
     void Promise.all([place, slot]).then(([leave]) => leave());
     // A stop must not wait for the slot of the start that it interrupts.
     const canceled = new Promise((resolve) => order.cancel.signal.addEventListener('abort', resolve));
@@ -30,7 +30,7 @@ export function withEarlyStarts(
   return (order) => {
     const isQueued = slots.isFull();
     // The command takes its place in the queue now, so that the order of the starts does not change.
-    const slot = slots.acquire(order.kind === 'stop');
+    const slot = slots.acquire(order.priority);
     const [first] = order.kind === 'start' && order.service !== undefined ? startOrder(order.service) : [];
     return isQueued && first !== undefined && isDisk(first) ? beginEarly(order, slot) : slot;
   };

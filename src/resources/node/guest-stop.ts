@@ -6,7 +6,7 @@ import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { stopOrder } from '#src/config/resources/order.ts';
 import type { Order } from './order-queue.ts';
-import type { Slots } from './slots.ts';
+import { type Slots, URGENT } from './slots.ts';
 
 /**
  * Defers the slot of a stop until the service's guests are off, and returns the function that releases it. Returns
@@ -28,7 +28,7 @@ export function deferSlot(
   if (exempt.length === 0) return undefined;
   let slot: Promise<() => void> | undefined;
   order.admit = ({ id }) => {
-    if (!exempt.includes(id)) slot ??= slots.acquire(true);
+    if (!exempt.includes(id)) slot ??= slots.acquire(URGENT);
     return slot;
   };
   return () => void slot?.then((release) => release());

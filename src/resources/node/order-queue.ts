@@ -39,6 +39,8 @@ export interface Order {
   readonly config: string | undefined;
   /** The service as defined in that configuration. A later definition may need a resource that is still in use. */
   readonly service: ServiceConfig | undefined;
+  /** The priority with which the command waits for a `max_parallel` slot. */
+  readonly priority: number;
   /** Set for a `migrate`, and for the `locate` that follows it on the source. */
   readonly progressed: Progress | undefined;
   /** The id of the command in the journal, which also marks its processes. */

@@ -115,7 +115,7 @@ export function watchResource(deps: WatchDeps, watched: Watched): ResourceWatch 
     const { signal } = over;
     isQueued = true;
     // Monitors that keep timing out wait behind all others, so that they do not hide a real failure.
-    const release = await deps.slots.acquire(!unknown.has(depth));
+    const release = await deps.slots.acquire(unknown.has(depth) ? 0 : 1);
     isQueued = false;
     if (!signal.aborted) {
       const check = { service, depth, timeout, probe: false, periodic: true };

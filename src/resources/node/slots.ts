@@ -1,10 +1,13 @@
-/** A semaphore that serves waiters in order, urgent ones first. */
+/** A semaphore that serves waiters by descending priority, and otherwise in order. */
+
+/** The priority of a stop. */
+export const URGENT: number = Infinity;
 
 export interface Slots {
   /** Resolves when a slot is free. Call the returned function to release the slot. */
-  acquire(urgent?: boolean): Promise<() => void>;
+  acquire(priority?: number): Promise<() => void>;
   /** Like `acquire`, but resolves without a slot as soon as `cancel` is aborted. */
-  acquireUnless(cancel: AbortSignal): Promise<() => void>;
+  acquireUnless(cancel: AbortSignal, priority?: number): Promise<() => void>;
   /** Whether `acquire` would have to wait. */
   isFull(): boolean;
   /** Must be called when the limit has increased, so that the waiters get the new slots. */
@@ -13,36 +16,35 @@ export interface Slots {
 
 /** `limit` is evaluated on every acquire and release. There is always at least one slot. */
 export function createSlots(limit: () => number): Slots {
-  const urgentWaiters: (() => void)[] = [];
-  const waiters: (() => void)[] = [];
+  const waiters: { readonly priority: number; readonly take: () => void }[] = [];
   let taken = 0;
 
   const isFull = (): boolean => taken >= Math.max(1, limit());
 
   function serve(): void {
     while (!isFull()) {
-      const next = urgentWaiters.shift() ?? waiters.shift();
+      const next = waiters.shift();
       if (next === undefined) return;
       taken += 1;
-      next();
+      next.take();
     }
   }
 
   const slots: Slots = {
     isFull,
     serve,
-    acquireUnless: (cancel) =>
+    acquireUnless: (cancel, priority) =>
       new Promise((resolve) => {
         const giveUp = (): void => resolve(() => {});
         if (cancel.aborted) return giveUp();
         cancel.addEventListener('abort', giveUp);
-        void slots.acquire().then((release) => {
+        void slots.acquire(priority).then((release) => {
           cancel.removeEventListener('abort', giveUp);
           if (cancel.aborted) release();
           else resolve(release);
         });
       }),
-    acquire: (urgent = false) =>
+    acquire: (priority = 0) =>
       new Promise((resolve) => {
         const take = (): void => {
           let held = true;
@@ -53,7 +55,8 @@ export function createSlots(limit: () => number): Slots {
             serve();
           });
         };
-        (urgent ? urgentWaiters : waiters).push(take);
+        const position = waiters.findLastIndex((waiter) => waiter.priority >= priority) + 1;
+        waiters.splice(position, 0, { priority, take });
         serve();
       }),
   };

@@ -300,8 +300,8 @@ describe('many commands', () => {
 });
 
 describe('queued services with a replicated disk', () => {
-  /** Starts three services with one slot. The guests' starts block until `finish` is called. */
-  async function queued() {
+  /** Starts three services and then the important ones, with one slot. The guests' starts block until `finish` is called. */
+  async function queued(...important: readonly string[]) {
     const started: string[] = [];
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
     const base = newRegistry();
@@ -320,9 +320,9 @@ describe('queued services with a replicated disk', () => {
         prerequisites: { restore: ok, takeDown: ok, check: () => Promise.resolve({}) },
       }),
     });
-    const services = ['a', 'b', 'c'].map((name) => {
+    const services = ['a', 'b', 'c', ...important].map((name) => {
       const resources = ['disk', 'guest'].map((type) => ({ ...program(name), type, id: `${type}:${name}` }));
-      return service({ id: `service:${name}`, name, resources });
+      return service({ id: `service:${name}`, name, resources, priority: important.includes(name) ? 1 : 0 });
     });
     const registry = { types: base.types, find: agent };
     const daemon = fixture.daemon(services, { registry, maxParallel: () => 1 });
@@ -337,6 +337,15 @@ describe('queued services with a replicated disk', () => {
     finish();
     expect(await results).toEqual([{ ok: true }, { ok: true }, { ok: true }]);
     expect(started.filter((id) => id.startsWith('guest'))).toEqual(['guest:a', 'guest:b', 'guest:c']);
+  });
+
+  it('promotes and starts important services before those that were queued earlier', async () => {
+    const { started, results, finish } = await queued('x', 'y');
+    finish();
+    await results;
+    const order = (type: string) => started.flatMap((id) => id.split(`${type}:`).slice(1));
+    expect(order('disk').slice(2)).toEqual(['x', 'y', 'c']);
+    expect(order('guest')).toEqual(['a', 'x', 'y', 'b', 'c']);
   });
 
   it('does not start the guest after a stop, and passes its slot on', async () => {
