@@ -64,10 +64,11 @@ async function run(spawn: Spawn, command: Command, cancel?: AbortSignal): Promis
   try {
     // No deadline applies yet, because the caller must not continue while the program can still start.
     running = await inSpawnTurn(async () =>
-      cancel?.aborted === true ? undefined : spawnFor(spawn, { ...command, ...launched(command) }),
+      cancel?.aborted === true ? undefined : spawnFor(spawn, { ...command, ...launched(command) }, cancel),
     );
   } catch (error) {
-    return failedToStart(hostError(error, `start ${command.file}`));
+    const failure = hostError(error, `start ${command.file}`);
+    if (failure.code !== 'ECANCELED') return failedToStart(failure);
   }
   if (running === undefined) return { kind: 'cancelled', stdout: '', stderr: '' };
   const { child, output } = running;
@@ -92,11 +93,11 @@ function failedToStart(error: HostError): CommandOutcome {
   };
 }
 
-async function spawnFor(spawn: Spawn, command: Command): Promise<Running> {
+async function spawnFor(spawn: Spawn, command: Command, cancel: AbortSignal | undefined): Promise<Running> {
   const output = openOutput();
   try {
     const streams = { stdout: output.stdout.fd, stderr: output.stderr.fd };
-    return { child: await spawn({ ...command, ...streams }), output };
+    return { child: await spawn({ ...command, ...streams, cancel }), output };
   } catch (error) {
     output.close();
     throw error;

@@ -17,6 +17,8 @@ export interface SpawnSpec {
   /** `lines` receives whole lines, each truncated to LONGEST_LINE. */
   readonly stdout: number | { readonly lines: (text: string) => void };
   readonly stderr: number;
+  /** Prevents the start, with ECANCELED, unless the process is already being created. */
+  readonly cancel?: AbortSignal | undefined;
 }
 
 export type Exit =
@@ -53,6 +55,7 @@ export function preloadSpawn(): Promise<Execa> {
 /** The Spawn that forks on the calling thread, which blocks until the child has executed its program. */
 export async function spawnGroup(spec: SpawnSpec): Promise<Spawned> {
   const library = await preloadSpawn();
+  if (spec.cancel?.aborted === true) throw canceledStart(spec);
   const { input } = spec;
   const stdout = typeof spec.stdout === 'number' ? spec.stdout : 'pipe';
   // The type definitions allow only descriptors 3 to 9.
@@ -109,6 +112,10 @@ function readLines(stream: Readable | null, line: (text: string) => void): void 
     rest = (lines.pop() ?? '').slice(0, LONGEST_LINE);
     for (const each of lines) line(each.slice(0, LONGEST_LINE));
   });
+}
+
+export function canceledStart({ file }: Pick<SpawnSpec, 'file'>): HostError {
+  return new HostError('ECANCELED', `cannot start ${file}: canceled`);
 }
 
 export class MissingProgramError extends HostError {}

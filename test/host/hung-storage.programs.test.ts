@@ -3,7 +3,7 @@ import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { createSpawner } from '#src/apps/daemon/spawner.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
@@ -81,6 +81,29 @@ it("a fork that hangs before exec does not block the daemon's main thread", asyn
   await expectNotBlocked();
   process.kill(Number(pid), 'SIGKILL');
   expect(await (await spawning).exit).toEqual({ kind: 'signalled', signal: 'SIGKILL' });
+});
+
+it('a command that is canceled while it waits behind a hung fork never starts', async () => {
+  const before = children();
+  const spawner = createSpawner();
+  const hung = spawner({ file: join(directory, 'app'), args: [], env: ENV, stdout: 2, stderr: 2 });
+  const requested = Promise.withResolvers<void>();
+  const commands = createCommands((spec) => {
+    requested.resolve();
+    return spawner(spec);
+  });
+  const [cancel, started] = [new AbortController(), vi.fn()];
+  const outcome = commands.run(
+    { file: '/bin/true', args: [], env: ENV, timeout: 50_000, started },
+    cancel.signal,
+  );
+  await requested.promise;
+  const pid = await until('the fork', () => children().find((child) => !before.includes(child)), 50_000);
+  cancel.abort();
+  process.kill(Number(pid), 'SIGKILL');
+  await (await hung).exit;
+  expect(await outcome).toMatchObject({ kind: 'cancelled' });
+  expect(started).not.toHaveBeenCalled();
 });
 
 it('a named pipe is rejected immediately, without being opened', async () => {

@@ -5,7 +5,7 @@ import { escapeControls } from '#src/config/safe-text.ts';
 import { flushLogs } from '#src/host/log-sink.ts';
 import { HostError } from '#src/host/ports.ts';
 import { createHost } from '#src/host/real-host.ts';
-import { inSpawnTurn } from '#src/host/spawn-turns.ts';
+import { inExclusiveTurn } from '#src/host/spawn-turns.ts';
 import { LaterFormatError } from '#src/wire/stored.ts';
 import { recordCrash } from './crashes.ts';
 import { lockCode } from './lock-code.ts';
@@ -121,7 +121,7 @@ async function shutDown(starting: Promise<Daemon>, poweroff: boolean): Promise<v
 /** Re-executes the program in this process. */
 function startAgain(more: Readonly<Record<string, string>> = {}): Promise<never> {
   // The OOM score is raised during a fork, and the new program would inherit it.
-  return inSpawnTurn(() => {
+  return inExclusiveTurn(() => {
     const { execPath, execArgv, argv, env } = process;
     const pending = terminated ? { [TERMINATED]: '1' } : {};
     flushLogs();

@@ -8,11 +8,11 @@ import { HostError, type ProcessId } from '#src/host/ports.ts';
 import { type Exit, MissingProgramError, type Spawn, type SpawnSpec } from '#src/host/spawn.ts';
 
 /** Without `stdout`, the output is reported line by line. */
-export type ThreadSpec = Omit<SpawnSpec, 'stdout'> & { readonly stdout: number | undefined };
+export type ThreadSpec = Omit<SpawnSpec, 'stdout' | 'cancel'> & { readonly stdout: number | undefined };
 
 export type SpawnRequest = { readonly id: number } & (
   | { readonly kind: 'spawn'; readonly spec: ThreadSpec }
-  | { readonly kind: 'close-input' }
+  | { readonly kind: 'cancel' | 'close-input' }
 );
 
 export type SpawnReport =
@@ -41,7 +41,7 @@ export function createSpawner(): Spawn {
     if (report.kind === 'exited' || report.kind === 'not-started') listeners.delete(id);
   });
 
-  return ({ file, args, env, input, stdout, stderr }) =>
+  return ({ file, args, env, input, stdout, stderr, cancel }) =>
     new Promise((resolve, reject) => {
       const id = ++lastId;
       const exit = Promise.withResolvers<Exit>();
@@ -49,7 +49,10 @@ export function createSpawner(): Spawn {
       const fd = typeof stdout === 'number' ? stdout : undefined;
       const spec = { file, args, env, stdout: fd, stderr, ...(input !== undefined && { input }) };
       send({ id, kind: 'spawn', spec });
+      const withdraw = (): void => send({ id, kind: 'cancel' });
+      cancel?.addEventListener('abort', withdraw);
       listeners.set(id, (report) => {
+        cancel?.removeEventListener('abort', withdraw);
         if (report.kind === 'started')
           resolve({ process: report.process, exit: exit.promise, unref: () => {}, closeInput });
         else if (report.kind === 'not-started')
