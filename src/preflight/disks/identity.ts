@@ -57,6 +57,8 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
   const results = new Map<string, Result>();
   const volumes = new Map<string, string>();
   const hungUntil = new Map<string, Millis>();
+  /** The latest `refresh` in progress, by path. */
+  const refreshing = new Map<string, { readonly at: Millis; readonly done: Promise<unknown> }>();
   const pathOf = (source: string): string => volumes.get(source) ?? source;
 
   async function pathsOf(sources: readonly string[]): Promise<readonly string[]> {
@@ -134,6 +136,21 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
     return error;
   }
 
+  /** Every start compares its disks with all others, so concurrent starts share the examinations that are recent enough. */
+  async function refreshPaths(paths: readonly string[], maxAge: Millis): Promise<void> {
+    const at = clock.now();
+    const shared = paths.map((path) => {
+      const other = results.get(path)?.exists === true ? refreshing.get(path) : undefined;
+      return other !== undefined && at - other.at < maxAge ? other.done : undefined;
+    });
+    const own = paths.filter((_, index) => shared[index] === undefined);
+    const done = examineStack(own, TIMEOUT);
+    for (const path of own) refreshing.set(path, { at, done });
+    await done;
+    for (const path of own) if (refreshing.get(path)?.done === done) refreshing.delete(path);
+    for (const other of new Set(shared)) await other;
+  }
+
   function withInodes(keys: readonly string[]): readonly string[] {
     const ofFiles = filesIn(keys).flatMap((file) => results.get(file)?.keys ?? []);
     return [...new Set([...keys, ...ofFiles.filter((key) => key.startsWith('inode '))])];
@@ -148,7 +165,7 @@ export function createDiskIdentities(deps: IdentityDeps): DiskIdentities {
         // A missing disk appears as soon as its service has activated the storage.
         return last === undefined || !last.exists || now - last.at >= maxAge;
       });
-      await examineStack((await pathsOf(outdated)).filter(isResponsive), TIMEOUT);
+      await refreshPaths((await pathsOf(outdated)).filter(isResponsive), maxAge);
     },
     require: async (sources, timeout) => examineStack(await pathsOf(sources), timeout),
     pathOf(source) {

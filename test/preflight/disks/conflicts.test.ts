@@ -1,7 +1,7 @@
 /** Which paths are the same disk, and which users may share one. */
 import { link, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
@@ -23,9 +23,9 @@ await symlink(directory, `${directory}/alias`);
 
 const iscsi = (portal: string, lun = '1'): string =>
   `/dev/disk/by-path/ip-${portal}:3260-iscsi-iqn.2020-01.test:a-lun-${lun}`;
-const identifier = (commands: Pick<Commands, 'run'> = createCommands()) =>
+const identifier = (commands: Pick<Commands, 'run'> = createCommands(), clock = createClock()) =>
   createDiskIdentities({
-    clock: createClock(),
+    clock,
     commands,
     files: createFiles(),
     nodeName: 'n1',
@@ -218,4 +218,21 @@ test.for([
   ],
 ] as const)('%s', ([, one, other, count]) => {
   expect(findConflicts([one, other], [one, other], identifier().of)).toHaveLength(count);
+});
+
+test.for([
+  ['share an examination that is recent enough', image, 1_000, 1],
+  ['do not share one if they need a new result', image, 0, 3],
+  ['do not share one for a disk that may have just appeared', `${directory}/later`, 1_000, 3],
+] as const)('concurrent starts %s', async ([, path, maxAge, count]) => {
+  let now = 0;
+  const run = vi.fn(createCommands().run);
+  const identities = identifier({ run }, { ...createClock(), now: () => now });
+  await identities.refresh([path], 0);
+  now = 5_000;
+  run.mockClear();
+  const isCurrent = () => identities.fingerprintOf(path, now) !== undefined;
+  const results = await Promise.all([1, 2, 3].map(() => identities.refresh([path], maxAge).then(isCurrent)));
+  expect(new Set(results)).toEqual(new Set([path === image]));
+  expect(run).toHaveBeenCalledTimes(count);
 });
