@@ -1,5 +1,5 @@
 /** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
-import { type Files, readText } from '#src/host/ports.ts';
+import { type Files, readText, readTextOrEmpty } from '#src/host/ports.ts';
 
 export type QemuTrace =
   | { readonly kind: 'lives'; readonly pid: number }
@@ -40,7 +40,9 @@ function beginScan(files: Proc): Promise<Qemus> {
 }
 
 async function allQemus(files: Proc): Promise<Qemus> {
-  const pids = (await files.list('/proc').catch(() => [])).filter((entry) => /^\d+$/.test(entry));
+  const entries = await files.list('/proc').catch(() => []);
+  const skipped = new Set(entries.includes('2') ? await kernelThreads(files) : []);
+  const pids = entries.filter((entry) => /^\d+$/.test(entry) && !skipped.has(entry));
   const found = new Map<string, number>();
   for (let at = 0; at < pids.length; at += BATCH_SIZE) {
     const reads = pids.slice(at, at + BATCH_SIZE).map(async (pid) => {
@@ -50,6 +52,12 @@ async function allQemus(files: Proc): Promise<Qemus> {
     await Promise.all(reads);
   }
   return found;
+}
+
+/** Most processes of a server with many CPUs are kernel threads. In a container, PID 2 is an ordinary process. */
+async function kernelThreads(files: Proc): Promise<readonly string[]> {
+  if ((await readTextOrEmpty(files, '/proc/2/comm')).trimEnd() !== 'kthreadd') return [];
+  return (await readTextOrEmpty(files, '/proc/2/task/2/children')).split(' ');
 }
 
 /** Only for qemu:///system. Proves that no QEMU exists by reading every process on the host in turn. */

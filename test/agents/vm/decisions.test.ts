@@ -171,6 +171,17 @@ describe('/proc', () => {
     expect(await livingQemu(files, 'g1')).toBe('pid' in trace ? trace.pid : undefined);
   });
 
+  it.each([
+    ['kthreadd', undefined],
+    ['sh', 92],
+  ])('skips the children of PID 2 only if they are kernel threads (%s)', async (program, child) => {
+    const base = proc({ 2: [program], 9: QEMU('g2'), 92: QEMU('g1') });
+    const read: Files['read'] = async (path) =>
+      path.endsWith('/children') ? Buffer.from('3 92 ') : base.read(path);
+    expect(await livingQemu({ ...base, read }, 'g1')).toBe(child);
+    expect(await livingQemu({ ...base, read }, 'g2')).toBe(9);
+  });
+
   it('is read twice for thirty concurrent queries, and no result predates its query', async () => {
     const processes: Record<number, readonly [string, ...string[]]> = { 7: ['init', 'init'] };
     let lists = 0;
