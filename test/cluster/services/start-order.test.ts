@@ -19,7 +19,7 @@ async function takeover(services: NonNullable<ClusterPlan['services']>): Promise
   world.host(1).powerOff();
   const hasMoved = (id: string): boolean =>
     world.where(id).includes(2) && serviceOn(world, 2, id).state === 'started';
-  await world.until('all have moved', () => ids.every(hasMoved), 300_000);
+  await world.until('all have moved', () => ids.every(hasMoved), 300_000, 1_000);
   return world.services.starts.flatMap((start) => /:(\w+)@2$/.exec(start)?.[1] ?? []).join(' ');
 }
 
