@@ -3,6 +3,8 @@ import { chmod, cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Lab } from '#test/lab/lab.ts';
 
+export const PRIVATE_SHM = 'mount -t tmpfs -o mode=1777 tmpfs /dev/shm';
+
 /** Returns shell commands that replace a directory with a copy on tmpfs, so that the nodes do not share it. */
 export function privateDirectory(directory: string, owner = 'root:root', mode = '755'): string {
   return `mkdir -p /run/seed ${directory} && cp -a ${directory}/. /run/seed/ && mount -t tmpfs -o mode=755 tmpfs ${directory} && cp -a /run/seed/. ${directory}/
@@ -20,7 +22,7 @@ export async function equipHosts(lab: Lab, boot: (node: string) => string): Prom
     await cp(join(import.meta.dirname, name), `${lab.shared}/${name}`);
     await chmod(`${lab.shared}/${name}`, 0o755);
   }
-  const common = `mount -t tmpfs -o mode=1777 tmpfs /dev/shm
+  const common = `${PRIVATE_SHM}
 echo ${lab.shared} >/run/lab-shared
 mount -t tmpfs -o mode=755 tmpfs /usr/lib/ocf/resource.d
 install -D ${lab.shared}/stamp-ocf.sh /usr/lib/ocf/resource.d/picket/Stamp`;

@@ -14,6 +14,8 @@ interface Setup
   readonly onCoordinator: boolean;
   /** Settings that differ from the defaults. */
   readonly totem?: Values;
+  /** Replaces the Stamp resources. Each ID must begin with `r`. */
+  readonly primitives?: readonly string[];
 }
 
 function cib(lab: Lab, setup: Setup, services: number): string {
@@ -23,7 +25,7 @@ function cib(lab: Lab, setup: Setup, services: number): string {
       `<primitive id="${name}" class="ocf" provider="picket" type="Stamp">${monitor(name)}</primitive>`,
   );
   const together = `<rsc_location id="l-all" rsc-pattern="^r"><rule id="l-rule" score="1"><expression id="l-dc" attribute="#is_dc" operation="eq" value="${setup.onCoordinator}"/></rule></rsc_location>`;
-  return cibOf(lab, { ...setup, resources: resources.join(''), constraints: together });
+  return cibOf(lab, { ...setup, resources: (setup.primitives ?? resources).join(''), constraints: together });
 }
 
 function pacemaker(setup: Setup): Peer {
@@ -74,6 +76,11 @@ export const defaultPacemakers = withDefaults('pacemaker', {
   hardware: { smallBmc: {} },
 });
 export const redfishPacemakers = withDefaults('redfish', { agent: 'fence_redfish', hardware: SLOW_REDFISH });
+
+/** The resources run on the node that is not the coordinator, so that their failover needs no election. */
+export function pacemakerWith(primitives: readonly string[]): Peer {
+  return pacemaker({ name: 'pacemaker', settings: 'defaults', onCoordinator: false, primitives });
+}
 
 function tuned(name: string, consensusMs: number, action: 'reboot' | 'off'): Peer {
   return pacemaker({

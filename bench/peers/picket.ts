@@ -49,7 +49,8 @@ function picket(configure: Contender['install']): Omit<Contender, 'name' | 'sett
   return {
     async install(lab, count) {
       const home = await installed();
-      await equipHosts(lab, (node) => bootScript(lab, node, home));
+      // As in picket.service.
+      await equipHosts(lab, (node) => `export PICKET_REALTIME_PRIORITY=10\n${bootScript(lab, node, home)}`);
       await configure(lab, count);
     },
     holder,

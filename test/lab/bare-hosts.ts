@@ -34,6 +34,17 @@ interface BareHostsOptions {
   readonly deadtime?: string;
 }
 
+/** Installs Picket's libvirt hook on a node that has not booted yet. */
+export async function installHook(lab: Lab, node: string, home = PICKET_HOME): Promise<void> {
+  const script = await readFile(`${ROOT}/packaging/libvirt/picket`, 'utf8');
+  const directory = `${lab.directory}/nodes/${node}/libvirt/etc/hooks/qemu.d`;
+  await mkdir(directory, { recursive: true });
+  const placed = script
+    .replace('/var/lib/picket', lab.disk(node))
+    .replace('/usr/bin/picket', `${home}/bin/picket`);
+  await writeFile(`${directory}/picket`, placed, { mode: 0o755 });
+}
+
 /** Boots nothing. `rm` is the <rm> element. */
 export async function createBareHosts(
   rm: string,
@@ -43,15 +54,9 @@ export async function createBareHosts(
   const libvirt = await installLibvirt(lab);
   await writeKey(lab);
   await writeCluster(lab, { name: 'guests', timing: { ...TIMING, deadtime }, rm });
-  const script = await readFile(`${ROOT}/packaging/libvirt/picket`, 'utf8');
   for (const node of lab.nodes) {
     await lab.install(node, `${before}${supervised(picketd(lab, node))}`);
-    const directory = `${lab.directory}/nodes/${node}/libvirt/etc/hooks/qemu.d`;
-    await mkdir(directory, { recursive: true });
-    const placed = script
-      .replace('/var/lib/picket', lab.disk(node))
-      .replace('/usr/bin/picket', `${PICKET_HOME}/bin/picket`);
-    if (hook) await writeFile(`${directory}/picket`, placed, { mode: 0o755 });
+    if (hook) await installHook(lab, node);
   }
   const status = async (node: string): Promise<StatusDocument> => getStatus(await lab.inside(node, SOCKET));
   const hosts: BareHosts = {

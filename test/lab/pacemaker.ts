@@ -38,7 +38,7 @@ logging {
 }`;
 }
 
-function pairs(id: string, values: Values): string {
+export function pairs(id: string, values: Values): string {
   return Object.entries(values)
     .map(([name, value]) => `<nvpair id="${id}-${name}" name="${name}" value="${value}"/>`)
     .join('');
