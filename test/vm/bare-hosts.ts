@@ -86,10 +86,10 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
   return lab;
 }
 
-/** Repeats the command, as Picket advises, if libvirt missed Picket's timeout. That happens on a busy emulated host. */
+/** Repeats the command, as Picket advises, if libvirt or picketd missed a timeout. That happens on a busy emulated host. */
 function patiently(lab: VmLab, node: string, argv: readonly string[], attempts = 3): Promise<string> {
   return lab.must(node, argv, { timeout: WAIT_MS }).catch((error: Error) => {
-    if (attempts === 1 || !/libvirt on .* (does|did) not respond/.test(error.message)) throw error;
+    if (attempts === 1 || !/(libvirt on .*|picketd) (does|did) not respond/.test(error.message)) throw error;
     console.log(error.message);
     return patiently(lab, node, argv, attempts - 1);
   });

@@ -2,6 +2,7 @@
  * Every storage command first derives a plan from the state of the nodes, and changes nothing until that plan is executed.
  * No progress is stored elsewhere, so the plan of a repeated command contains whatever remains to be done.
  */
+import { ControlError } from '#src/api/client-error.ts';
 import { type Clock, errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { fail, type Node, namesOf } from './node.ts';
 
@@ -106,6 +107,12 @@ async function rollBack(undos: readonly (() => Promise<unknown>)[]): Promise<str
   }
 }
 
+/** A busy daemon may miss one request, which must not abort a plan. Rethrows any other error. */
+function timeoutMessage(error: unknown): string {
+  if (error instanceof ControlError && error.kind === 'timeout') return error.message;
+  throw error;
+}
+
 /**
  * Polls until `obstacle` returns undefined. Throws the last obstacle when the timeout expires. The timeout restarts
  * whenever `isBusy` returns true.
@@ -118,8 +125,9 @@ export async function waitFor(
 ): Promise<void> {
   const began = clock.now();
   let end = began + timeout;
-  for (let found = await obstacle(); found !== undefined; found = await obstacle()) {
-    if (await isBusy?.()) end = clock.now() + timeout;
+  const check = (): Promise<string | undefined> => obstacle().catch(timeoutMessage);
+  for (let found = await check(); found !== undefined; found = await check()) {
+    if ((await isBusy?.().catch(timeoutMessage)) === true) end = clock.now() + timeout;
     if (clock.now() >= end) fail(found);
     // Most waits end within a second.
     await pause(clock, clock.now() - began < 1_000 ? 200 : 1_000);
