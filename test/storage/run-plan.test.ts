@@ -1,8 +1,10 @@
 /** A storage command yields to another operation between two steps, and during a long one. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { timeoutError } from '#src/api/client-error.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Planner, watchForStop } from '#src/apps/cli/storage/run-plan.ts';
-import { execute, type Step, success } from '#src/apps/storage/plan.ts';
+import { execute, type Step, success, waitFor } from '#src/apps/storage/plan.ts';
+import { createClock } from '#src/host/clock.ts';
 import { type Clock, HostError } from '#src/host/ports.ts';
 import { guestCreate } from './commands.ts';
 import { guestImport, guestRestore, withOriginal } from './copies.ts';
@@ -70,4 +72,12 @@ test.each([
   const over = new AbortController();
   await watchForStop({ status }, { now: () => 0, wall: () => 0, after }, over);
   expect([replies, over.signal.reason.message]).toEqual([[], expect.stringContaining(cause)]);
+});
+
+test('a wait outlasts a request that picketd misses, but neither its own timeout nor another error', async () => {
+  const failsOnce = (error: Error) => vi.fn().mockRejectedValueOnce(error).mockResolvedValue(undefined);
+  const clock = createClock();
+  await expect(waitFor(clock, 60_000, failsOnce(timeoutError(10_000)))).resolves.toBeUndefined();
+  await expect(waitFor(clock, 0, failsOnce(timeoutError(10_000)))).rejects.toThrow('did not respond');
+  await expect(waitFor(clock, 60_000, failsOnce(new Error('disabled')))).rejects.toThrow('disabled');
 });
