@@ -40,7 +40,7 @@ function beginScan(files: Proc): Promise<Qemus> {
 }
 
 async function allQemus(files: Proc): Promise<Qemus> {
-  const entries = await files.list('/proc').catch(() => []);
+  const entries: readonly string[] = await files.list('/proc').catch(() => []);
   const skipped = new Set(entries.includes('2') ? await kernelThreads(files) : []);
   const pids = entries.filter((entry) => /^\d+$/.test(entry) && !skipped.has(entry));
   const found = new Map<string, number>();
