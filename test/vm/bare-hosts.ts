@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { type ConsoleLine, readConsole } from '#test/lab/guest/guest.ts';
 import { WITNESS } from '#test/lab/lab.ts';
-import { nodeAddress } from '#test/lab/network.ts';
+import { nodeAddress, ROUTER } from '#test/lab/network.ts';
 import { HOSTS } from '#test/lab/pair/pair.ts';
 import { bridgeLines, hostLines, ipBatch, wireSwitch } from '#test/lab/pair/wiring.ts';
 import { until } from '#test/lab/until.ts';
@@ -40,6 +40,22 @@ function interfaces(machine: string): string {
   return `${[...cables, ...access].join('\n')}\n`;
 }
 
+/** The same network as in docs/hosts.md, and the /etc/hosts of Debian's installer, which does not list the peer. */
+function stockFiles(node: string): Readonly<Record<string, string>> {
+  const index = HOSTS.indexOf(node);
+  const stanza = (name: string, address: string, ...more: readonly string[]): string =>
+    `auto ${name}\niface ${name} inet static\n  ${[`address ${address}`, ...more].join('\n  ')}\n`;
+  const bridge = [`gateway ${ROUTER}`, 'bridge_ports eth0', 'bridge_stp off', 'bridge_fd 0'];
+  return {
+    hosts: `127.0.0.1 localhost\n127.0.1.1 ${node}.lab.test ${node}\n`,
+    interfaces: [
+      stanza('br0', `${nodeAddress('lan0', index)}/24`, ...bridge, 'up ip route add 10.77.2.0/24 dev br0'),
+      stanza('eth1', `${nodeAddress('lan1', index)}/24`),
+      stanza('eth2', `${nodeAddress('bmc', index)}/32`, `up ip route add ${TEST_ADDRESS} dev eth2`),
+    ].join('\n'),
+  };
+}
+
 /** The emulated CPU has AMD's virtualization extensions. With them, a Linux guest boots in about 10 s. */
 async function provideKvm(lab: VmLab): Promise<void> {
   const files = await moduleFiles(await obtainKernel(), ['kvm-amd']);
@@ -54,7 +70,11 @@ async function bootWitness(lab: VmLab): Promise<void> {
 }
 
 /** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. */
-export async function createBareHosts({ kvm = false, recommended = false } = {}): Promise<VmLab> {
+export async function createBareHosts({
+  kvm = false,
+  recommended = false,
+  stock = false,
+} = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
@@ -62,7 +82,9 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
     disks: [DISK_MIB],
     localBmc: recommended,
     witness: recommended,
-    files: (node) => ({ ...FILES, interfaces: interfaces(node) }),
+    stock,
+    files: (node) =>
+      stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });
   const machines = recommended ? [...HOSTS, WITNESS] : HOSTS;
   await wireSwitch(lab.prefix, lab.nodes);
@@ -77,7 +99,8 @@ export async function createBareHosts({ kvm = false, recommended = false } = {})
   await Promise.all([boot(lab), recommended && bootWitness(lab)]);
   // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
   await Promise.all(lab.nodes.map((node) => shell(lab, node, 'virsh domcapabilities')));
-  const others = recommended ? `n2 ${lab.address(WITNESS, 'lan0')}` : 'n2';
+  const peer = stock ? lab.address('n2', 'lan0') : 'n2';
+  const others = recommended ? `${peer} ${lab.address(WITNESS, 'lan0')}` : peer;
   await shell(
     lab,
     'n1',
@@ -108,11 +131,16 @@ export function asOperator(lab: VmLab, command: string): Promise<string> {
 const SLOW_TIMING = 'keepalive="2s" warntime="15s" deadtime="45s" initdead="600s"';
 
 /** Runs `picket init`, and starts the cluster with the given attributes of `<heartbeat>` and longer watchdog times. */
-export async function initCluster(lab: VmLab, timing = SLOW_TIMING, options = ''): Promise<void> {
+export async function initCluster(
+  lab: VmLab,
+  timing = SLOW_TIMING,
+  options = '',
+  peer = 'n2',
+): Promise<void> {
   const bmcs = lab.nodes.map((node) => `${node}=${lab.bmcAddress(node)}`).join(' ');
   await asOperator(
     lab,
-    `picket init --node n2 --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --no-start --yes`,
+    `picket init --node ${peer} --bmc ${bmcs} --bmc-user ${BMC_USER} --bmc-password-file /shared/bmc-password ${options} --no-start --yes`,
   );
   const script = `sed -Ei '/<heartbeat/ { s/ (keepalive|warntime|deadtime|initdead)="[^"]*"//g; s/<heartbeat/& ${timing}/ }
       /<watchdog/ { s/ (timeout|lease)="[^"]*"//g; s/<watchdog/& timeout="15s" lease="20s"/ }' /etc/picket/cluster.xml

@@ -20,6 +20,7 @@ import { bmcSocket, type Hardware, makeMachine, reachesBmc } from './machine.ts'
 import { buildVmNetwork, cable } from './network.ts';
 import { executeQmp, followQmp, type QmpEvents } from './qmp.ts';
 import { connect, disconnect, remote, type SshPlace, shellOf } from './ssh.ts';
+import { obtainStockImage } from './stock/image.ts';
 
 export interface VmLab {
   readonly directory: string;
@@ -94,6 +95,7 @@ const BOOT_MS = 900_000;
 export async function createVmLab({ password, files, witness, ...hardware }: VmLabOptions): Promise<VmLab> {
   const machines = witness ? [...NODES, WITNESS] : NODES;
   const image = await obtainImage(console.log);
+  const nodeImage = hardware.stock ? await obtainStockImage(console.log) : image;
   const directory = await mkdtemp(join(tmpdir(), 'picket-vm-'));
   await chmod(directory, 0o755);
   const prefix = `pv${basename(directory).slice(-6)}`;
@@ -136,7 +138,12 @@ export async function createVmLab({ password, files, witness, ...hardware }: VmL
       const own = { ...keys, ...files(place.node) };
       const isNode = place.node !== WITNESS;
       const program = `${directory}/picket`;
-      await makeMachine(place, { image, program, files: own, hardware: isNode ? hardware : {} });
+      await makeMachine(place, {
+        image: isNode ? nodeImage : image,
+        program,
+        files: own,
+        hardware: isNode ? hardware : {},
+      });
       const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place) } : undefined;
       if (isNode) await startBmc({ ...place, small }, password);
     }

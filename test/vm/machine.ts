@@ -40,6 +40,8 @@ export interface Hardware {
   readonly bmcWatchdog?: boolean;
   /** Whether the host has /dev/ipmi0 in addition to its watchdog chip, as most servers do. */
   readonly localBmc?: boolean;
+  /** Whether the host runs Debian as it is installed (stock/), with a root that survives a reboot, and without Picket. */
+  readonly stock?: boolean;
 }
 
 const DISK_MIB = 64;
@@ -64,10 +66,11 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
   const memory = hardware.memory ?? 512;
   const speed = hardware.linkSpeed === undefined ? '' : `,speed=${hardware.linkSpeed},duplex=full`;
   const bmc = reachesBmc(hardware) ? ' systemd.wants=lab-bmc.service' : '';
+  const system = hardware.stock ? ' root=/dev/vda rw' : bmc;
   // With randomized addresses, QEMU would translate the same libraries again for every process.
-  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${bmc} quiet panic=5 mitigations=off norandmaps net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
-  const drive = (id: string, file: string, more = ''): readonly string[] => [
-    ...['-drive', `if=none,id=${id},file=${file},format=raw${more}`],
+  const kernel = `console=${hardware.xen ? 'hvc0 systemd.wants=xen.service' : 'ttyS0'}${system} quiet panic=5 mitigations=off norandmaps net.ifnames=0 systemd.show_status=0 systemd.default_timeout_start_sec=900 systemd.hostname=${node} systemd.machine_id=${machineId}`;
+  const drive = (id: string, file: string, more = '', format = 'raw'): readonly string[] => [
+    ...['-drive', `if=none,id=${id},file=${file},format=${format}${more}`],
     ...['-device', `virtio-blk-pci,drive=${id}`],
   ];
   const directory = (tag: string, path: string): readonly string[] => [
@@ -83,7 +86,9 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...['-chardev', `file,id=console,path=${own(place, 'console')},append=on`, '-serial', 'chardev:console'],
     // A monitor serves one client at a time, so events and commands each have their own.
     ...['qmp', 'qmp-commands'].flatMap((name) => ['-qmp', `unix:${own(place, name)},server=on,wait=off`]),
-    ...drive('root', image.root, ',readonly=on,file.locking=off'),
+    ...(hardware.stock
+      ? drive('root', own(place, 'root'), ',cache=unsafe', 'qcow2')
+      : drive('root', image.root, ',readonly=on,file.locking=off')),
     // The test machine's page cache survives the crash of a virtual host, so flushing it would only cause stalls.
     ...drive('own', own(place, 'disk'), ',cache=unsafe'),
     ...disksOf(hardware).flatMap(({ name }) => drive(name, own(place, name), ',cache=unsafe,discard=unmap')),
@@ -168,7 +173,19 @@ export async function makeMachine(place: MachinePlace, machine: Machine): Promis
   for (const { name, size } of disksOf(machine.hardware)) {
     await must(['truncate', '-s', `${size}M`, own(place, name)]);
   }
-  const { sparseDisk } = machine.hardware;
+  const { sparseDisk, stock } = machine.hardware;
+  if (stock)
+    await must([
+      'qemu-img',
+      'create',
+      '-f',
+      'qcow2',
+      '-F',
+      'raw',
+      '-b',
+      machine.image.root,
+      own(place, 'root'),
+    ]);
   if (sparseDisk !== undefined)
     await must([
       'qemu-img',

@@ -4,16 +4,26 @@
  */
 import { createInterface } from 'node:readline/promises';
 import { installPackages } from '#test/runner/packages.ts';
+import { createBareHosts } from './bare-hosts.ts';
 import { DESIGNS, type DesignName } from './designs.ts';
 import { createDrbdGuest } from './drbd-guest.ts';
 import { HOST_PACKAGES } from './image/packages.ts';
-import { createVirtualPair, type Setup } from './virtual-pair.ts';
+import type { VmLab } from './lab.ts';
+import { createVirtualPair, type Setup as PairSetup } from './virtual-pair.ts';
 
-/** The arguments of `npm run test:lab` for a fault on each setup of the reference pair. */
+type Setup = PairSetup | 'stock';
+
+/** The arguments of `npm run test:lab` for a test on each kind of hosts that tests can reuse. */
 const SAMPLE_TESTS: Readonly<Record<Setup, string>> = {
   pair: "reference-pair -t 'row 4:'",
   witness: 'witness-crash',
+  stock: "vm/stock -t 'step [1-4]:'",
 };
+
+async function create(design: DesignName | Setup, step: (what: string) => void): Promise<VmLab> {
+  if (design === 'stock') return createBareHosts({ stock: true, recommended: true });
+  return (await (isSetup(design) ? createVirtualPair(design, step) : createDrbdGuest(design, step))).lab;
+}
 
 async function show(design: DesignName | Setup): Promise<void> {
   const began = performance.now();
@@ -26,13 +36,13 @@ async function show(design: DesignName | Setup): Promise<void> {
   console.log(
     'Creating two virtual hosts. QEMU emulates them, so everything is about ten times slower than on real hosts.',
   );
-  const { lab } = await (isSetup(design) ? createVirtualPair(design, step) : createDrbdGuest(design, step));
+  const lab = await create(design, step);
   const over = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => over.abort());
   try {
     console.log(
       isSetup(design)
-        ? `\nTo inject a fault: PICKET_LAB_PAIR=${lab.directory} npm run test:lab -- ${SAMPLE_TESTS[design]}`
+        ? `\nTo run a test: PICKET_LAB_PAIR=${lab.directory} npm run test:lab -- ${SAMPLE_TESTS[design]}`
         : '\nThe guest web0 runs on n1.',
     );
     console.log('A shell on each host, from another terminal of this machine (as root):\n');
