@@ -150,6 +150,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'agents/drbd/status-text.ts',
     'agents/mapped/block-device.ts',
     'api/client.ts',
+    'api/client-error.ts',
     'api/types/',
     'config/',
     'libvirt/',
