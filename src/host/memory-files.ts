@@ -27,7 +27,7 @@ const TMPFS_MAGIC = 0x01021994;
 /** The largest file that is handled synchronously, in bytes, because heartbeats are delayed during the call. */
 const SHORT = 1024 * 1024;
 /** Kernel files that are served from memory, without any lock that hung storage could hold. */
-const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/(uptime|xen\/capabilities))$/;
+const KERNEL = /^\/(sys\/fs\/gfs2(\/[^/]+\/(id|withdraw))?|proc\/(uptime|\d+\/schedstat|xen\/capabilities))$/;
 /** The result of a call that must fall back to regular file access. */
 const UNUSUAL = Symbol('unusual');
 

@@ -39,6 +39,8 @@ test('a directory that is not in memory, and paths outside the directory, use th
 
 test("the kernel's uptime is read without the fallback", async () => {
   expect(String(await memoryFiles({} as Files, directory).read('/proc/uptime'))).toMatch(/^\d+\.\d+ /);
+  const schedstat = `/proc/${process.pid}/schedstat`;
+  expect(String(await memoryFiles({} as Files, directory).read(schedstat))).toMatch(/^\d+ \d+ /);
 });
 
 test('errors have clear messages, and a named pipe is not opened', async () => {
