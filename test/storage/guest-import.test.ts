@@ -44,20 +44,23 @@ test.each(DESIGNS)('only the disks change, and the result says how to go back (%
 
 const discarding = (disk: string): string => disk.replace('<driver ', "<driver discard='unmap' ");
 
-test.each(DESIGNS)('discard is disabled unless the new disk is a file (%s)', async (design) => {
+test.each(DESIGNS)('discard is disabled only on a disk with its own DRBD device (%s)', async (design) => {
   const world = await populatedWorld(design);
   withOriginal(world, discarding(FILE));
   await succeed(world, guestImport());
-  expect(world.hosts[0].definitions.get('old')?.includes('discard')).toBe(design === 'gfs2');
+  expect(world.hosts[0].definitions.get('old')?.includes('discard')).toBe(design !== 'drbd');
 });
 
 test.each([
   ['/dev/drbd0', '/dev/drbd12', true],
-  ['/dev/san/old', '/dev/san/old-r2', true],
+  ['/dev/vg0/old', '/dev/san/old', true],
   ['/dev/vg0/old', '/dev/drbd0', false],
 ])('a copy from %s to %s keeps discard: %s', (from, to, isKept) => {
   const domain = readTree(domainXml('old', discarding(diskElement('vda', from)))) ?? expect.unreachable();
-  expect(renderTree(withoutDiscard(domain, new Map([['vda', to]]))).includes('discard')).toBe(isKept);
+  const messages: string[] = [];
+  const copy = withoutDiscard(domain, new Map([['vda', to]]), (message) => messages.push(message));
+  expect(renderTree(copy).includes('discard')).toBe(isKept);
+  expect(messages).toEqual(isKept ? [] : [expect.stringContaining('Discard is disabled for vda')]);
 });
 
 test('a volume with the name of the guest is kept, and a name that LVM rejects gets a valid disk name', async () => {

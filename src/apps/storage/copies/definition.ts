@@ -106,18 +106,23 @@ export function emptyDrive(disk: XmlNode): XmlNode {
 }
 
 /**
- * Disables discard for the disks that move onto a volume from another kind of storage. virt-install enables it by default,
- * but DRBD passes a discard to both backing disks, which may then return different data.
+ * Disables discard for the disks that move onto DRBD from other storage. virt-install enables it by default, but DRBD
+ * passes a discard to both backing disks, which may then return different data.
  */
-export function withoutDiscard(domain: XmlNode, paths: ReadonlyMap<string, string>): XmlNode {
-  const poolOf = (path = ''): string | undefined => /^\/dev\/(drbd|[^/]+)/.exec(path)?.[1];
+export function withoutDiscard(
+  domain: XmlNode,
+  paths: ReadonlyMap<string, string>,
+  report: (message: string) => void,
+): XmlNode {
+  const isDrbd = (path = ''): boolean => /^\/dev\/drbd[\d/]/.test(path);
   return rewritten(domain, ['devices', 'disk'], (disk) => {
     const { target, source } = diskOf(disk);
-    const pool = poolOf(paths.get(target));
-    if (pool === undefined || pool === poolOf(source)) return disk;
-    return rewritten(disk, ['driver'], (driver) =>
-      withoutAttributes(driver, (name) => name.startsWith('discard')),
-    );
+    if (!isDrbd(paths.get(target)) || isDrbd(source)) return disk;
+    return rewritten(disk, ['driver'], (driver) => {
+      if (driver.attributes['discard'] === 'unmap')
+        report(`Discard is disabled for ${target}, because it can make DRBD's copies differ`);
+      return withoutAttributes(driver, (name) => name.startsWith('discard'));
+    });
   });
 }
 

@@ -125,7 +125,8 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
         const { local } = inventory;
         const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
         const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
-        const text = withPasswordsOf(saved, renderTree(withDisks(withoutDiscard(domain, paths), paths)));
+        const moved = withDisks(withoutDiscard(domain, paths, report), paths);
+        const text = withPasswordsOf(saved, renderTree(moved));
         await defineGuest(local, text);
         // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
         if (service === undefined && !text.includes(' passwd=')) return;
