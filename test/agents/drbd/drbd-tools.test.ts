@@ -67,6 +67,23 @@ test('a tool that hangs is not retried with another format', async () => {
   expect(run).toHaveBeenCalledTimes(1);
 });
 
+test.each([
+  [[], undefined],
+  [['disconnect'], undefined],
+  [['connect'], 'drbdadm connect r0 timed out after 15 s'],
+  [['disconnect', 'connect'], 'drbdadm disconnect --force r0 timed out after 15 s'],
+])('a connection reset always reconnects, with timeouts of %j', async (hung: string[], reason) => {
+  const calls: string[] = [];
+  const drbd = createDrbd({
+    async run({ args }) {
+      calls.push(args.join(' '));
+      return { kind: hung.includes(args[0] ?? '') ? 'timed-out' : 'exited', code: 0, stdout: '', stderr: '' };
+    },
+  });
+  expect((await drbd.resetConnection('r0'))?.reason).toBe(reason);
+  expect(calls).toEqual(['disconnect --force r0', 'connect r0']);
+});
+
 test('without DRBD, the error names the missing package', async () => {
   const drbd = await drbdWith({});
   expect(await drbd.query()).toEqual({
