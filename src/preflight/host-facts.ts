@@ -53,6 +53,8 @@ export interface BackingDisk {
   readonly resync?: { readonly limit: number; readonly linkSpeed: number };
   /** Whether a hung disk on the peer would block writes for more than 15 s. */
   readonly longPeerTimeout?: boolean;
+  /** Whether `al-extents` is not configured. */
+  readonly defaultActivityLog?: boolean;
 }
 
 export interface SlowWrite {

@@ -136,8 +136,12 @@ test.each([
   [
     1_000,
     'disk { c-max-rate 50M; } net { max-buffers 8000; }',
-    /^(?!.*(c-max-rate|max-buffers)).*c-min-rate/s,
+    /^(?!.*(c-max-rate|max-buffers|al-extents)).*c-min-rate/s,
   ],
+  [100, '', /al-extents 1237;/],
+  [1_000, '', /al-extents 3570;/],
+  [10_000, '', /al-extents 6433;/],
+  [1_000, 'disk { al-extents 1237; }', /^(?!.*al-extents).*c-min-rate/s],
   [1_000, 'net { ping-timeout 10; }', /timeout 45; ko-count 2;/],
   [1_000, 'net { timeout 100; }', /^(?!.*ko-count)/s],
   [1_000, 'disk { c-plan-ahead 0; }', /^(?!.*-rate).*max-buffers/s],
@@ -155,9 +159,10 @@ function notesFor(speeds: readonly number[], { disk, net }: ReturnType<typeof re
   const options = [...disk.map((one) => `disk/${one}`), ...net.map((one) => `net/${one}`)];
   const connections = [new Map(options.map((one) => one.slice(0, -1).split(' ') as [string, string]))];
   const limit = resyncLimit({ version: 8, connections } as unknown as DrbdDefinition);
+  const defaultActivityLog = !connections[0]?.has('disk/al-extents');
   const nodes = speeds.map((linkSpeed, index) => ({
     node: `n${index + 1}`,
-    look: { host: { backingDisks: [{ resource: 'web', resync: { limit, linkSpeed } }] } },
+    look: { host: { backingDisks: [{ resource: 'web', defaultActivityLog, resync: { limit, linkSpeed } }] } },
   }));
   return resyncNotes({ nodes } as unknown as DoctorResult);
 }
@@ -171,4 +176,13 @@ test.each([1_000, 10_000, 100_000])('doctor suggests settings that fill a link o
     },
   ]);
   expect(notesFor([speed, 100_000], suggested)).toEqual([]);
+});
+
+test.each([
+  [100, []],
+  [1_000, [{ remedies: [expect.stringContaining('add disk { al-extents 3570; } to')] }]],
+])('doctor suggests a larger activity log only if a link of %i Mbit/s can resync it', (speed, notes) => {
+  const { disk, net } = resyncOptions(speed);
+  const released = { disk: disk.filter((option) => !option.startsWith('al-extents')), net };
+  expect(notesFor([speed, 100_000], released)).toMatchObject(notes);
 });

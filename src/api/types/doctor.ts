@@ -45,6 +45,7 @@ export const diskFields = {
         path: text(),
         sectorSize: integer("Bytes, or DRBD's block-size if that is larger"),
         longPeerTimeout: optional(flag('Whether a hung disk on the peer would block writes for over 15 s')),
+        defaultActivityLog: optional(flag('Whether al-extents is not configured')),
         resync: optional(
           object({
             limit: number("The resync rate that DRBD's settings allow, in MiB/s"),

@@ -4,7 +4,7 @@ import { startOrder } from '#src/config/resources/order.ts';
 import { type LinkSpeedPorts, linkSpeedTo } from '#src/host/link-speed.ts';
 import { type AskPorts, ask, askAsRoot, askForPartialOutput } from '#src/preflight/ask-host.ts';
 import type { BackingDisk } from '#src/preflight/host-facts.ts';
-import { blockSizeOf, type DrbdDefinition, parseDefinitions } from './definitions.ts';
+import { blockSizeOf, type DrbdDefinition, parseDefinitions, valuesOf } from './definitions.ts';
 import { hasLongPeerTimeout } from './peer-timeout.ts';
 import { resyncLimit } from './resync-rate.ts';
 
@@ -39,6 +39,7 @@ export async function backingDisksHere(
     const [limit, linkSpeed] = [resyncLimit(definition), speeds.get(peerOf(definition))];
     // The dump lacks the options of a template.
     const isKnown = linkSpeed !== undefined && limit > 0 && definition.template === undefined;
+    const hasDefaultLog = valuesOf(definition, 'disk/al-extents', '').includes('');
     return {
       resource: definition.name,
       index,
@@ -46,6 +47,7 @@ export async function backingDisksHere(
       sectorSize: Math.max(size, blockSizeOf(definition)),
       ...(definition.template === undefined && hasLongPeerTimeout(definition) && { longPeerTimeout: true }),
       ...(isKnown && { resync: { limit, linkSpeed } }),
+      ...(isKnown && hasDefaultLog && { defaultActivityLog: true }),
     };
   });
 }

@@ -6,10 +6,21 @@ import { type DrbdDefinition, valuesOf } from './definitions.ts';
  * therefore limits a resync to 40 MiB/s on any link.
  */
 const BUFFERS_PER_MIB = 2048 / 40;
+export const DEFAULT_EXTENTS = 1237;
+/** More extents do not fit into the default layout of the metadata. */
+const MAX_EXTENTS = 6433;
 const UNITS: Readonly<Record<string, number>> = { k: 2 ** 10, m: 2 ** 20, g: 2 ** 30 };
 
 export function mibPerSecond(mbits: number): number {
   return Math.round((mbits * 1e6) / 8 / 2 ** 20);
+}
+
+/**
+ * A write outside the activity log first waits for a flushed metadata write. After a crash of the Primary, however, DRBD
+ * resyncs all extents in the log, so it covers what the link carries in two minutes. An extent has 4 MiB.
+ */
+export function activityLogExtents(mbits: number): number {
+  return Math.min(Math.max((120 * mibPerSecond(mbits)) / 4, DEFAULT_EXTENTS), MAX_EXTENTS);
 }
 
 /** The options with which the resync of an idle disk fills the link, each as `NAME VALUE;`. */
@@ -27,6 +38,7 @@ export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', re
       `c-fill-target ${Math.ceil(rate / 120)}M;`,
       // DRBD slows down to this rate while a guest uses the disk. A resync that is already slower is not throttled.
       `c-min-rate ${Math.max(10, Math.round(rate / 20))}M;`,
+      `al-extents ${activityLogExtents(mbits)};`,
     ],
     net: [`max-buffers ${buffers};`],
   };

@@ -1,7 +1,12 @@
-/** Suggests DRBD settings with which a resync uses the whole link. This is a note, because a limit may be intended. */
+/** Suggests DRBD settings that suit the speed of the link. These are notes, because a limit may be intended. */
 import type { DoctorResult } from '#src/api/types/doctor.ts';
 import { firstOf } from '#src/conditions/format.ts';
-import { mibPerSecond, resyncOptions } from '#src/preflight/drbd/resync-rate.ts';
+import {
+  activityLogExtents,
+  DEFAULT_EXTENTS,
+  mibPerSecond,
+  resyncOptions,
+} from '#src/preflight/drbd/resync-rate.ts';
 import type { Note } from './finding.ts';
 
 /** Above this speed in Mbit/s, DRBD 8.4 reaches its highest possible rate. */
@@ -9,8 +14,8 @@ const FASTEST = 20_000;
 
 export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly Note[] {
   const disks = nodes.flatMap(({ node, look }) =>
-    (look?.host.backingDisks ?? []).flatMap(({ resource, resync }) =>
-      resync === undefined ? [] : { node, resource, ...resync },
+    (look?.host.backingDisks ?? []).flatMap(({ resource, resync, defaultActivityLog }) =>
+      resync === undefined ? [] : { node, resource, defaultActivityLog, ...resync },
     ),
   );
   // The slower network card determines the speed of the link.
@@ -19,17 +24,37 @@ export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly No
   const slow = disks.filter(
     ({ resource, limit }) => limit < 0.8 * mibPerSecond(Math.min(speedOf(resource), FASTEST)),
   );
-  return [...Map.groupBy(slow, ({ resource }) => speedOf(resource))].map(([speed, group]) => {
-    const names = firstOf([...new Set(group.map(({ resource }) => resource))], 3);
-    const limit = Number(Math.max(...group.map((one) => one.limit)).toFixed(1));
-    const { disk, net } = resyncOptions(speed);
-    return {
-      area: 'storage',
-      nodes: [...new Set(group.map(({ node }) => node))],
-      text: `DRBD's settings limit a resync of ${names} to ${limit} MiB/s, but the link carries ${mibPerSecond(speed)} MiB/s`,
-      remedies: [
-        `on each node, add disk { ${disk.join(' ')} } and net { ${net.join(' ')} } to the "common" section of /etc/drbd.d/global_common.conf, then run drbdadm adjust all; see "Resync rate" in the manual`,
-      ],
-    };
+  // The settings for a slow resync include the activity log.
+  const smallLogs = disks.filter(
+    (disk) =>
+      disk.defaultActivityLog &&
+      !slow.includes(disk) &&
+      activityLogExtents(speedOf(disk.resource)) > DEFAULT_EXTENTS,
+  );
+  const bySpeed = (some: typeof disks) =>
+    [...Map.groupBy(some, ({ resource }) => speedOf(resource))].map(([speed, group]) => ({
+      speed,
+      group,
+      names: firstOf([...new Set(group.map(({ resource }) => resource))], 3),
+    }));
+  const note = (group: typeof disks, text: string, settings: string, section: string): Note => ({
+    area: 'storage',
+    nodes: [...new Set(group.map(({ node }) => node))],
+    text,
+    remedies: [
+      `on each node, add ${settings} to the "common" section of /etc/drbd.d/global_common.conf, then run drbdadm adjust all; see "${section}" in the manual`,
+    ],
   });
+  return [
+    ...bySpeed(slow).map(({ speed, group, names }) => {
+      const limit = Number(Math.max(...group.map((one) => one.limit)).toFixed(1));
+      const { disk, net } = resyncOptions(speed);
+      const text = `DRBD's settings limit a resync of ${names} to ${limit} MiB/s, but the link carries ${mibPerSecond(speed)} MiB/s`;
+      return note(group, text, `disk { ${disk.join(' ')} } and net { ${net.join(' ')} }`, 'Resync rate');
+    }),
+    ...bySpeed(smallLogs).map(({ speed, group, names }) => {
+      const text = `DRBD's default activity log slows down random writes to ${names} that span more than 4.8 GiB`;
+      return note(group, text, `disk { al-extents ${activityLogExtents(speed)}; }`, 'Activity log');
+    }),
+  ];
 }

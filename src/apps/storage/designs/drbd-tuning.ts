@@ -25,7 +25,12 @@ export async function planTuning(
     !new RegExp(`^[^#\\n]*(?<![\\w-])${option.split(' ')[0]}\\b`, 'm').test(common);
   const hasOwnController = !['c-plan-ahead', 'c-fill-target', 'c-min-rate'].every(isUnset);
   const timeouts = !isShared && ['timeout', 'ko-count'].every(isUnset) ? [PEER_TIMEOUT] : [];
-  return { disk: hasOwnController ? [] : disk.filter(isUnset), net: [...net.filter(isUnset), ...timeouts] };
+  // The size of the activity log assumes that a resync can fill the link.
+  const isSuitable = (option: string): boolean => !option.startsWith('al-extents') || isUnset('c-max-rate');
+  return {
+    disk: hasOwnController ? [] : disk.filter(isUnset).filter(isSuitable),
+    net: [...net.filter(isUnset), ...timeouts],
+  };
 }
 
 function portsOf(node: Node): LinkSpeedPorts {
