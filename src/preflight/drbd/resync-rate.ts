@@ -28,6 +28,7 @@ export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', re
   // DRBD accepts at most 4 GiB/s and 131072 buffers.
   const rate = Math.min(mibPerSecond(mbits), 4096);
   const buffers = Math.min(Math.ceil((1.5 * rate * BUFFERS_PER_MIB) / 2048) * 2048, 131_072);
+  const fill = mbits < 1_000 ? `${Math.max(mbits, 100)}k` : `${Math.ceil(rate / 120)}M`;
   return {
     disk: [
       // This is only the initial rate. After a reboot, all resources start their resyncs together.
@@ -35,7 +36,7 @@ export function resyncOptions(mbits: number): Readonly<Record<'disk' | 'net', re
       `c-max-rate ${rate}M;`,
       // A guest's writes wait behind this data, which takes about 10 ms at the full speed of the link. DRBD applies the
       // target to each resource, so 30 concurrent resyncs make that 250 ms.
-      `c-fill-target ${Math.ceil(rate / 120)}M;`,
+      `c-fill-target ${fill};`,
       // DRBD slows down to this rate while a guest uses the disk. A resync that is already slower is not throttled.
       `c-min-rate ${Math.max(10, Math.round(rate / 20))}M;`,
       `al-extents ${activityLogExtents(mbits)};`,
