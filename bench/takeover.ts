@@ -5,11 +5,11 @@ import { libvirtMissing } from '#test/lab/libvirt.ts';
 import { options } from './lib/args.ts';
 import { asInstalled } from './lib/as-installed.ts';
 import { keepBusy } from './lib/busy.ts';
-import { installed } from './lib/installed.ts';
+import { installed, installedRelease } from './lib/installed.ts';
 import { progress, report } from './lib/stats.ts';
 import type { Result } from './takeover/guests.ts';
 import { measurePacemaker } from './takeover/pacemaker.ts';
-import { measurePicket } from './takeover/picket.ts';
+import { measurePicket, measureRelease } from './takeover/picket.ts';
 import { measureVirsh } from './takeover/virsh.ts';
 
 const HELP = `Usage: npm run bench:takeover -- [--managers A,B] [--guests K] [--seconds S] [--idle] [--busy] [--no-witness]
@@ -21,6 +21,7 @@ KVM, and is then powered off. Requires root and the test packages.
       picket     the settings of picket init with a witness, and the environment of its unit; the BMCs have 30 sensors
       virsh      no cluster: one host runs virsh start for all guests concurrently
       pacemaker  default timing, with VirtualDomain; skipped unless it is installed
+      release    Picket 0.2.0 in the same setup; only the idle cost
   --seconds S  length of the CPU and memory measurement on each host (90)
   --idle       skip the takeover
   --busy       keep all CPUs but one busy
@@ -35,7 +36,7 @@ the time of the guest that is configured last, but has a priority. firstRatio is
 limitRatio is Picket's time from the confirmed fence to the last guest, divided by the time of virsh.`;
 
 const { numbers, flags, lists } = options(HELP, { guests: 30, seconds: 90 }, ['idle', 'busy', 'no-witness'], {
-  managers: ['picket', 'virsh', 'pacemaker'],
+  managers: ['picket', 'virsh', 'pacemaker', 'release'],
 });
 const missing = await libvirtMissing();
 if (missing !== undefined) throw new Error(`bench:takeover ${missing}`);
@@ -60,6 +61,9 @@ const virsh = flags.idle ? {} : await run('virsh', () => measureVirsh(plan));
 const pacemaker = existsSync('/usr/sbin/pacemakerd')
   ? await run('pacemaker', () => measurePacemaker(plan))
   : {};
+const release = await run('release', async () =>
+  measureRelease(plan, asInstalled(await installedRelease(), !flags['no-witness'])),
+);
 report({
   bench: 'takeover',
   guests: numbers.guests,
@@ -67,6 +71,7 @@ report({
   picket,
   virsh,
   pacemaker,
+  release,
   firstRatio: ratio(pacemaker.firstMs, picket.firstMs),
   limitRatio: ratio(Number(picket.lastMs) - Number(picket.fencedMs), virsh.lastMs),
   load: [before, loadavg()[0]],

@@ -1,7 +1,9 @@
 /** The benchmarks run the current checkout, installed with the same layout as the package. */
+import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { AS_UNIT } from '#test/lab/as-unit.ts';
 import { installPicket, ROOT } from '#test/lab/install.ts';
+import { installReleased } from '#test/released/install.ts';
 
 const HOME = join(ROOT, 'node_modules/.cache/picket-bench');
 let made: Promise<void> | undefined;
@@ -11,6 +13,15 @@ export async function installed(): Promise<string> {
   made ??= installPicket(HOME);
   await made;
   return HOME;
+}
+
+/** Returns the installation directory of version 0.2.0. */
+export async function installedRelease(): Promise<string> {
+  const home = `${HOME}-release`;
+  installReleased(home, '9313c084');
+  // The archive omits the addon, without which the daemon uses more memory.
+  cpSync(`${await installed()}/dist/koffi.node`, `${home}/dist/koffi.node`);
+  return home;
 }
 
 /** The command line of the installed daemon, with the scheduling policy of its unit. */

@@ -1,7 +1,8 @@
 /** Picket with the settings of `picket init`, libvirt's hook, and guests as `picket guest add` configures them. */
-import { cp } from 'node:fs/promises';
+import { cp, readFile, writeFile } from 'node:fs/promises';
 import { installHook } from '#test/lab/bare-hosts.ts';
 import { createGuestHosts, type GuestHosts, type GuestHostsOptions } from '#test/lab/guest-hosts.ts';
+import { clusterFile } from '#test/lab/picket.ts';
 import { until } from '#test/lab/until.ts';
 import { measureIdle } from '../lib/idle-node.ts';
 import { progress } from '../lib/stats.ts';
@@ -37,6 +38,16 @@ export async function measurePicket(plan: Plan, installation: GuestHostsOptions)
   } finally {
     await hosts.destroy();
   }
+}
+
+/** Measures the idle cost of version 0.2.0, without the attributes that were added later. */
+export function measureRelease(plan: Plan, installation: GuestHostsOptions): Promise<Result> {
+  const configure: GuestHostsOptions['configure'] = async (lab, services) => {
+    await installation.configure?.(lab, services);
+    const text = await readFile(clusterFile(lab), 'utf8');
+    await writeFile(clusterFile(lab), text.replaceAll(/ (network_probes|verify_interval)=".*?"/g, ''));
+  };
+  return measurePicket({ ...plan, isIdleOnly: true }, { ...installation, configure });
 }
 
 /** Begins when the checks that follow the first starts have finished. */
