@@ -9,11 +9,13 @@ import {
   fstatSync,
   ftruncateSync,
   openSync,
+  readFile,
   readSync,
   type Stats,
 } from 'node:fs';
-import { link, mkdir, open, readdir, readFile, rename, stat, unlink, writeFile } from 'node:fs/promises';
+import { link, mkdir, open, readdir, rename, stat, unlink, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { promisify } from 'node:util';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { type FileStat, type Files, HostError } from '#src/host/ports.ts';
 import { createKeyedQueue } from './queue.ts';
@@ -171,6 +173,8 @@ export function asFileStat(found: Stats): FileStat {
   return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind, changed: found.ctimeMs };
 }
 
+/** For a file in /proc, the function of node:fs/promises takes twice the CPU time. */
+const readRegular = promisify(readFile);
 /** The maximum file size that is read, in bytes. */
 const LONGEST_FILE = 64 * 1024 * 1024;
 /** Inherited streams, as in `picket check /dev/stdin` or `picket check <(make-config)`. */
@@ -186,7 +190,7 @@ async function readWhole(path: string): Promise<Uint8Array> {
   if (isStream && !GIVEN_STREAM.test(path))
     throw new HostError('EINVAL', `cannot read ${path}: it is ${kindOf(found)}, not a regular file`);
   if (found.size > LONGEST_FILE) throw tooLong(path);
-  return isStream ? readStream(path) : readFile(path);
+  return isStream ? readStream(path) : readRegular(path);
 }
 
 async function readStream(path: string): Promise<Uint8Array> {

@@ -108,6 +108,13 @@ export function memoryFiles(files: Files, directory: string): Files {
         () => (isWithin(lstat(path), limit) ? false : UNUSUAL),
         () => files.rotate(path, limit),
       ),
+    append: (path, data, options) =>
+      trySync(
+        path,
+        () =>
+          isWithin(lstat(path), SHORT - data.length) ? writeFileSync(path, data, { flag: 'a' }) : UNUSUAL,
+        () => files.append(path, data, options),
+      ),
     writeDurably: (path, data, mode = 0o600) =>
       trySync(
         path,

@@ -19,7 +19,8 @@ test('a small file is written, read, inspected and removed without the fallback'
   const path = `${directory}/note`;
   expect([await quick.read(path), await quick.stat(path)]).toEqual([undefined, undefined]);
   await quick.writeDurably(path, Buffer.from('old'));
-  await quick.writeDurably(path, Buffer.from('newer'), 0o666);
+  await quick.writeDurably(path, Buffer.from('new'), 0o666);
+  await quick.append(path, Buffer.from('er'), { sync: false });
   expect(String(await quick.read(path))).toBe('newer');
   expect(await quick.stat(path)).toEqual(await createFiles().stat(path));
   expect(await quick.stat(path)).toMatchObject({ mode: 0o666 });
