@@ -33,8 +33,12 @@ export interface NewerImage {
 
 /** Missing paths are not an error here, because libvirt reports a missing image itself. */
 const LIST = `find -L "$@" -maxdepth 1 -type f -printf '%T@ %p\\n' 2>/dev/null; exit 0`;
-/** A qcow2 header begins with QFI, and holds the name of the backing file between control bytes. */
-const HEADERS = `for file; do
+/**
+ * A qcow2 header begins with QFI, and holds the name of the backing file between control bytes. The first line saves
+ * three processes per file if there is no such header.
+ */
+const HEADERS = `case $(head -qc 3 -- "$@") in *QFI*) ;; *) exit 0 ;; esac
+for file; do
   printf '\\n\\t%s\\n' "$file"
   head -c 4096 -- "$file" | tr -s '\\000-\\037' '\\n' | sed -n '1 { /^QFI/!q; }; p'
 done`;
