@@ -5,7 +5,9 @@ import { condition } from '#src/conditions/catalog.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { run, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import {
   conflictRemedy,
   type DiskConflict,
@@ -51,6 +53,7 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
   const { clock, config, ledger, configured, survey } = deps;
   let warnings: readonly Condition[] = [];
   let checked = { fingerprint: '', until: 0 };
+  let seen: { readonly ledger: Ledger; readonly config: ClusterConfig } | undefined;
   let timer: Cancel | undefined;
   let isStopped = false;
 
@@ -71,7 +74,9 @@ export function createDiskWatch(deps: DiskWatchDeps): DiskWatch {
   }
 
   async function check(): Promise<void> {
-    const current = fingerprint();
+    const isSame = seen?.ledger === ledger() && seen.config === config();
+    const current = isSame ? checked.fingerprint : fingerprint();
+    seen = { ledger: ledger(), config: config() };
     const isChanged = current !== checked.fingerprint;
     if (!isChanged && clock.now() < checked.until) return;
     await configured.load(config(), !isChanged || checked.fingerprint === '');

@@ -58,8 +58,10 @@ export interface DeviceCheck {
   ): Promise<readonly UsedDevice[]>;
   /** Why the guest must not start here or migrate here. Its service must have activated the storage. */
   refusal(guest: string, definition: string, isMigration?: boolean): Promise<string | undefined>;
+  /** Examines the disks of several guests with one process, for the calls of `findings` that follow. */
+  refresh(definitions: ReadonlyMap<string, string>): Promise<void>;
   /** The differences that are visible while the guest's service is not running here. */
-  findings(guest: string, definition: string): Promise<readonly GuestFinding[]>;
+  findings(guest: string, definition: string, isRefreshed?: boolean): Promise<readonly GuestFinding[]>;
   /** The most severe of those differences that would make a start or a live migration fail. */
   obstacle(guest: string, definition: string): Promise<DeviceObstacle | undefined>;
   /** Why the paths of a stopped guest's disks do not lead to its data on this host. */
@@ -92,11 +94,12 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   async function examine(
     devices: readonly HostDevice[],
     purpose: 'record' | 'start' | 'report',
+    isRefreshed = false,
   ): Promise<Fingerprints> {
     const since = purpose === 'report' ? -Infinity : clock.now();
     const paths = devices.flatMap(({ kind, source }) => (kind === 'hardware' ? [] : source));
     if (purpose === 'start') await waitAtMost(clock, START_WAIT, identities.require(paths, START_WAIT));
-    else await waitAtMost(clock, BACKGROUND_WAIT, identities.refresh(paths, 0));
+    else if (!isRefreshed) await waitAtMost(clock, BACKGROUND_WAIT, identities.refresh(paths, 0));
     const found = new Map<string, Fingerprint>();
     for (const { kind, source } of devices) {
       const one =
@@ -195,6 +198,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     guest: string,
     definition: string,
     hidden?: Fingerprints,
+    isRefreshed = false,
   ): Promise<readonly Difference[]> {
     const devices = comparable(guest, definition, hidden !== undefined);
     const provided = deps.provided(guest);
@@ -211,7 +215,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     );
     const uncertain = mounted.map(({ source }) => source);
     const visible = devices.filter(({ source }) => provided === 'anything' || !uncertain.includes(source));
-    const found = [...(await examine(visible, 'report'))].filter(
+    const found = [...(await examine(visible, 'report', isRefreshed))].filter(
       ([source, to]) =>
         !mounted.some(
           (one) =>
@@ -257,7 +261,14 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       else refused.set(guest, found);
       return fault && `${fault.text}. To fix this, ${fault.fix}`;
     },
-    findings: async (guest, definition) => findingsOf(await differences(guest, definition)),
+    async refresh(definitions) {
+      await examine(
+        [...definitions].flatMap(([guest, definition]) => comparable(guest, definition, false)),
+        'report',
+      );
+    },
+    findings: async (guest, definition, isRefreshed) =>
+      findingsOf(await differences(guest, definition, undefined, isRefreshed)),
     async obstacle(guest, definition) {
       const defined = hostDevicesOf(definition).map(({ source }) => source);
       const obstacles = (await differences(guest, definition, new Map())).flatMap(

@@ -21,7 +21,7 @@ export interface StandbyInputs {
 export interface StandbyInputsDeps {
   readonly ledger: () => Ledger;
   readonly store: Pick<TextStore, 'read'>;
-  readonly devices: Pick<DeviceCheck, 'findings'>;
+  readonly devices: Pick<DeviceCheck, 'refresh' | 'findings'>;
   /** The live XML of the guests on this host. */
   readonly running: () => Iterable<readonly [guest: string, xml: string | undefined]>;
 }
@@ -39,11 +39,17 @@ export function createStandbyInputs({ ledger, store, devices, running }: Standby
     },
     rounds: (after) => [...rounds.values()].filter(({ number }) => number > after),
     async of(guests) {
-      const inputs: StandbyInput[] = [];
-      for (const guest of guests) {
-        const digest = guestRecord(ledger(), guest)?.digest ?? '';
+      const digests = guests.map((guest) => [guest, guestRecord(ledger(), guest)?.digest ?? ''] as const);
+      const stored = new Map<string, string>();
+      for (const [guest, digest] of digests) {
         const definition = await store.read(digest);
-        const found = definition === undefined ? [] : await devices.findings(guest, definition);
+        if (definition !== undefined) stored.set(guest, definition);
+      }
+      await devices.refresh(stored);
+      const inputs: StandbyInput[] = [];
+      for (const [guest, digest] of digests) {
+        const definition = stored.get(guest);
+        const found = definition === undefined ? [] : await devices.findings(guest, definition, true);
         const local = definitions.get(guest) ?? definition;
         const twin =
           local === definition

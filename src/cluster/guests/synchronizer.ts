@@ -9,6 +9,7 @@ import type { KeptGuest } from '#src/config/guests.ts';
 import { afterPeriod, type Cancel, type Millis } from '#src/host/ports.ts';
 import { createQueue, type Queue } from '#src/host/queue.ts';
 import type { DiskImage } from '#src/libvirt/disk-images.ts';
+import type { Ledger } from '#src/membership/types.ts';
 import { firmwarePaths } from '#src/preflight/guests/firmware-state.ts';
 import { libvirtOf } from '#src/preflight/guests/local-definition.ts';
 import { createLibvirtFiles } from './libvirt-files.ts';
@@ -48,11 +49,20 @@ const REFRESH: Millis = 30_000;
 /** The shorter interval that applies to a running guest with firmware state, and after a round that failed. */
 const REFRESH_SOON: Millis = 5_000;
 
+/** The sources of all fingerprints. While they stay the same, only the guests that are due need a poll. */
+interface Inputs {
+  readonly ledger: Ledger;
+  readonly guests: ReadonlyMap<string, KeptGuest>;
+  readonly generation: number;
+}
+
 interface Tracked {
   readonly enqueue: Queue;
   isMigrating: boolean;
   isPolling: boolean;
   fingerprint: string;
+  /** The value of `inputs` at the last poll. */
+  inputs?: Inputs | undefined;
   due: Millis;
 }
 
@@ -62,6 +72,8 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
   const libvirtFiles = createLibvirtFiles(files);
   let timer: Cancel = () => {};
   let isReconciling = false;
+  let isChecking = false;
+  let inputs: Inputs | undefined;
 
   function track(guest: string): Tracked {
     const state = tracked.get(guest) ?? {
@@ -139,9 +151,24 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
     const state = track(guest);
     if (state.isPolling) return;
     state.isPolling = true;
+    state.inputs = inputs;
     void poll(guest, kept, state).finally(() => {
       state.isPolling = false;
     });
+  }
+
+  async function pollChanged(): Promise<void> {
+    isChecking = true;
+    const generation = await libvirtFiles.check();
+    isChecking = false;
+    const [ledger, guests] = [deps.ledger(), deps.guests()];
+    if (inputs?.ledger !== ledger || inputs.guests !== guests || inputs.generation !== generation)
+      inputs = { ledger, guests, generation };
+    const now = clock.now();
+    for (const [guest, kept] of guests) {
+      const state = track(guest);
+      if (state.inputs !== inputs || now >= state.due) pollOnce(guest, kept);
+    }
   }
 
   function tick(): void {
@@ -153,8 +180,7 @@ export function createSynchronizer(deps: SynchronizerDeps): Synchronizer {
       deps.polled(guest);
       void deps.baselines.forget(guest);
     }
-    if (guests.size > 0) libvirtFiles.check();
-    for (const [guest, kept] of guests) pollOnce(guest, kept);
+    if (guests.size > 0 && !isChecking) void pollChanged();
     if (isReconciling) return;
     isReconciling = true;
     void deps.store.reconcile().finally(() => {

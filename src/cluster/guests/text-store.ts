@@ -32,6 +32,9 @@ export interface TextStore {
   reconcile(): Promise<void>;
 }
 
+/** The texts that the ledger refers to, by path. */
+type Recorded = ReadonlyMap<string, { readonly part: Part; readonly digest: string }>;
+
 /** How long a file is kept without a ledger record, because the file arrives before its record. */
 const GRACE: Millis = 60_000;
 
@@ -46,6 +49,7 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
   let stored: Promise<Map<string, Millis>> | undefined;
   /** Several periodic checks read the definitions of all guests. */
   const definitionTexts = new Map<string, string>();
+  let last: { readonly ledger: Ledger; readonly names: string; readonly recorded: Recorded } | undefined;
 
   async function list(): Promise<Map<string, Millis>> {
     const found = new Map<string, Millis>();
@@ -91,22 +95,29 @@ export function createTextStore(deps: TextStoreDeps): TextStore {
     have.set(path, clock.now() + GRACE);
   }
 
-  function recorded(): readonly (readonly [Part, string])[] {
-    return [...deps.guests()].flatMap((guest) =>
+  function recorded(): Recorded {
+    const [ledger, guests] = [deps.ledger(), [...deps.guests()]];
+    const names = guests.join('/');
+    if (last?.ledger === ledger && last.names === names) return last.recorded;
+    const entries = guests.flatMap((guest) =>
       PARTS.flatMap((part) => {
-        const record = guestRecord(deps.ledger(), guest, part);
-        return record === undefined ? [] : [[part, record.digest] as const];
+        const record = guestRecord(ledger, guest, part);
+        return record === undefined
+          ? []
+          : [[pathOf(part, record.digest), { part, digest: record.digest }] as const];
       }),
     );
+    last = { ledger, names, recorded: new Map(entries) };
+    return last.recorded;
   }
 
   async function reconcile(): Promise<void> {
     const have = await index();
-    for (const [part, digest] of recorded()) {
-      const text = have.has(pathOf(part, digest)) ? undefined : await obtain(digest);
+    for (const [path, { part, digest }] of recorded()) {
+      const text = have.has(path) ? undefined : await obtain(digest);
       if (text !== undefined) await put(part, text);
     }
-    const wanted = new Set(recorded().map(([part, digest]) => pathOf(part, digest)));
+    const wanted = recorded();
     for (const [path, keptUntil] of have) {
       if (wanted.has(path) || clock.now() < keptUntil) continue;
       have.delete(path);

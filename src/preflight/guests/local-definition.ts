@@ -52,10 +52,11 @@ export async function readGuest(virsh: Virsh, guest: string): Promise<LocalGuest
     if (before.kind !== 'known') return before;
     const current = await dump(virsh, guest);
     if (current.kind !== 'known') return current;
-    const after = await dump(virsh, guest, '--inactive');
-    if (after.kind !== 'known') return after;
     // Only an active domain has an ID.
     const live = /^<domain [^>]*\bid='\d/.test(current.definition) ? current.definition : undefined;
+    if (live === undefined && current.definition === before.definition) return { ...before, live };
+    const after = await dump(virsh, guest, '--inactive');
+    if (after.kind !== 'known') return after;
     if (after.definition === before.definition) return { ...after, live };
   }
   return { kind: 'silent', why: 'its definition keeps changing' };

@@ -18,10 +18,10 @@ function host(changed: number | undefined) {
     },
   });
   const poll = (): Promise<string> => {
-    files.check();
+    void files.check();
     return files.digest('g1');
   };
-  return { disk, poll };
+  return { disk, poll, check: files.check };
 }
 
 it('reads no file until a directory changes', async () => {
@@ -39,6 +39,15 @@ it('detects a second change with the same timestamp', async () => {
   const first = await poll();
   disk.text = 'second';
   expect(await poll()).not.toBe(first);
+});
+
+it('reports a new generation only after a change', async () => {
+  const { disk, check } = host(1);
+  await check();
+  const steady = await check();
+  expect(await check()).toBe(steady);
+  disk.changed = 2;
+  expect(await check()).toBeGreaterThan(steady);
 });
 
 it('always reads the files if the directories have no timestamp', async () => {
