@@ -11,7 +11,7 @@ import {
   type UsedDevice,
   usageRecord,
 } from '#src/cluster/ledger/guest-records.ts';
-import { readTree } from '#src/config/xml/tree.ts';
+import { memoized, readTree } from '#src/config/xml/tree.ts';
 import { type Clock, type Commands, type Files, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { diskImages } from '#src/libvirt/disk-images.ts';
 import { guestDiskUses } from '#src/libvirt/disk-uses.ts';
@@ -83,6 +83,8 @@ type Fingerprints = ReadonlyMap<string, Fingerprint>;
 /** A stop and a migration wait for the usage record. */
 const BACKGROUND_WAIT: Millis = 2_000;
 const START_WAIT: Millis = 10_000;
+
+const domainId = memoized((xml) => readTree(xml)?.attributes['id'] ?? '');
 
 export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
   const { nodeName, ledger, identities, clock } = deps;
@@ -235,7 +237,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     async observe(guest, definition, live, hasBooted) {
       const before = usageRecord(ledger(), guest);
       const known = before?.by === nodeName && !hasBooted ? (before.devices ?? []) : [];
-      const domain = readTree(live)?.attributes['id'] ?? '';
+      const domain = domainId(live);
       const open = hostDevicesOf(live);
       const isOpen = (source: string): boolean => open.some((one) => one.source === source);
       // QEMU keeps the device that it has opened, even if the path refers to another one by now.

@@ -61,20 +61,22 @@ export function parseTree(
 /** Root element; undefined when the text is not well-formed. Never throws. */
 export function readTree(xml: string): XmlNode | undefined {
   try {
-    return parseTree(xml);
+    return parseRecent(xml);
   } catch {
     return undefined;
   }
 }
 
 const MAX_MEMOIZED = 256;
+/** Several checks of a start read the same definition. Only a few trees are kept, because they are large. */
+const parseRecent = memoized(parseTree, 16);
 
 /** Caches the results of a parser, because each guest's definitions are examined repeatedly and rarely change. */
-export function memoized<T>(parse: (xml: string) => T): (xml: string) => T {
+export function memoized<T>(parse: (xml: string) => T, limit = MAX_MEMOIZED): (xml: string) => T {
   const results = new Map<string, T>();
   return (xml) => {
     const result = results.get(xml) ?? parse(xml);
-    if (results.size >= MAX_MEMOIZED) results.clear();
+    if (results.size >= limit) results.clear();
     results.set(xml, result);
     return result;
   };
