@@ -294,7 +294,7 @@ const WORLD = anyOf(CLOCKS, TIMERS, DICE, PROCESS);
  */
 const MAY_BLOCK: Readonly<Record<string, string>> = {
   // Command output in /dev/shm.
-  'host/capture.ts': 'accessSync fstatSync openSync readSync unlinkSync',
+  'host/capture.ts': 'accessSync closeSync fstatSync openSync readSync unlinkSync',
   'host/output-keeper.ts': 'closeSync fstatSync ftruncateSync openSync statSync',
   // The runtime directory, which is a tmpfs.
   'apps/daemon/crashes.ts': 'appendFileSync',

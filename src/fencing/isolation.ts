@@ -25,7 +25,10 @@ export function pingOnce(commands: Commands, address: string, cancel?: AbortSign
 async function ping(commands: Commands, more: readonly string[], cancel?: AbortSignal): Promise<PingAnswer> {
   const args = ['-n', '-c', '1', ...more];
   const env = { PATH: AGENT_PATH, LC_ALL: 'C' };
-  const outcome = await commands.run({ file: 'ping', args, env, timeout: PING_LIMIT }, cancel);
+  const outcome = await commands.run(
+    { file: 'ping', args, env, timeout: PING_LIMIT, childless: true },
+    cancel,
+  );
   switch (outcome.kind) {
     case 'exited':
       if (outcome.code === 0) return 'answers';

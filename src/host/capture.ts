@@ -6,9 +6,9 @@
  * blocked thread pool cannot delay a fence agent. output-keeper.ts keeps them small while any process has them open.
  */
 import { randomBytes } from 'node:crypto';
-import { accessSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';
+import { accessSync, closeSync, constants, fstatSync, openSync, readSync, unlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { createOutputKeeper, type OutputFile } from '#src/host/output-keeper.ts';
+import { CUT_RUNNING_ABOVE, createOutputKeeper, cutAbove, type OutputFile } from '#src/host/output-keeper.ts';
 import { OUTPUT_LIMIT } from '#src/host/ports.ts';
 
 export interface Capture {
@@ -29,6 +29,7 @@ export interface Output {
 }
 
 const keeper = createOutputKeeper(10_000);
+const HELPER_CHECK_MS = 1_000;
 
 /** Opens both files for a command. Throws the system error if there is no space or no free descriptor. */
 export function openOutput(): Output {
@@ -57,8 +58,25 @@ export function openOutput(): Output {
   }
 }
 
-function openFile(directory: string): OutputFile {
-  const name = `picket-${randomBytes(9).toString('hex')}`;
+/**
+ * Opens the error output of a helper program that runs for as long as the daemon. The keeper would check it 20 times per
+ * second, so the file has a name that no keeper adopts.
+ */
+export function openHelperOutput(): Capture & Pick<Output, 'close'> {
+  const { fd } = openFile(captureDirectory(), 'picket-helper');
+  const timer = setInterval(() => cutAbove(fd, CUT_RUNNING_ABOVE), HELPER_CHECK_MS).unref();
+  return {
+    fd,
+    text: () => readText(fd),
+    close() {
+      clearInterval(timer);
+      closeSync(fd);
+    },
+  };
+}
+
+function openFile(directory: string, prefix = 'picket'): OutputFile {
+  const name = `${prefix}-${randomBytes(9).toString('hex')}`;
   const path = `${directory}/${name}`;
   // With O_APPEND, the writer continues at the new end after a truncation instead of leaving a hole.
   const fd = openSync(

@@ -1,7 +1,7 @@
 /** The real Commands. Each program runs in its own process group, with limits on time and output. */
 
 import { createConnection } from 'node:net';
-import { type Output, openOutput } from './capture.ts';
+import { type Output, openHelperOutput, openOutput } from './capture.ts';
 import { hostError } from './host-error.ts';
 import { describeExit, launch } from './launch.ts';
 import { launchError, launched } from './launcher.ts';
@@ -199,8 +199,7 @@ function follow(spawn: Spawn, ...[program, line, ended]: Parameters<Commands['fo
   let stop: () => void = () => {};
 
   async function run(): Promise<Parameters<typeof ended>> {
-    const output = openOutput();
-    output.begin();
+    const output = openHelperOutput();
     try {
       const child = await inSpawnTurn(() =>
         spawn({
@@ -209,7 +208,7 @@ function follow(spawn: Spawn, ...[program, line, ended]: Parameters<Commands['fo
           env: program.env,
           input: { open: true },
           stdout: { lines: (text) => void (finished || line(text)) },
-          stderr: output.stderr.fd,
+          stderr: output.fd,
         }),
       );
       stop = () => {
@@ -219,7 +218,7 @@ function follow(spawn: Spawn, ...[program, line, ended]: Parameters<Commands['fo
       if (finished) stop();
       const exit = await child.exit;
       child.closeInput();
-      const lastError = output.stderr.text().trim().split('\n').at(-1) ?? '';
+      const lastError = output.text().trim().split('\n').at(-1) ?? '';
       const how = lastError === '' ? describeExit(exit) : `${describeExit(exit)}: ${lastError}`;
       return exit.kind === 'exited' && exit.code === 0 ? [how, lastError] : [how];
     } finally {

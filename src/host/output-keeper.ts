@@ -34,7 +34,7 @@ export interface OutputKeeper {
 const OUTPUT_NAME = /\/(picket-[0-9a-f]{18}) \(deleted\)$/;
 /** The size to which a file is truncated. */
 const KEEP_BYTES = OUTPUT_LIMIT / 2;
-const CUT_RUNNING_ABOVE = 16 * OUTPUT_LIMIT;
+export const CUT_RUNNING_ABOVE = 16 * OUTPUT_LIMIT;
 const CUT_LEFT_ABOVE = 2 * OUTPUT_LIMIT;
 /**
  * The pause between truncations. A program can write gigabytes per second, so this pause bounds its memory use. The
@@ -152,7 +152,8 @@ export function createOutputKeeper(scanInterval: Millis): OutputKeeper {
   };
 }
 
-function cutAbove(fd: number, limit: number): boolean {
+/** Returns whether the file was truncated. */
+export function cutAbove(fd: number, limit: number): boolean {
   if (fstatSync(fd).size <= limit) return false;
   ftruncateSync(fd, KEEP_BYTES);
   return true;

@@ -3,7 +3,7 @@
 import { hostWithChangedKey } from '#src/host/changed-host-key.ts';
 import type { Clock, Commands, Millis, ProcessId } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
-import { askDaemon, type DaemonOutcome } from './daemon-socket.ts';
+import { askDaemon, type DaemonOutcome, SOCKETS } from './daemon-socket.ts';
 import { type Reading, readingOf } from './readings.ts';
 import type { Refusal } from './refusal.ts';
 import { isSilence, lastError } from './virsh-errors.ts';
@@ -89,6 +89,8 @@ export async function callVirsh(
         : { file: 'sh', args: ['-c', 'cat | virsh "$@"', 'virsh', ...argv], input }),
       env: VIRSH_ENVIRONMENT,
       timeout: Math.max(1, end - ports.clock.now()),
+      // A connection to another host can leave ssh running.
+      ...(uri in SOCKETS && args[0] !== 'migrate' && { childless: true }),
       ...(started === undefined ? {} : { started }),
     },
     cancel,

@@ -7,7 +7,7 @@ type Ports = Pick<Commands, 'run'>;
 const XL_MS: Millis = 10_000;
 
 export function runXl(commands: Ports, ...args: readonly string[]): Promise<CommandOutcome> {
-  return commands.run({ file: 'xl', args, env: VIRSH_ENVIRONMENT, timeout: XL_MS });
+  return commands.run({ file: 'xl', args, env: VIRSH_ENVIRONMENT, timeout: XL_MS, childless: true });
 }
 
 export interface XenMemory {

@@ -90,3 +90,11 @@ it('exits with its reader, even if the reader is killed', async () => {
   child.kill('SIGKILL');
   await until('it is gone', () => !alive(pid));
 });
+
+it('the error output of a running program is truncated', async () => {
+  const code = `fs.writeSync(2, Buffer.alloc(8e6));
+    setInterval(() => fs.fstatSync(2).size < 1e6 && process.exit(0), 50);`;
+  const program = { file: process.execPath, args: ['--eval', code], env: {} };
+  const how = await new Promise<string>((ended) => createCommands().follow(program, () => {}, ended));
+  expect(how).toMatch(/^exit code 0/);
+});

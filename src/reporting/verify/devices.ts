@@ -30,7 +30,13 @@ const POLL_MS: Millis = 5_000;
 const OVERLAP = 4 * 2 ** 20;
 
 function run({ commands }: Ports, file: string, ...args: string[]): Promise<CommandOutcome> {
-  return commands.run({ file, args, env: { PATH: USUAL_PATH, LC_ALL: 'C' }, timeout: 15_000 });
+  return commands.run({
+    file,
+    args,
+    env: { PATH: USUAL_PATH, LC_ALL: 'C' },
+    timeout: 15_000,
+    childless: true,
+  });
 }
 
 async function output(...command: Parameters<typeof run>): Promise<string> {
