@@ -58,8 +58,8 @@ export interface DeviceCheck {
   ): Promise<readonly UsedDevice[]>;
   /** Why the guest must not start here or migrate here. Its service must have activated the storage. */
   refusal(guest: string, definition: string, isMigration?: boolean): Promise<string | undefined>;
-  /** Examines the disks of several guests with one process, for the calls of `findings` that follow. */
-  refresh(definitions: ReadonlyMap<string, string>): Promise<void>;
+  /** Examines the disks of several guests together. Pass the result, which is false after a timeout, to `findings`. */
+  refresh(definitions: ReadonlyMap<string, string>): Promise<boolean>;
   /** The differences that are visible while the guest's service is not running here. */
   findings(guest: string, definition: string, isRefreshed?: boolean): Promise<readonly GuestFinding[]>;
   /** The most severe of those differences that would make a start or a live migration fail. */
@@ -99,7 +99,7 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
     isRefreshed = false,
   ): Promise<Fingerprints> {
     const since = purpose === 'report' ? -Infinity : clock.now();
-    const paths = devices.flatMap(({ kind, source }) => (kind === 'hardware' ? [] : source));
+    const paths = pathsOf(devices);
     if (purpose === 'start') await waitAtMost(clock, START_WAIT, identities.require(paths, START_WAIT));
     else if (!isRefreshed) await waitAtMost(clock, BACKGROUND_WAIT, identities.refresh(paths, 0));
     const found = new Map<string, Fingerprint>();
@@ -264,10 +264,9 @@ export function createDeviceCheck(deps: DeviceCheckDeps): DeviceCheck {
       return fault && `${fault.text}. To fix this, ${fault.fix}`;
     },
     async refresh(definitions) {
-      await examine(
-        [...definitions].flatMap(([guest, definition]) => comparable(guest, definition, false)),
-        'report',
-      );
+      const devices = [...definitions].flatMap(([guest, definition]) => comparable(guest, definition, false));
+      const done = identities.refresh(pathsOf(devices), 0).then(() => true);
+      return (await waitAtMost(clock, BACKGROUND_WAIT, done)) === true;
     },
     findings: async (guest, definition, isRefreshed) =>
       findingsOf(await differences(guest, definition, undefined, isRefreshed)),
@@ -324,6 +323,10 @@ export function covers(one: Replacement, other: Replacement): boolean {
   const isSame = (a: Fingerprint, b: Fingerprint): boolean =>
     (difference(a, b) ?? difference(b, a)) === undefined;
   return one.source === other.source && isSame(one.from, other.from) && isSame(one.to, other.to);
+}
+
+function pathsOf(devices: readonly HostDevice[]): readonly string[] {
+  return devices.flatMap(({ kind, source }) => (kind === 'hardware' ? [] : source));
 }
 
 function findingsOf(differences: readonly Difference[]): readonly GuestFinding[] {

@@ -45,11 +45,12 @@ export function createStandbyInputs({ ledger, store, devices, running }: Standby
         const definition = await store.read(digest);
         if (definition !== undefined) stored.set(guest, definition);
       }
-      await devices.refresh(stored);
+      // One hung storage pool can block the joint examination. Each guest then gets its own.
+      const isRefreshed = await devices.refresh(stored);
       const inputs: StandbyInput[] = [];
       for (const [guest, digest] of digests) {
         const definition = stored.get(guest);
-        const found = definition === undefined ? [] : await devices.findings(guest, definition, true);
+        const found = definition === undefined ? [] : await devices.findings(guest, definition, isRefreshed);
         const local = definitions.get(guest) ?? definition;
         const twin =
           local === definition

@@ -22,7 +22,7 @@ import { trialStart } from './trial-start.ts';
 
 /** This equals the interval of the other timers, so that one update of the core's state serves them all. */
 const TICK: Millis = 5_000;
-/** The number of guests per request. The core examines their disks together. */
+/** The number of guests per request. On hung storage, the core takes 2 s for each of them. */
 const BATCH = 16;
 /** Installing an update restarts libvirt, which must not cause a warning. */
 const LIBVIRT_GRACE: Millis = 10_000;

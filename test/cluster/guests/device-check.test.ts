@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import { acceptDevices } from '#src/cluster/guests/accept-devices.ts';
 import { createDeviceCheck } from '#src/cluster/guests/device-check.ts';
+import { createStandbyInputs } from '#src/cluster/guests/standby-inputs.ts';
 import { guestKey, obsoleteRecords } from '#src/cluster/ledger/guest-records.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import { createClock } from '#src/host/clock.ts';
@@ -95,7 +96,7 @@ async function pair(xml: string, first: Host, second: Host, provided = NOTHING) 
     const deps = { nodeName, clock, files, ledger, commands: { run }, provided: () => provided };
     const identities = createDiskIdentities({
       ...deps,
-      volumePath: async () => undefined,
+      volumePath: async (pool) => (pool === 'hung' ? new Promise(() => {}) : undefined),
     });
     return createDeviceCheck({ ...deps, identities });
   }
@@ -436,3 +437,21 @@ test('a rollback keeps accepted disks, and leaves no record of its own', async (
   for (const state of ['held', 'removed'] as const) cleanUp(records, state);
   expect([...records.keys()]).toEqual([]);
 });
+
+test('a storage pool that hangs does not hide the replaced disk of another guest', async () => {
+  const { n2, records } = await pair(DISK, A, B);
+  const pooled = domain("<disk type='volume'><source pool='hung' volume='a'/><target dev='vda'/></disk>");
+  const devices = [{ source: 'volume:hung/a', fingerprint: { ids: {}, inode: '7' } }];
+  records.set(guestKey('other', 'usage'), {
+    value: { by: 'n1', since: 0, disks: [], consoles: [], devices },
+  });
+  const definitions = [DISK, pooled];
+  const inputs = createStandbyInputs({
+    ledger: () => records as never,
+    store: { read: async () => definitions.shift() },
+    devices: n2,
+    running: () => [],
+  });
+  const [first] = await inputs.of(['g', 'other']);
+  expect(first?.devices).toMatchObject([{ severity: 'error' }]);
+}, 15_000);

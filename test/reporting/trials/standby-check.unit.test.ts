@@ -130,7 +130,7 @@ function standby({
   const inputs = createStandbyInputs({
     ledger: () => ledger as never,
     store: { read: async () => xml },
-    devices: { refresh: async () => {}, findings: async () => host.devices },
+    devices: { refresh: async () => true, findings: async () => host.devices },
     running: () => host.running,
   });
   const results = createStandbyResults({
