@@ -44,21 +44,25 @@ test.each(DESIGNS)('only the disks change, and the result says how to go back (%
 
 const discarding = (disk: string): string => disk.replace('<driver ', "<driver discard='unmap' ");
 
-test.each(DESIGNS)('discard is disabled only on a disk with its own DRBD device (%s)', async (design) => {
+test.each(DESIGNS)('discard is disabled on a volume that DRBD replicates (%s)', async (design) => {
   const world = await populatedWorld(design);
   withOriginal(world, discarding(FILE));
   await succeed(world, guestImport());
-  expect(world.hosts[0].definitions.get('old')?.includes('discard')).toBe(design !== 'drbd');
+  expect(world.hosts[0].definitions.get('old')?.includes('discard')).toBe(design === 'gfs2');
 });
 
 test.each([
-  ['/dev/drbd0', '/dev/drbd12', true],
-  ['/dev/vg0/old', '/dev/san/old', true],
-  ['/dev/vg0/old', '/dev/drbd0', false],
-])('a copy from %s to %s keeps discard: %s', (from, to, isKept) => {
+  ['/dev/drbd0', '/dev/drbd12', false, true],
+  ['/dev/vg0/old', '/dev/san/old', false, true],
+  ['/dev/vg0/old', '/dev/drbd0', false, false],
+  ['/dev/vg0/old', '/dev/shared/old', true, false],
+  ['/dev/shared/old', '/dev/shared/old-r2', true, true],
+])('a copy from %s to %s (shared DRBD: %s) keeps discard: %s', (from, to, hasSharedDrbd, isKept) => {
   const domain = readTree(domainXml('old', discarding(diskElement('vda', from)))) ?? expect.unreachable();
   const messages: string[] = [];
-  const copy = withoutDiscard(domain, new Map([['vda', to]]), (message) => messages.push(message));
+  const copy = withoutDiscard(domain, new Map([['vda', to]]), hasSharedDrbd, (message) =>
+    messages.push(message),
+  );
   expect(renderTree(copy).includes('discard')).toBe(isKept);
   expect(messages).toEqual(isKept ? [] : [expect.stringContaining('Discard is disabled for vda')]);
 });

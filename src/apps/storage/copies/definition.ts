@@ -107,17 +107,23 @@ export function emptyDrive(disk: XmlNode): XmlNode {
 
 /**
  * Disables discard for the disks that move onto DRBD from other storage. virt-install enables it by default, but DRBD
- * passes a discard to both backing disks, which may then return different data.
+ * passes a discard to both backing disks, which may then return different data. `hasSharedDrbd` means that a volume group
+ * may be on DRBD.
  */
 export function withoutDiscard(
   domain: XmlNode,
   paths: ReadonlyMap<string, string>,
+  hasSharedDrbd: boolean,
   report: (message: string) => void,
 ): XmlNode {
-  const isDrbd = (path = ''): boolean => /^\/dev\/drbd[\d/]/.test(path);
+  const replicatedPool = (path = ''): string | undefined => {
+    if (/^\/dev\/drbd[\d/]/.test(path)) return 'drbd';
+    return hasSharedDrbd ? /^\/dev\/([^/]+)\//.exec(path)?.[1] : undefined;
+  };
   return rewritten(domain, ['devices', 'disk'], (disk) => {
     const { target, source } = diskOf(disk);
-    if (!isDrbd(paths.get(target)) || isDrbd(source)) return disk;
+    const pool = replicatedPool(paths.get(target));
+    if (pool === undefined || pool === replicatedPool(source)) return disk;
     return rewritten(disk, ['driver'], (driver) => {
       if (driver.attributes['discard'] === 'unmap')
         report(`Discard is disabled for ${target}, because it can make DRBD's copies differ`);

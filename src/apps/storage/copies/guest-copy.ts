@@ -11,6 +11,7 @@ import { readTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree
 import { errorMessage } from '#src/host/ports.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
 import { withAbsentNodes } from '../absent-nodes.ts';
+import { sharedResources } from '../designs/design.ts';
 import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '../guest-addition.ts';
 import { type GuestDisks, planDisks } from '../guest-disks.ts';
@@ -125,7 +126,8 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
         const { local } = inventory;
         const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
         const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
-        const moved = withDisks(withoutDiscard(domain, paths, report), paths);
+        const hasSharedDrbd = sharedResources(inventory).some(({ type }) => type === 'drbd');
+        const moved = withDisks(withoutDiscard(domain, paths, hasSharedDrbd, report), paths);
         const text = withPasswordsOf(saved, renderTree(moved));
         await defineGuest(local, text);
         // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
