@@ -173,8 +173,6 @@ export function asFileStat(found: Stats): FileStat {
   return { size: found.size, mode: found.mode & 0o7777, uid: found.uid, kind, changed: found.ctimeMs };
 }
 
-/** For a file in /proc, the function of node:fs/promises takes twice the CPU time. */
-const readRegular = promisify(readFile);
 /** The maximum file size that is read, in bytes. */
 const LONGEST_FILE = 64 * 1024 * 1024;
 /** Inherited streams, as in `picket check /dev/stdin` or `picket check <(make-config)`. */
@@ -190,7 +188,8 @@ async function readWhole(path: string): Promise<Uint8Array> {
   if (isStream && !GIVEN_STREAM.test(path))
     throw new HostError('EINVAL', `cannot read ${path}: it is ${kindOf(found)}, not a regular file`);
   if (found.size > LONGEST_FILE) throw tooLong(path);
-  return isStream ? readStream(path) : readRegular(path);
+  // For a file in /proc, the function of node:fs/promises takes twice the CPU time.
+  return isStream ? readStream(path) : promisify(readFile)(path);
 }
 
 async function readStream(path: string): Promise<Uint8Array> {

@@ -1,5 +1,5 @@
 /** `picket node remove` with fake hosts. test/cluster/operations/node-removal.test.ts covers the daemon's check. */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import promises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -33,14 +33,14 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-const REAL = { ...promises };
+const REAL = { stat: promises.stat, readFile: fs.readFile };
 
 /** Makes the command read this file instead of the host's cluster.xml. */
 function withoutDaemon(file: string): ControlClient {
   for (const name of ['stat', 'readFile'] as const) {
     const real = REAL[name] as (...args: readonly unknown[]) => never;
-    vi.spyOn(promises, name).mockImplementation((path: unknown, ...rest: readonly unknown[]) =>
-      real(path === CLUSTER_FILE ? file : path, ...rest),
+    vi.spyOn(name === 'stat' ? promises : fs, name).mockImplementation(
+      (path: unknown, ...rest: readonly unknown[]) => real(path === CLUSTER_FILE ? file : path, ...rest),
     );
   }
   syncBuiltinESMExports();
