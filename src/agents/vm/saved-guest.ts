@@ -6,6 +6,7 @@
 
 import { agentEnvironment } from '#src/agents/environment.ts';
 import { type Files, HostError, type Millis, readTextOrEmpty } from '#src/host/ports.ts';
+import { qemuLogPath } from '#src/libvirt/qemu-log.ts';
 import { QUERY_MS } from '#src/libvirt/virsh.ts';
 import { endBackup } from './backup.ts';
 import { lostByRestore, saveFeatures } from './cpu-check.ts';
@@ -111,7 +112,7 @@ async function isSavedAfterAll(given: Guest): Promise<boolean> {
 
 /** Wall-clock time of the last start or incoming migration, from the QEMU log. Undefined if there is none. */
 async function lastRunHere(files: Pick<Files, 'read'>, name: string): Promise<Millis | undefined> {
-  const text = await readTextOrEmpty(files, `/var/log/libvirt/qemu/${name}.log`);
+  const text = await readTextOrEmpty(files, qemuLogPath(name));
   const starts = [...text.matchAll(/^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d\.\d{3})\+0000: starting up/gm)];
   const [, day, time] = starts.at(-1) ?? [];
   return day === undefined ? undefined : Date.parse(`${day}T${time}Z`);

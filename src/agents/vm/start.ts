@@ -5,6 +5,7 @@ import { failed, timedOutResult } from '#src/agents/outcome-messages.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { diskUsesAtBoot } from '#src/libvirt/disk-uses.ts';
 import { lockKindOf } from '#src/libvirt/image-locks.ts';
+import { withQemuOutput } from '#src/libvirt/qemu-log.ts';
 import { isActive, isOtherCpu } from '#src/libvirt/refusal.ts';
 import { type LockConflict, lockConflict } from '#src/libvirt/virsh-errors.ts';
 import type { Operation, OperationResult } from '../agent.ts';
@@ -121,7 +122,8 @@ async function boot(guest: Guest): Promise<Launch> {
       return `cannot discard the saved memory, which may be older than the disk: ${removed.message}`;
   }
   for (let attempt = 1; ; attempt += 1) {
-    const answer = await guest.call(['start', guest.name, ...fresh], guest.left());
+    const started = await guest.call(['start', guest.name, ...fresh], guest.left());
+    const answer = await withQemuOutput(guest.operation.ports.commands, guest.name, started);
     if (answer.kind === 'done') return true;
     if (answer.kind === 'silent') return answer.message;
     const conflict = lockConflict(answer.stderr);

@@ -30,6 +30,7 @@
  */
 import { type Cancel, type Files, type Millis, pause, readTextOrEmpty } from '#src/host/ports.ts';
 import { LIFECYCLE, subscribe } from '#src/libvirt/domain-events.ts';
+import { qemuLogPath } from '#src/libvirt/qemu-log.ts';
 import type { Guest } from './guest.ts';
 import { writeHandoverNote } from './handover-note.ts';
 import { isExiting, qemuOf } from './qemu-exit.ts';
@@ -60,7 +61,7 @@ export async function watchSwitchover(guest: Guest): Promise<Cancel> {
       );
     if (over.signal.aborted) return;
     // libvirt has just written to this file, so its storage does not hang. Nothing waits for the read either.
-    const text = await readTextOrEmpty(files, `/var/log/libvirt/qemu/${name}.log`);
+    const text = await readTextOrEmpty(files, qemuLogPath(name));
     if (over.signal.aborted || !endsWithMigration(text, began)) return;
     await writeHandoverNote(operation, { role: 'source', guest: 'running', gone: true });
     switchover?.handedOver();

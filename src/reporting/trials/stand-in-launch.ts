@@ -4,6 +4,7 @@
  */
 import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
+import { qemuLogPath, withQemuOutput } from '#src/libvirt/qemu-log.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { SCRATCH, STAND_IN } from '#src/libvirt/stand-in-name.ts';
 import { type Answer, callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
@@ -18,10 +19,10 @@ export const CANCELED = {
   why: 'the trial start was canceled or ran out of time',
 } as const;
 
-/** `log` has QEMU's output, which libvirt's message lacks if virtlogd has not written it in time. */
+/** `log` has QEMU's output even if libvirt has not responded, or has quoted only a part. */
 type Rejection = Exclude<Answer, { kind: 'done' }> & { readonly log: string };
 
-const LOG = `/var/log/libvirt/qemu/${STAND_IN}.log`;
+const LOG = qemuLogPath(STAND_IN);
 
 /**
  * libvirt gives its own directory to the user that QEMU runs as, even without `dynamic_ownership`. In /run, AppArmor lets
@@ -49,7 +50,8 @@ export async function launchStandIn(
       return { kind: 'inconclusive', why: `cannot create the files in ${SCRATCH}: ${prepared.message}` };
     if (cancel?.aborted === true) return CANCELED;
     const args = ['create', '--paused', '--autodestroy', '/dev/stdin'];
-    const answer = await callVirsh({ ports }, QEMU_URI, args, timeout, cancel, xml);
+    const created = await callVirsh({ ports }, QEMU_URI, args, timeout, cancel, xml);
+    const answer = await withQemuOutput(ports.commands, STAND_IN, created);
     return answer.kind === 'done' ? undefined : { ...answer, log: await readTextOrEmpty(ports.files, LOG) };
   } finally {
     await cleanUp(ports);

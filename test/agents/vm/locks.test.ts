@@ -6,8 +6,8 @@ import { LATE, type Reply, scriptLibvirt } from './scripted-libvirt.ts';
 const QEMU = `internal error: process exited while connecting to monitor: qemu-system-x86_64: -device virtio-blk-pci: Failed to get "write" lock
 Is another process using the image [/srv/a b.raw]?`;
 
-async function start(error: string, mount: Reply) {
-  const script = { domstate: ['shut off (unknown)'], start: [{ error }], findmnt: [mount] };
+async function start(error: string, mount: Reply, log: Reply = '') {
+  const script = { domstate: ['shut off (unknown)'], start: [{ error }], findmnt: [mount], tail: [log] };
   const { agent, operation, during } = scriptLibvirt(script);
   return during(agent.start(operation));
 }
@@ -28,6 +28,27 @@ test.each<[Reply, string]>([
     diskInUse: true,
     lock,
   });
+});
+
+const logOf = (output: string) => `2026-01-02 08:00:00.100+0000: starting up libvirt version: 9.0.0
+/usr/bin/qemu-system-x86_64 \\
+-msg timestamp=on
+2026-01-02 08:00:00.101+0000: Domain id=1 is tainted: high-privileges
+${output}2026-01-02 08:00:00.300+0000: shutting down, reason=failed
+`;
+
+test.each([
+  'internal error: process exited while connecting to monitor',
+  "internal error: QEMU unexpectedly closed the monitor (vm='g')",
+  'Unable to read from monitor: Connection reset by peer',
+])('after "%s", the cause comes from the last start in the log', async (error) => {
+  const locked = logOf(`${QEMU.replace(/.*monitor: /, '')}\n`);
+  expect(await start(error, 'nfs4 rw', locked)).toMatchObject({ diskInUse: true, lock: 'lease' });
+  expect(await start(error, '', `${locked}${logOf('qemu: could not load PC BIOS\n')}`)).toMatchObject({
+    reason: 'qemu: could not load PC BIOS',
+  });
+  for (const log of [`${locked}${logOf('')}`, LATE])
+    expect(await start(error, '', log)).toMatchObject({ reason: expect.stringContaining('monitor') });
 });
 
 test("a lock manager's lock may belong to another host", async () => {
