@@ -167,12 +167,17 @@ function notesFor(speeds: readonly number[], { disk, net }: ReturnType<typeof re
   return resyncNotes({ nodes } as unknown as DoctorResult);
 }
 
+function withDefaultLog({ disk, net }: ReturnType<typeof resyncOptions>) {
+  return { disk: disk.filter((option) => !option.startsWith('al-extents')), net };
+}
+
 test.each([1_000, 10_000, 100_000])('doctor suggests settings that fill a link of %i Mbit/s', (speed) => {
   const suggested = resyncOptions(speed);
   expect(notesFor([speed, 100_000], { disk: [], net: [] })).toMatchObject([
     {
       text: expect.stringContaining('resync of web to 40 MiB/s'),
-      remedies: [expect.stringContaining(suggested.disk.join(' '))],
+      // This remedy is applied while the guests run, so it must not resize the activity log.
+      remedies: [expect.stringContaining(`disk { ${withDefaultLog(suggested).disk.join(' ')} }`)],
     },
   ]);
   expect(notesFor([speed, 100_000], suggested)).toEqual([]);
@@ -180,9 +185,7 @@ test.each([1_000, 10_000, 100_000])('doctor suggests settings that fill a link o
 
 test.each([
   [100, []],
-  [1_000, [{ remedies: [expect.stringContaining('add disk { al-extents 3570; } to')] }]],
+  [1_000, [{ remedies: [expect.stringMatching(/picket standby .* add disk \{ al-extents 3570; \} to/)] }]],
 ])('doctor suggests a larger activity log only if a link of %i Mbit/s can resync it', (speed, notes) => {
-  const { disk, net } = resyncOptions(speed);
-  const released = { disk: disk.filter((option) => !option.startsWith('al-extents')), net };
-  expect(notesFor([speed, 100_000], released)).toMatchObject(notes);
+  expect(notesFor([speed, 100_000], withDefaultLog(resyncOptions(speed)))).toMatchObject(notes);
 });

@@ -11,6 +11,7 @@ import type { Note } from './finding.ts';
 
 /** Above this speed in Mbit/s, DRBD 8.4 reaches its highest possible rate. */
 const FASTEST = 20_000;
+const COMMON = 'the "common" section of /etc/drbd.d/global_common.conf';
 
 export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly Note[] {
   const disks = nodes.flatMap(({ node, look }) =>
@@ -24,7 +25,7 @@ export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly No
   const slow = disks.filter(
     ({ resource, limit }) => limit < 0.8 * mibPerSecond(Math.min(speedOf(resource), FASTEST)),
   );
-  // The settings for a slow resync include the activity log.
+  // The size of the activity log assumes that a resync can fill the link.
   const smallLogs = disks.filter(
     (disk) =>
       disk.defaultActivityLog &&
@@ -37,24 +38,31 @@ export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly No
       group,
       names: firstOf([...new Set(group.map(({ resource }) => resource))], 3),
     }));
-  const note = (group: typeof disks, text: string, settings: string, section: string): Note => ({
+  const note = (group: typeof disks, text: string, remedy: string): Note => ({
     area: 'storage',
     nodes: [...new Set(group.map(({ node }) => node))],
     text,
-    remedies: [
-      `on each node, add ${settings} to the "common" section of /etc/drbd.d/global_common.conf, then run drbdadm adjust all; see "${section}" in the manual`,
-    ],
+    remedies: [remedy],
   });
   return [
     ...bySpeed(slow).map(({ speed, group, names }) => {
       const limit = Number(Math.max(...group.map((one) => one.limit)).toFixed(1));
       const { disk, net } = resyncOptions(speed);
-      const text = `DRBD's settings limit a resync of ${names} to ${limit} MiB/s, but the link carries ${mibPerSecond(speed)} MiB/s`;
-      return note(group, text, `disk { ${disk.join(' ')} } and net { ${net.join(' ')} }`, 'Resync rate');
+      const rates = disk.filter((option) => !option.startsWith('al-extents'));
+      return note(
+        group,
+        `DRBD's settings limit a resync of ${names} to ${limit} MiB/s, but the link carries ${mibPerSecond(speed)} MiB/s`,
+        `on each node, add disk { ${rates.join(' ')} } and net { ${net.join(' ')} } to ${COMMON}, then run drbdadm adjust all; see "Resync rate" in the manual`,
+      );
     }),
-    ...bySpeed(smallLogs).map(({ speed, group, names }) => {
-      const text = `DRBD's default activity log slows down random writes to ${names} that span more than 4.8 GiB`;
-      return note(group, text, `disk { al-extents ${activityLogExtents(speed)}; }`, 'Activity log');
-    }),
+    // DRBD 8.4 drains the device before it resizes the log (disk_opts_check_al_size), and blocks all DRBD commands until
+    // then. On a Primary, a write that waits for a dead peer would block the commands that resume it.
+    ...bySpeed(smallLogs).map(({ speed, group, names }) =>
+      note(
+        group,
+        `DRBD's default activity log slows down random writes to ${names} that span more than 4.8 GiB`,
+        `on one node at a time, move its guests away with picket standby NODE --wait, add disk { al-extents ${activityLogExtents(speed)}; } to ${COMMON}, then run drbdadm adjust all and picket online NODE; see "Activity log" in the manual`,
+      ),
+    ),
   ];
 }
