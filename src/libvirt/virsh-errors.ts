@@ -107,10 +107,7 @@ const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = 
   [/no network with matching name '([^']+)'/, 'network $1 does not exist on the target'],
   [/network '([^']+)' is not active/, 'network $1 is not active on the target'],
   [/[Cc]annot (?:allocate|set up guest) memory/, 'the target does not have enough memory'],
-  [
-    /guest CPU doesn't match|CPU is incompatible|[Gg]uest and host CPU are not compatible|missing features: (.*)/,
-    "the target's CPU lacks required features $1",
-  ],
+  [/(?:missing|not provide required) features: (.*)/, "the target's CPU lacks required features $1"],
   [/Unable to find an unused port/, 'the target has no free port in the migration range'],
   [/domain is not running|failed to get domain|Domain not found/, 'the guest is not running on this node'],
 ];

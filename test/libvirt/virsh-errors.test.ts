@@ -123,6 +123,18 @@ describe('a migration that failed', () => {
       "error: Network not found: no network with matching name 'front'",
       'network front does not exist on the target',
     ],
+    [
+      "error: operation failed: guest CPU doesn't match specification: missing features: hle,rtm",
+      "the target's CPU lacks required features hle,rtm",
+    ],
+    [
+      'error: the CPU is incompatible with host CPU: Host CPU does not provide required features: svm',
+      "the target's CPU lacks required features svm",
+    ],
+    [
+      "error: operation failed: guest CPU doesn't match specification: extra features: pdcm",
+      "guest CPU doesn't match specification: extra features: pdcm",
+    ],
     ['error: internal error: something new\n', 'something new'],
     ['', 'virsh gave no reason'],
   ])('%s', (text, args) => {
