@@ -175,7 +175,7 @@ function guestFindings(
     );
   if (definition.transient && !isMigrating) {
     const text = 'the guest is transient, so its definition is lost when it stops';
-    const finding = error(text, `virsh dumpxml ${name} > FILE; virsh define FILE`);
+    const finding = error(text, `virsh dumpxml --inactive --security-info ${name} | virsh define /dev/stdin`);
     // The cluster has its own copy of a definition that a node checks continuously.
     const isStored = fits.some(({ guests }) => guests?.some((one) => one.name === name && one.isPublished));
     found.push(isStored ? asWarning(finding) : finding);

@@ -64,6 +64,13 @@ test('a guest that no libvirt has is judged by its stored definition', () => {
   });
 });
 
+test("the command that defines a transient guest keeps its console's password", () => {
+  const hosts = [{ node: 'n1', problem: '', guests: [{ ...WEB, transient: true }] }];
+  expect(verdictOn('web', null, hosts, []).findings).toMatchObject([
+    { fix: 'virsh dumpxml --inactive --security-info web | virsh define /dev/stdin' },
+  ]);
+});
+
 describe('on the other host', () => {
   test('reports no problem, whether or not the guest is defined there', () => {
     for (const there of [undefined, {}])
