@@ -52,7 +52,10 @@ const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
     /secret|Permission denied|not permitted/i,
     "set the same key as on the other nodes with virsh secret-set-value, and check the user's permissions on the server",
   ],
-  [/(?:header|pool).*No such file|export/, `create the image, or correct its name ${HOW_TO_EDIT}`],
+  [
+    /(?:header|pool).*No such file|export/,
+    `verify that this host uses the same server as the other nodes, or correct the image's name ${HOW_TO_EDIT}. A new image would not have the guest's data, so create the image only for a new guest`,
+  ],
 ];
 const GENERAL_FIX =
   'verify that the storage is running, that this host can reach it, and that it accepts a second client';

@@ -230,6 +230,13 @@ test('an RBD image is opened only as a snapshot, which takes no lock', async () 
   expect(await cephHost(exited).attempt('vms/a')).toMatchObject({ kind: 'failed' });
 });
 
+test('the remedy for a missing image does not replace the data with an empty image', async () => {
+  const stderr = 'error: qemu: -blockdev {}: error reading header from a: No such file or directory';
+  expect(await cephHost({ code: 1, stderr }).attempt('vms/a')).toMatchObject({
+    findings: [{ fix: expect.stringMatching(/^verify .* same server .* only for a new guest$/) }],
+  });
+});
+
 test('a busy host is not mistaken for a silent server', async () => {
   expect(await cephHost({}, '', 20_000).attempt('a')).toMatchObject({ kind: 'proven' });
   expect(await cephHost({ kind: 'timed-out' }, '', 20_000).attempt('a')).toMatchObject({ kind: 'failed' });
