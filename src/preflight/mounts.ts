@@ -1,6 +1,7 @@
 /** Finds the file systems that should contain a path, but are not mounted. */
 import { isWithin, mountOf, parseMounts, unquoted } from '#src/agents/mapped/mount-table.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { SHARED } from '#src/libvirt/image-locks.ts';
 import { type AskPorts, askForPartialOutput } from './ask-host.ts';
 
 export interface MissingMount {
@@ -15,6 +16,8 @@ const SCRIPT = `cat /proc/self/mountinfo; printf '\\0'
 cat /etc/fstab; printf '\\0'
 grep -Hs '^Where *=' /etc/systemd/system/*.mount /run/systemd/system/*.mount; printf '\\0'
 realpath -mz -- "$@"`;
+
+const VERIFY_FIRST = advise`mount it only if no other host has mounted the same disk, because a second mount corrupts the file system`;
 
 /** The caller must have accessed the paths, which triggers their automounts. Never rejects. */
 export async function missingMounts(
@@ -43,9 +46,18 @@ export async function missingMounts(
 }
 
 function ofFstab(text: string): readonly MissingMount[] {
-  return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*[^\s/])/gm)].map(([, field = '']) =>
-    notMounted(unquoted(field), '/etc/fstab', ['mount', unquoted(field)]),
+  return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*[^\s/])\/*(.*)/gm)].map(
+    ([, field = '', rest = '']) => {
+      const missing = notMounted(unquoted(field), '/etc/fstab', ['mount', unquoted(field)]);
+      return mayBeMountedElsewhere(rest) ? { ...missing, fix: VERIFY_FIRST } : missing;
+    },
   );
+}
+
+/** A file system on a shared disk is often listed with `noauto` on every host, although only one may mount it. */
+function mayBeMountedElsewhere(fields: string): boolean {
+  const [type = '', ...options] = fields.trim().split(/[\s,]+/);
+  return !SHARED.includes(type) && options.includes('noauto') && !options.includes('x-systemd.automount');
 }
 
 function ofUnits(lines: string): readonly MissingMount[] {

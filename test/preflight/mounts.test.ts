@@ -9,6 +9,9 @@ const FSTAB = `/dev/sda1 / ext4 defaults 0 1
 #nas:/old /srv/old nfs defaults
 nas:/inner /srv/nas/inner nfs defaults
 nas:/guests\t/srv/nas/ nfs nofail
+/dev/mapper/lun /srv/lun ext4 noatime,noauto 0 0
+/dev/sdb1 /srv/own xfs noauto,x-systemd.automount
+/dev/vg/shared /srv/gfs gfs2 noauto
 nas:/more /srv/my\\040nas nfs nofail`;
 const UNITS = '/etc/systemd/system/srv-unit.mount:Where=/srv/unit\n';
 
@@ -28,11 +31,20 @@ test.each([
   ['/net/nas/a', ['/net autofs'], 'journalctl -u autofs'],
   ['/net/nas/a', ['/net autofs', '/net/nas nfs4'], undefined],
   ['/srv/nas/a', ['/srv/nas autofs', '/srv/nas nfs4'], undefined],
+  ['/srv/own/a', [], 'mount /srv/own'],
+  ['/srv/gfs/a', [], 'mount /srv/gfs'],
   ['/srv/nas2/a', [], undefined],
   ['/srv/old/a', [], undefined],
 ])('%s with the mounts %j has the remedy %s', async (path, mounts, command) => {
   const found = await missingMounts(host(mounts), [path]);
   expect(found.get(path)?.fix.steps[0]?.command.join(' ')).toBe(command);
+});
+
+test('no command is suggested for a file system that another host may have mounted', async () => {
+  expect((await missingMounts(host([]), ['/srv/lun/a'])).get('/srv/lun/a')).toMatchObject({
+    message: '/srv/lun is listed in /etc/fstab, but is not mounted',
+    fix: { text: expect.stringContaining('no other host'), steps: [] },
+  });
 });
 
 test('one finding replaces those about the disks, even behind symbolic links', async () => {
