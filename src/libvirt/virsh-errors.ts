@@ -93,13 +93,18 @@ const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = 
     /Failed to connect to remote libvirt URI (\S+?):? (.*)/,
     'libvirt on the target ($1) does not respond: $2',
   ],
+  // The target's storage causes the same network errors as the connection to the target.
+  [/Cannot access storage file '([^']+)'(.*)/, 'the target cannot access the disk $1$2'],
+  [/Could not open '([^']+)': (.*)/, 'the target cannot open $1: $2'],
+  [
+    /-blockdev \{.*\}: (.*(?:No route to host|Network is unreachable|Connection (?:timed out|reset)).*)/,
+    'the target cannot open a disk: $1',
+  ],
   [
     /client socket is closed|keepalive timeout|End of file while reading|Connection reset by peer/,
     'the connection to the target was lost',
   ],
   [/No route to host|Network is unreachable|Connection timed out/, 'the target is unreachable'],
-  [/Cannot access storage file '([^']+)'(.*)/, 'the target cannot access the disk $1$2'],
-  [/Could not open '([^']+)': (.*)/, 'the target cannot open $1: $2'],
   [
     /Cannot get interface MTU on '([^']+)'|Unable to (?:get index for|add) (?:interface|bridge) (\S+)/,
     'bridge $1$2 does not exist on the target',

@@ -142,6 +142,18 @@ describe('a migration that failed', () => {
   });
 
   it.each([
+    ['error connecting: Connection timed out', 'a disk: error connecting: Connection timed out'],
+    [
+      "Failed to connect to '10.0.0.5:10809': No route to host",
+      "a disk: Failed to connect to '10.0.0.5:10809': No route to host",
+    ],
+    ["Could not open '/nas/g1': Connection timed out", '/nas/g1: Connection timed out'],
+  ])("does not blame the connection to the target for its storage's error %s", (reason, expected) => {
+    const stderr = `error: internal error: process exited while connecting to monitor: qemu-system-x86_64: -blockdev {"node-name":"libvirt-1-storage"}: ${reason}\n`;
+    expect(migrationText({ stderr })).toBe(`the target cannot open ${expected}`);
+  });
+
+  it.each([
     ["error: unable to connect to server at 'n2:16509': No route to host", true],
     [
       'error: Cannot recv data: ssh: connect to host n2 port 22: Connection refused: Connection reset by peer',
