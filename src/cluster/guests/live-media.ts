@@ -32,6 +32,9 @@ export function createLiveMedia(
   }: Pick<NodeContext, 'self' | 'config' | 'ledger' | 'nodeName' | 'rpc'>,
   texts: GuestTexts,
 ): LiveMedia {
+  /** The last reply by target and guest, because a timeout does not prove a repair. */
+  const missing = new Map<string, readonly string[]>();
+
   function mediaOf({ service, resource }: KeptGuest): readonly DomainDisk[] {
     const live =
       serviceEntry(ledger(), service)?.owner === self ? texts.liveDefinition(resource.name) : undefined;
@@ -47,9 +50,11 @@ export function createLiveMedia(
     const paths = media.flatMap(({ source }) => (defined.some((one) => one.source === source) ? [] : source));
     const reply =
       paths.length === 0 ? { missing: paths } : await rpc().ask(to.id, 'missing-paths', { paths });
+    const key = `${to.id} ${name}`;
+    if (!(reply instanceof Error)) missing.set(key, reply.missing);
     const from = nodeName(self);
     return media
-      .filter(({ source }) => !(reply instanceof Error) && reply.missing.includes(source))
+      .filter(({ source }) => missing.get(key)?.includes(source))
       .map(({ target, source, device }) => {
         const removal =
           device === 'disk' ? ['detach-disk', name, target] : ['change-media', name, target, '--eject'];

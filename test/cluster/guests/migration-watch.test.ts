@@ -27,6 +27,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
     isBusy: false,
     notTo: [] as object[],
     disk: '',
+    pathsReply: { missing: ['/a.iso'] } as object,
     members: [1, 2],
     state: 'started',
     routes: [FIRST, SECOND],
@@ -96,7 +97,7 @@ function watching(attributes: Readonly<Record<string, string>> = {}) {
         config: () => config,
         ledger,
         nodeName: () => 'node1',
-        rpc: () => ({ ask: async () => ({ missing: ['/a.iso'] }) }),
+        rpc: () => ({ ask: async () => host.pathsReply }),
       } as never,
       {
         liveDefinition: () => `<domain type="kvm"><name>a</name><devices>${host.disk}</devices></domain>`,
@@ -245,6 +246,18 @@ test('an inserted medium that the target lacks is reported until it is ejected',
   expect(await watch.refresh()).toMatchObject([{ services: ['service:a'] }]);
   host.disk = '';
   await run(10_000);
+  expect(watch.warnings()).toEqual([]);
+});
+
+test('only a reply of the target clears the warning about a medium', async () => {
+  const { host, watch, run } = watching();
+  host.disk = '<disk type="file" device="cdrom"><source file="/a.iso"/><target dev="hdc"/><readonly/></disk>';
+  await run(60_000);
+  host.pathsReply = new Error('timed out');
+  await run(120_000);
+  expect(watch.warnings()).toHaveLength(1);
+  host.pathsReply = { missing: [] };
+  await run(130_000);
   expect(watch.warnings()).toEqual([]);
 });
 
