@@ -21,12 +21,14 @@ export interface DiskComparison {
 interface Result {
   readonly at: Millis;
   readonly paths: readonly string[];
+  readonly isAnswered: boolean;
   readonly own?: Measured;
   readonly theirs?: Measured;
 }
 
 const INTERVAL: Millis = 5 * 60_000;
 const RECHECK_FAILED: Millis = 20_000;
+const RECHECK_UNANSWERED: Millis = 60_000;
 /** This is shorter than the timeout of the call. */
 const STAT_MS: Millis = 3_000;
 const SECTOR_BYTES = 512;
@@ -55,7 +57,8 @@ export function createDiskComparison(
       const disks = given.filter(isComparable);
       const found = (): readonly GuestFinding[] => disks.flatMap((disk) => compare(owner, disk));
       const last = results.get(owner);
-      const isCurrent = last && clock.now() - last.at < (found().length > 0 ? RECHECK_FAILED : INTERVAL);
+      const interval = last?.isAnswered === true ? INTERVAL : RECHECK_UNANSWERED;
+      const isCurrent = last && clock.now() - last.at < (found().length > 0 ? RECHECK_FAILED : interval);
       if (disks.every(({ source }) => isCurrent && last.paths.includes(source))) return found();
       const paths = [...new Set([...disks, ...all().filter(isComparable)].map(({ source }) => source))];
       const [{ disks: own }, reply] = await Promise.all([
@@ -63,7 +66,14 @@ export function createDiskComparison(
         deps.rpc().ask(owner, 'measure-disks', { paths }),
       ]);
       const theirs = reply instanceof Error ? undefined : reply.disks;
-      results.set(owner, { ...last, at: clock.now(), paths, ...(own && theirs && { own, theirs }) });
+      const measured = own && theirs && { own, theirs };
+      results.set(owner, {
+        ...last,
+        ...measured,
+        at: clock.now(),
+        paths,
+        isAnswered: measured !== undefined,
+      });
       return found();
     },
     expire() {

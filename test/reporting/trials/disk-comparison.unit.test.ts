@@ -38,6 +38,15 @@ test('another size is an error until it is repaired, and the guests share the re
   expect([await check(), await check(), state.calls]).toEqual([[], [], 3]);
 });
 
+test('a comparison without a reply is repeated after a minute', async () => {
+  const { state, check } = comparing({ '/dev/lun': { size: 2048 } });
+  const { reply } = state;
+  state.reply = new Error('timed out');
+  await check();
+  state.reply = reply;
+  expect([await check(), await check()]).toMatchObject([[], [{ severity: 'error' }]]);
+});
+
 test.each([
   ['nfs4 nas:/copy', '8', 1],
   ['nfs4 alias:/vm', '7', 0],
