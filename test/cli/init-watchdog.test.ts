@@ -53,6 +53,10 @@ test('both hosts load the driver, and cluster.xml has no watchdog that could res
   expect(notes).toContain('To decline, use --no-bmc-watchdog');
 });
 
+test('a new cluster probes its networks and compares its copies', async () => {
+  expect((await init({})).xml).toMatch(/<rm [^>]*network_probes="yes"[^>]*verify_interval="720h"/);
+});
+
 test('a dry run changes nothing', async () => {
   expect(await init({ dryRun: true })).toEqual({
     loaded: [],
