@@ -113,6 +113,8 @@ export function connectionRemedy(from: string, { uri, why, changedKey, timedOut 
   if (host === undefined || timedOut === true) return advise`on ${from}: ${works}`;
   if (why.includes('ssh: connect to host '))
     return advise`check that sshd is running on ${host} and that no firewall blocks it; on ${from}, ${works}`;
+  if (/virt-ssh-helper: cannot connect|unix connect failed/.test(why))
+    return advise`start libvirt on ${host}; on ${from}, ${works}`;
   // ssh-copy-id also asks whether to accept an unknown host key.
   const login = run(from, 'ssh-copy-id', host);
   if (changedKey === undefined) return advise`on ${from} as root: ${login}; ${works}`;

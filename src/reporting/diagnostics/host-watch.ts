@@ -49,8 +49,7 @@ const LOGIN_FILES = [
   '/etc/ssh/sshd_config',
   '/etc/ssh/sshd_config.d',
   '/run/sshd.pid',
-  '/etc/libvirt/libvirtd.conf',
-  '/etc/libvirt/virtqemud.conf',
+  ...['libvirtd', 'virtqemud'].flatMap((daemon) => [`/etc/libvirt/${daemon}.conf`, `/run/${daemon}.pid`]),
 ];
 const NOTHING: Found = { silent: [], skewed: [], blocked: [] };
 

@@ -115,6 +115,16 @@ describe('on the other host', () => {
     });
   });
 
+  test.each([
+    "virt-ssh-helper: cannot connect to '/var/run/libvirt/libvirt-sock': Failed to connect socket",
+    'End of file while reading data: nc: unix connect failed: No such file or directory',
+  ])('after "%s", the advice is about libvirt instead of the login', (why) => {
+    const peers = [{ node: 'n2', uri: 'qemu+ssh://10.0.0.2/system', why }];
+    expect(judged(undefined, {}, { peers }).report.nodes[1]?.findings[0]?.fix).toMatch(
+      /^start libvirt on 10.0.0.2/,
+    );
+  });
+
   test('blocked migration ports are a warning for a new guest', () => {
     const peers = [{ node: 'n2', uri: '', why: '', blocked: { cause: 'blocked', fix: '' } }];
     expect(judged(undefined, {}, { peers }).report.nodes[1]).toMatchObject({
