@@ -47,6 +47,17 @@ export async function checkHost(
   return found;
 }
 
+/** The paths of the hooks that libvirt calls for a QEMU guest, except for Picket's own. Never rejects. */
+export async function otherHooks(files: Pick<Files, 'stat' | 'list'>): Promise<readonly string[]> {
+  const main = await files.stat(`${HOOKS}/qemu`).catch(() => undefined);
+  const names = await files.list(`${HOOKS}/qemu.d`).catch(() => []);
+  const others = names.filter((name) => name !== 'picket').toSorted();
+  return [
+    ...(main === undefined ? [] : [`${HOOKS}/qemu`]),
+    ...others.map((name) => `${HOOKS}/qemu.d/${name}`),
+  ];
+}
+
 /** Converts the problems that `picket check` finds with DRBD, except for those that `checkHost` also reports. */
 export function asFindings(problems: readonly Complaint[]): readonly GuestFinding[] {
   return problems.filter(({ code }) => code !== 'libvirt-guests-enabled').map(asFinding);

@@ -1,15 +1,14 @@
 /** Removes the stand-in of a trial start, and its files. The core does this too, for a trial that was interrupted. */
-import type { Cancel, Commands, Millis } from '#src/host/ports.ts';
+import type { Cancel, Commands, Files, Millis } from '#src/host/ports.ts';
 import { createQueue, type Queue } from '#src/host/queue.ts';
 import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { isAbsent, isOff } from '#src/libvirt/refusal.ts';
 import { runScript } from '#src/libvirt/shell.ts';
 import { SCRATCH, STAND_IN, STAND_IN_UUID } from '#src/libvirt/stand-in-name.ts';
 import { callVirsh, QUERY_MS, type VirshPorts } from '#src/libvirt/virsh.ts';
-import type { HostPorts } from './disk-check.ts';
 import type { TrialFailure } from './trial-errors.ts';
 
-export type TrialPorts = VirshPorts & Pick<HostPorts, 'files'>;
+export type TrialPorts = VirshPorts & { readonly files: Pick<Files, 'read' | 'stat' | 'list'> };
 
 /** libvirt gives QEMU up to 15 s to exit. */
 const DESTROY_MS: Millis = 30_000;

@@ -20,6 +20,10 @@ export const HOW_TO_EDIT = 'with picket guest edit, or with virsh edit before th
 
 /** The first match wins. A localized message may match none. */
 const REMEDIES: readonly (readonly [pattern: RegExp, fix: string])[] = [
+  [
+    /loading shared libraries|symbol lookup error/,
+    'reinstall the package of that library, or complete the interrupted update',
+  ],
   [/[Mm]aximum CPUs|SMP CPUs/, "reduce the guest's CPU count"],
   [/vhost-vsock/, loadModule('vhost_vsock').text],
   [/vhost-net/, loadModule('vhost_net').text],

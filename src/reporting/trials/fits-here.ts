@@ -13,8 +13,8 @@ import { type DomainDefinition, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hostUri } from '#src/libvirt/host-uri.ts';
 import { type CpuNotes, runningCpu } from '#src/libvirt/running-cpu.ts';
 import { guestNames } from '#src/libvirt/stand-in-name.ts';
-import { type Answer, memoizedVirsh, type Virsh, type VirshPorts, virshAt } from '#src/libvirt/virsh.ts';
-import { type HostPorts, unusedDrbd } from '#src/preflight/guests/disk-check.ts';
+import { type Answer, memoizedVirsh, type Virsh, virshAt } from '#src/libvirt/virsh.ts';
+import { unusedDrbd } from '#src/preflight/guests/disk-check.ts';
 import { fitOf } from '#src/preflight/guests/fit-check.ts';
 import {
   asWarning,
@@ -25,6 +25,7 @@ import {
   type HostFits,
   warning,
 } from '#src/preflight/guests/guest-types.ts';
+import type { TrialPorts } from '#src/preflight/guests/stand-in-removal.ts';
 import { remedyFor } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';
 import type { Examination } from './direct-check.ts';
@@ -48,7 +49,7 @@ export type Refresh = (
 
 /** `node` is this node. `providedTo` is undefined for a guest that is not managed. The core adds `peers`. Never rejects. */
 export async function fitsHere(
-  ports: HostPorts & VirshPorts,
+  ports: TrialPorts,
   { guests }: FitQuestion,
   node: string,
   providedTo: (guest: string) => Provided | undefined = () => undefined,

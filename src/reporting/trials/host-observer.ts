@@ -25,9 +25,13 @@ const TIMED_OUT_AGE: Millis = 2 * 60_000;
 const SOFTWARE = [
   ...['libvirtd', 'virtqemud'].map((daemon) => `/run/${daemon}.pid`),
   '/run/libvirt/storage',
-  ...['qemu.conf', 'nwfilter', 'secrets', 'hooks', 'hooks/qemu.d'].map((name) => `/etc/libvirt/${name}`),
+  ...['qemu.conf', 'nwfilter', 'secrets', 'hooks', 'hooks/qemu', 'hooks/qemu.d'].map(
+    (name) => `/etc/libvirt/${name}`,
+  ),
   ...['qemu', 'qemu/firmware', 'qemu-kvm', 'seabios', 'OVMF'].map((name) => `/usr/share/${name}`),
   ...['/usr/lib/x86_64-linux-gnu/qemu', '/usr/lib/ipxe/qemu', '/usr/lib64/qemu-kvm', '/usr/bin/swtpm'],
+  // QEMU loads dozens of shared libraries.
+  ...['/etc/ld.so.cache', '/usr/lib/x86_64-linux-gnu', '/usr/lib/aarch64-linux-gnu', '/usr/lib64'],
 ];
 /** A trial may activate these daemons, so only their exit or restart is a change. */
 const HELPERS = ['virtlogd', 'virtlockd'].map((daemon) => `/run/${daemon}.pid`);

@@ -8,6 +8,7 @@ import { type Files, readTextOrEmpty } from '#src/host/ports.ts';
 import { exclusiveResources, overlap } from '#src/libvirt/exclusive-resources.ts';
 import type { Ledger, NodeId } from '#src/membership/types.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { otherHooks } from '#src/preflight/guests/host-check.ts';
 
 export async function resourceConflicts(
   guest: string,
@@ -26,8 +27,6 @@ export async function resourceConflicts(
     error(text, `assign a different one to either guest, for example with picket guest edit ${guest}`),
   );
 }
-
-const HOOKS = '/etc/libvirt/hooks';
 
 /** Compares the pool of huge pages with the needs of the guests on this host and on the host of the given guest. */
 export async function hugePageShortage(
@@ -54,7 +53,5 @@ export async function hugePageShortage(
 /** The kernel or another libvirt hook may allocate huge pages when a guest starts. */
 async function mayGrowPool(files: Pick<Files, 'read' | 'stat' | 'list'>): Promise<boolean> {
   if (Number(await readTextOrEmpty(files, '/proc/sys/vm/nr_overcommit_hugepages')) > 0) return true;
-  const hooks = await files.list(`${HOOKS}/qemu.d`).catch(() => []);
-  const main = await files.stat(`${HOOKS}/qemu`).catch(() => undefined);
-  return main !== undefined || hooks.some((name) => name !== 'picket');
+  return (await otherHooks(files)).length > 0;
 }

@@ -6,6 +6,7 @@ import { QEMU_URI } from '#src/libvirt/host-uri.ts';
 import { withRelaxedCpu } from '#src/libvirt/relaxed-cpu.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { error, type GuestFinding } from '#src/preflight/guests/guest-types.ts';
+import { otherHooks } from '#src/preflight/guests/host-check.ts';
 import { type TrialPorts, trialsOf } from '#src/preflight/guests/stand-in-removal.ts';
 import { explainRefusal, type TrialFailure } from '#src/preflight/guests/trial-errors.ts';
 import type { Provided } from '#src/preflight/provided.ts';
@@ -77,7 +78,9 @@ export async function trialStart(
     const unopened = failure ?? (await openImages(ports, standIn, cancel, batch));
     if ('kind' in unopened) return unopened;
     const recheck = standIn.images.length > unopened.length && { recheck: recheckOf(ports, standIn) };
-    return { kind: 'proven', omitted: [...standIn.omitted, ...unopened], ...recheck };
+    // A hook acts on the guest's name, and the manual advises that it skip the stand-in.
+    const hooks = (await otherHooks(ports.files)).map((path) => `the hook ${path}`);
+    return { kind: 'proven', omitted: [...standIn.omitted, ...unopened, ...hooks], ...recheck };
   });
   return (await waitAtMost(ports.clock, TRIAL_MS, work, cancel)) ?? CANCELED;
 }

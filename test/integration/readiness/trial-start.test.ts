@@ -24,6 +24,7 @@ const EXITED = 'while pidof libvirtd; do sleep 0.05; done';
 const OVMF = '/usr/share/OVMF/OVMF';
 const PLAIN_LOG = '/var/log/libvirt/qemu/plain.log';
 const HOOK = '/etc/libvirt/hooks/qemu.d/test';
+const UNTESTED_HOOK = `the hook ${HOOK}`;
 
 let fixture: GuestFixture;
 let ports: TrialPorts;
@@ -100,7 +101,7 @@ END
     const before = await state();
     // The live definition also has aliases, labels and PCI addresses.
     for (const xml of [busyGuest(DATA), await sh('virsh dumpxml busy')])
-      expect(await attempt(xml)).toEqual({ kind: 'proven', omitted: ['<qemu:commandline>'] });
+      expect(await attempt(xml)).toEqual({ kind: 'proven', omitted: ['<qemu:commandline>', UNTESTED_HOOK] });
     expect(await state()).toBe(before);
     expect((await check(busyGuest(DATA))).trial).toBeUndefined();
     await sh('virsh destroy busy');
@@ -150,7 +151,7 @@ END
     const xml = plainGuest("<tpm><backend type='emulator' version='2.0'/></tpm>")
       .replace('<os>', `<features><acpi/></features>${os}${firmware}`)
       .replace("'pc'", "'q35'");
-    expect(await check(xml)).toEqual({ errors: [], trial: 'passed' });
+    expect(await check(xml)).toEqual({ errors: [], trial: 'passed', omitted: [UNTESTED_HOOK] });
     expect(await sh(`find ${DATA} /var/lib/libvirt -name vars -o -path '*/swtpm/*'`)).toBe('');
   });
 
@@ -164,7 +165,7 @@ END
     );
     expect(await attempt(plainGuest(nics.join('')))).toEqual({
       kind: 'proven',
-      omitted: ['the interface on network pool'],
+      omitted: ['the interface on network pool', UNTESTED_HOOK],
     });
     expect(await sh('virsh -q net-port-list lan')).toBe('');
   });
@@ -181,7 +182,7 @@ END
     expect(await check(served('web'))).toEqual({
       errors: [],
       trial: 'passed',
-      omitted: ['writing to network disks'],
+      omitted: ['writing to network disks', UNTESTED_HOOK],
     });
     expect((await check(served('typo'))).errors).toEqual([
       expect.stringMatching(
@@ -216,7 +217,7 @@ END
     expect(await check(plainGuest("<shmem name='x'/>"))).toEqual({
       errors: [],
       trial: 'passed',
-      omitted: ['<shmem>'],
+      omitted: ['<shmem>', UNTESTED_HOOK],
     });
   });
 

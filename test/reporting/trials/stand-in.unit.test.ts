@@ -189,7 +189,7 @@ test.each([
 });
 
 /** A host whose virsh gives this answer for each stand-in with a network disk. */
-function cephHost(answer: object, log = '', startMs = 0) {
+function cephHost(answer: object, log = '', startMs = 0, hooks: readonly string[] = []) {
   let now = 0;
   const opened: string[] = [];
   const commands = {
@@ -211,7 +211,11 @@ function cephHost(answer: object, log = '', startMs = 0) {
   const ports = {
     commands,
     clock: { now: () => now, after: () => () => {} },
-    files: { read: async () => Buffer.from(log) },
+    files: {
+      read: async () => Buffer.from(log),
+      stat: async () => hooks[0],
+      list: async () => ['picket', ...hooks],
+    },
   };
   const guest = (name: string) =>
     disk('network', `<auth username='me'/><source protocol='rbd' name='${name}'/>`);
@@ -234,6 +238,14 @@ test('the remedy for a missing image does not replace the data with an empty ima
   const stderr = 'error: qemu: -blockdev {}: error reading header from a: No such file or directory';
   expect(await cephHost({ code: 1, stderr }).attempt('vms/a')).toMatchObject({
     findings: [{ fix: expect.stringMatching(/^verify .* same server .* only for a new guest$/) }],
+  });
+});
+
+test("an operator's hooks are not tested, because they skip the stand-in", async () => {
+  const disks = 'writing to network disks';
+  expect(await cephHost({}).attempt('a')).toMatchObject({ omitted: [disks] });
+  expect(await cephHost({}, '', 0, ['firewall']).attempt('a')).toMatchObject({
+    omitted: [disks, 'the hook /etc/libvirt/hooks/qemu', 'the hook /etc/libvirt/hooks/qemu.d/firewall'],
   });
 });
 
@@ -279,6 +291,7 @@ test('a guest with the reserved name is not destroyed, and keeps its log and NVR
 test.each([
   ['Maximum CPUs greater than specified machine type limit 255', /limit 255 reduce the guest's CPU count/],
   ['cannot set CPU affinity on process 337: Invalid argument', /affinity: Invalid argument pin the guest/],
+  ['qemu: error while loading shared libraries: libslirp.so.0', /libslirp.so.0 reinstall the package/],
   ['unsupported configuration: unable to open vhost-vsock device', /modprobe vhost_vsock/],
 ])('%s has a stable text and its own remedy', (stderr, expected) => {
   const verdict = explainRefusal({ stderr }, undefined);

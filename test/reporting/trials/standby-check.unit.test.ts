@@ -262,17 +262,23 @@ test('an unchanged guest is tried once, and a missing path needs no trial', asyn
   }
 });
 
-test.each([EMULATOR, '/run/libvirtd.pid', '/run/virtlogd.pid', '/etc/libvirt/nwfilter'])(
-  'a change of %s causes a trial',
-  async (path) => {
-    const { host, after } = standby();
-    await after();
-    host.verdict = FAILED;
-    expect(await after()).toBe('proven');
-    host.changed[path] = 1;
-    expect(await after()).toBe('failed: no such machine type');
-  },
-);
+test.each([
+  EMULATOR,
+  '/run/libvirtd.pid',
+  '/run/virtlogd.pid',
+  '/etc/libvirt/nwfilter',
+  '/etc/libvirt/hooks/qemu',
+  '/usr/lib/x86_64-linux-gnu',
+  '/etc/ld.so.cache',
+])('a change of %s causes a trial', async (path) => {
+  const { host, after } = standby();
+  host.paths[path] ??= 'file';
+  await after();
+  host.verdict = FAILED;
+  expect(await after()).toBe('proven');
+  host.changed[path] = 1;
+  expect(await after()).toBe('failed: no such machine type');
+});
 
 test('a guest that failed to start here keeps its finding through a retry, and needs no round to lose it', async () => {
   const { host, service, after } = standby();
