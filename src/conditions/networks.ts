@@ -24,7 +24,7 @@ export function repairNetwork(node: string, { network, probe }: Omit<NetworkFaul
     case 'silent':
       return advise`check the network card of ${node}, and its switch port and VLAN. For errors of the driver, run: ${run(node, 'journalctl', '-k', '-n', '50')}`;
     case 'doubtful':
-      return advise`check the firewall's FORWARD chain, the network card, the switch port and the VLAN of ${node}`;
+      return advise`check the firewall's FORWARD chain, the network card, the switch port and the VLAN of ${node}. For the error counters, run: ${run(node, 'ip', '-s', 'link', 'show', 'master', network)}`;
     default:
       return advise`check the cable, the switch port and the interfaces of ${node}: ${run(node, 'ip', 'link')}`;
   }

@@ -1328,7 +1328,8 @@ function restore(node: string): Advice {
 }
 
 function blockedLink(facts: Route): Wording {
-  return pingLink(facts, `the switch, and that the firewalls on both nodes allow ${facts.port}/udp`, []);
+  const firewalls = `the firewalls on both nodes allow ${facts.port}/udp`;
+  return pingLink(facts, `the switch, that ${firewalls}, and that no other machine has their addresses`, []);
 }
 
 function pingLink({ description, node, from, to }: Route, part: string, options: readonly string[]): Wording {

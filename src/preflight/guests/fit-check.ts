@@ -242,7 +242,7 @@ async function networkFindings(
     if (kind === 'network') {
       const active = await virsh(['net-list', '--name']);
       const isActive = active.kind === 'done' && active.stdout.split('\n').includes(source);
-      const fix = `virsh net-start ${source}; virsh net-autostart ${source} (define the network first if necessary)`;
+      const fix = `define the network if necessary, and run on this host: virsh net-start ${source}; virsh net-autostart ${source}`;
       if (!isActive) found.set(source, error(`libvirt network ${source} is not active on this host`, fix));
     } else if (kind !== 'other') {
       const there = await files.stat(`/sys/class/net/${source}`).catch(() => undefined);

@@ -86,7 +86,8 @@ function briefly({ kind, node, text }: ReadinessCause, { conditions }: StatusDoc
   if (kind === 'data') return `${node} has no usable copy of the data`;
   const isDoubtful = conditions?.some((one) => hasCode(one, 'network.doubtful') && one.node === node);
   if (kind === 'network') return `a guest network ${isDoubtful ? 'may be' : 'is'} down on ${node}`;
-  if (kind === 'storage') return `${node} cannot read the storage`;
+  const isFull = conditions?.some((one) => hasCode(one, 'guest.storage-full') && one.node === node);
+  if (kind === 'storage') return isFull ? 'the storage is full' : `${node} cannot read the storage`;
   if (kind === 'host') return `${node} does not meet the requirements`;
   return kind === 'frozen' || kind === 'witness' ? text : undefined;
 }

@@ -52,6 +52,9 @@ test('without evidence, only a named target or a failover moves a guest', async 
   world.network.cut(1, 2, { link: LAN, oneWay: true });
   await pair.run(75_000);
   expect(faults(pair)).toEqual(['network.doubtful node1', 'network.doubtful node2']);
+  // Doctor prints only the first command, which must not be the one that disables the probes.
+  const doubt = statusOf(world, 1).conditions?.find(({ code }) => code === 'network.doubtful');
+  expect(doubt?.steps[0]?.command[0]).toBe('ip');
   world.host(1).daemon?.restartParts();
   await pair.run(20_000);
   expect(faults(pair)).toEqual(['network.doubtful node1', 'network.doubtful node2']);
