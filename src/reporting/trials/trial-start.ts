@@ -78,7 +78,7 @@ export async function trialStart(
     const unopened = failure ?? (await openImages(ports, standIn, cancel, batch));
     if ('kind' in unopened) return unopened;
     const recheck = standIn.images.length > unopened.length && { recheck: recheckOf(ports, standIn) };
-    // A hook acts on the guest's name, and the manual advises that it skip the stand-in.
+    // Most hooks do nothing for the stand-in, so its start does not prove that they work for the guest.
     const hooks = (await otherHooks(ports.files)).map((path) => `the hook ${path}`);
     return { kind: 'proven', omitted: [...standIn.omitted, ...unopened, ...hooks], ...recheck };
   });
