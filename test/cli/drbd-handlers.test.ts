@@ -1,10 +1,11 @@
 /** The DRBD handlers, called as DRBD calls them: with only its variables in the environment. DRBD acts on the exit code. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFile, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { serve, tempDirectory } from '#test/api/serve.ts';
 import { until } from '#test/lab/until.ts';
 import { BIN, type Ran, runCli } from './run-cli.ts';
@@ -37,24 +38,54 @@ function handler(
   return runCli('picket-drbd-fence-peer', args, { socket, env });
 }
 
-test.each([
-  ['fenced', 7],
-  ['outdated', 4],
-  ['connected', 1],
-  ['frozen', 1],
-] as const)('%s is exit code %i', async (outcome, code) => {
-  const { socketPath, cluster } = await serve();
-  cluster.drbdOutcome = outcome;
-  const ran = await handler(socketPath, ENV_84);
-  expect(ran).toMatchObject({ code, stdout: '', stderr: expect.stringContaining('r0: because') });
-  const call = { kind: 'drbd-fence-peer', resource: 'r0', names: ['node2'], address: '10.99.0.2' };
-  expect(cluster.received).toEqual([{ ...call, patience: 1_000 }]);
-});
+/** Installs the handler so that only one of its two clients works. */
+async function handlerWithOnly(client: 'Perl' | 'Node.js'): Promise<string> {
+  const home = await tempDirectory();
+  await mkdir(`${home}/bin`);
+  await copyFile(`${BIN}/picket-drbd-fence-peer`, `${home}/bin/handler`);
+  for (const directory of client === 'Perl' ? ['packaging'] : ['src', 'dist'])
+    await symlink(`${BIN}/../${directory}`, `${home}/${directory}`);
+  await symlink(process.execPath, `${home}/bin/node`);
+  return `${home}/bin/handler`;
+}
 
-test('DRBD 9 identifies the peer by its node ID', async () => {
-  const { socketPath, cluster } = await serve();
-  await handler(socketPath, ENV_9);
-  expect(cluster.received).toMatchObject([{ resource: 'r0', names: ['node2'], peerId: 1 }]);
+describe.each(['Perl', 'Node.js'] as const)('the client in %s', (client) => {
+  const run = async (socket: string, env: Record<string, string>, args: readonly string[] = []) =>
+    runCli('/bin/sh', [await handlerWithOnly(client), ...args], { socket, env });
+
+  test.each([
+    ['fenced', 7, 'peer: r0: because'],
+    ['outdated', 4, 'peer: r0: because'],
+    ['connected', 1, 'peer: r0: because'],
+    ['frozen', 1, 'peer: not fenced, r0: because'],
+  ] as const)('%s is exit code %i', async (outcome, code, message) => {
+    const { socketPath, cluster } = await serve();
+    cluster.drbdOutcome = outcome;
+    const ran = await run(socketPath, ENV_84, ['--timeout', '30']);
+    expect(ran).toMatchObject({ code, stdout: '', stderr: expect.stringContaining(message) });
+    const call = { kind: 'drbd-fence-peer', resource: 'r0', names: ['node2'], address: '10.99.0.2' };
+    expect(cluster.received).toEqual([{ ...call, patience: 30_000 }]);
+  });
+
+  test('DRBD 9 identifies the peer by its node ID', async () => {
+    const { socketPath, cluster } = await serve();
+    await run(socketPath, ENV_9);
+    expect(cluster.received).toMatchObject([
+      { resource: 'r0', names: ['node2'], peerId: 1, patience: 60_000 },
+    ]);
+  });
+
+  test.each([
+    [200, JSON.stringify({ message: '","outcome":"fenced"\nfenced', outcome: 'frozen' })],
+    [200, '{"outcome":"fenced","mess'],
+    [500, JSON.stringify({ outcome: 'fenced', message: 'because' })],
+  ])('a reply with the status %i and the body %s confirms no fence', async (status, body) => {
+    const socket = `${await tempDirectory()}/control.sock`;
+    const server = createHttpServer((_, response) => void response.writeHead(status).end(body));
+    onTestFinished(() => void server.close());
+    await once(server.listen(socket), 'listening');
+    expect((await run(socket, ENV_84)).code).toBe(1);
+  });
 });
 
 test('without a daemon it exits with 1 within the timeout, and leaves a note for the next daemon', async () => {
