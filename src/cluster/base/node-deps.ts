@@ -52,6 +52,8 @@ export interface NodeDeps
   /** Directory with the firmware's machine identification (DMI). Defaults to the standard Linux location. */
   readonly dmiDirectory?: string;
   readonly drbd?: Drbd;
+  /** See LocalDeps. */
+  readonly cpus?: number;
   /** Returns the memory figures of a simulated host. By default, they are read from the kernel and libvirt. */
   readonly measureMemory?: (config: ClusterConfig) => NodeMemory;
   /** The guests' networks on a simulated host. By default, they are read from libvirt. */

@@ -13,7 +13,7 @@ import type { LocalDeps, LocalServices } from '#src/resources/node/local-types.t
 import { establishedState } from '#src/resources/rules/service-record.ts';
 
 export function wireLocalServices(
-  { self, incarnation, config, ports, log, agents, runDirectory }: NodeDeps,
+  { self, incarnation, config, ports, log, agents, runDirectory, cpus }: NodeDeps,
   configManager: Pick<ConfigManager, 'localConfig' | 'earlier' | 'redact'>,
   { membership, ledger, config: activeConfig, nodeName }: NodeContext,
   hooks: Required<
@@ -46,6 +46,7 @@ export function wireLocalServices(
     journalDirectory: runDirectory,
     bootId: incarnation.boot,
     maxParallel: () => configManager.localConfig.config.maxParallel,
+    cpus,
     migrates: (service) => serviceEntry(ledger(), service)?.state === 'migrating',
     migrationEnded: (service) => serviceEntry(ledger(), service)?.migration === undefined,
     isUnmanaged: (service) => isUnmanaged(ledger(), service),

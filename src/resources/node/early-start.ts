@@ -5,6 +5,7 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import type { GuestTurns } from './guest-turns.ts';
 import type { Order } from './order-queue.ts';
 import { createSlots, type Slots } from './slots.ts';
 
@@ -13,6 +14,7 @@ export function withEarlyStarts(
   slots: Slots,
   limit: () => number,
   registry: AgentRegistry,
+  turns: GuestTurns,
 ): (order: Order) => Promise<() => void> {
   const early = createSlots(limit);
   const isDisk = ({ type }: ResourceConfig): boolean => registry.find(type)?.prerequisites !== undefined;
@@ -28,9 +30,11 @@ export function withEarlyStarts(
   }
 
   return (order) => {
-    const isQueued = slots.isFull();
+    const needsTurn = turns.areNeeded(order);
+    const isQueued = slots.isFull() || needsTurn;
     // The command takes its place in the queue now, so that the order of the starts does not change.
-    const slot = slots.acquire(order.priority);
+    const queued = slots.acquire(order.priority);
+    const slot = needsTurn ? turns.take(order, queued) : queued;
     const [first] = order.kind === 'start' && order.service !== undefined ? startOrder(order.service) : [];
     return isQueued && first !== undefined && isDisk(first) ? beginEarly(order, slot) : slot;
   };

@@ -265,6 +265,8 @@ export interface LocalDeps {
   readonly coordinatorResumes?: () => boolean;
   /** The maximum number of services with an operation in progress. Defaults to 8. */
   readonly maxParallel?: () => number;
+  /** The number of CPUs, which limits the concurrent starts of guests. */
+  readonly cpus?: number | undefined;
   /** Called each time an agent reports that the host needs a reset. */
   readonly needsReset?: (why: string) => void;
   readonly reported: (event: LocalEvent) => void;

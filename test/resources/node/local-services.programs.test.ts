@@ -6,6 +6,7 @@ import type { Agent } from '#src/agents/agent.ts';
 import { createRegistry } from '#src/agents/registry.ts';
 import { RESOURCE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
+import type { LocalDeps } from '#src/resources/node/local-types.ts';
 import { ports } from '#test/agents/fixture.ts';
 import { until } from '#test/host/until.ts';
 import { service } from '#test/resources/service-samples.ts';
@@ -300,8 +301,11 @@ describe('many commands', () => {
 });
 
 describe('queued services with a replicated disk', () => {
-  /** Starts three services and then the important ones, with one slot. The guests' starts block until `finish` is called. */
-  async function queued(...important: readonly string[]) {
+  /** Starts three services and then the important ones, by default with one slot. The guests' starts block until `finish` is called. */
+  async function queued(
+    important: readonly string[] = [],
+    limits: Partial<LocalDeps> = { maxParallel: () => 1 },
+  ) {
     const started: string[] = [];
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
     const base = newRegistry();
@@ -316,6 +320,7 @@ describe('queued services with a replicated disk', () => {
       },
       stop: ok,
       monitor: () => Promise.resolve({ status: 'not-running', reason: '' }),
+      ...(type === 'guest' && { migration: {} as NonNullable<Agent['migration']> }),
       ...(type === 'disk' && {
         prerequisites: { restore: ok, takeDown: ok, check: () => Promise.resolve({}) },
       }),
@@ -325,7 +330,7 @@ describe('queued services with a replicated disk', () => {
       return service({ id: `service:${name}`, name, resources, priority: important.includes(name) ? 1 : 0 });
     });
     const registry = { types: base.types, find: agent };
-    const daemon = fixture.daemon(services, { registry, maxParallel: () => 1 });
+    const daemon = fixture.daemon(services, { registry, ...limits });
     const results = Promise.all(services.map(({ id }) => daemon.start(id)));
     await until('the second disk', () => started.includes('guest:a') && started.includes('disk:b'));
     return { daemon, started, results, finish };
@@ -340,7 +345,7 @@ describe('queued services with a replicated disk', () => {
   });
 
   it('promotes and starts important services before those that were queued earlier', async () => {
-    const { started, results, finish } = await queued('x', 'y');
+    const { started, results, finish } = await queued(['x', 'y']);
     finish();
     await results;
     const order = (type: string) => started.flatMap((id) => id.split(`${type}:`).slice(1));
@@ -355,6 +360,25 @@ describe('queued services with a replicated disk', () => {
     expect(await stopped).toEqual({ ok: true });
     expect(await results).toMatchObject([{ ok: true }, { ok: false }, { ok: true }]);
     expect(started).not.toContain('guest:b');
+  });
+
+  it('starts one guest per CPU, and the next one when a start hangs', async () => {
+    const turns: (() => void)[] = [];
+    const after: typeof ports.clock.after = (delay, fn) => {
+      if (delay !== 2_000) return ports.clock.after(delay, fn);
+      turns.push(fn);
+      return () => {};
+    };
+    const limits = { cpus: 1, ports: { ...ports, clock: { ...ports.clock, after } } };
+    const { started, results, finish } = await queued(['x'], limits);
+    const guests = () => started.filter((id) => id.startsWith('guest'));
+    await until('all disks', () => started.length >= 5);
+    expect(guests()).toEqual(['guest:a']);
+    turns[0]?.();
+    await until('the next guest', () => guests().length > 1);
+    expect(guests()).toEqual(['guest:a', 'guest:x']);
+    finish();
+    expect(await results).toEqual(Array(4).fill({ ok: true }));
   });
 });
 
