@@ -11,7 +11,7 @@ Boot the two emulated hosts of test/vm. Requires root, fio, and the packages tha
 
   --parts  (all)
       writes    2,048 random writes of 4 KiB over 16 GiB, and sequential writes, on a bare volume, with DRBD's defaults,
-                and with Picket's settings, which drbdadm adjust applies during writes
+                and with Picket's settings; drbdadm adjust applies all but al-extents during writes
       resync    the latency of writes to a resyncing disk, while one disk and K disks (30) resync at 200 Mbit/s
       failover  resuming K devices after a cut of the replication link, and promoting them after a fence, with a script
                 and with Picket; 30 handlers can overload an emulated host, so use fewer disks on a slow machine

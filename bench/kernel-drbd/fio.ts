@@ -57,7 +57,10 @@ export async function measureWrites(lab: VmLab): Promise<object> {
   }
 
   async function adopt(mbits: number): Promise<object> {
-    await configure(lab, settingsFor(mbits));
+    const extents = /al-extents \d+;/;
+    const settings = settingsFor(mbits);
+    const applied = extents.exec(await shell(lab, 'n1', 'cat /etc/drbd.d/global_common.conf'))?.[0] ?? '';
+    await configure(lab, settings.replace(extents, applied));
     const [{ lat_ns }] = await Promise.all([
       fio(lab, '--rw=randwrite --size=16g --runtime=8 --rate_iops=100'),
       onBoth(
@@ -65,6 +68,10 @@ export async function measureWrites(lab: VmLab): Promise<object> {
         'idle=$(cat /proc/drbd); while [ "$idle" = "$(cat /proc/drbd)" ]; do sleep 0.5; done; drbdadm adjust all',
       ),
     ]);
+    // As in docs/disks.md, the activity log is resized only on a Secondary.
+    await configure(lab, settings);
+    await onBoth(lab, 'drbdsetup secondary 0; drbdadm adjust all');
+    await shell(lab, 'n1', 'drbdsetup primary 0');
     return { longestWriteDuringAdjustMs: Math.round(lat_ns.max / 1e6), ...(await measure()) };
   }
 

@@ -83,6 +83,8 @@ export async function createBareHosts({
     localBmc: recommended,
     witness: recommended,
     stock,
+    // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
+    slowClock: stock,
     files: (node) =>
       stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });

@@ -142,7 +142,7 @@ export async function createVmLab({ password, files, witness, ...hardware }: VmL
         image: isNode ? nodeImage : image,
         program,
         files: own,
-        hardware: isNode ? hardware : {},
+        hardware: isNode ? hardware : { slowClock: hardware.slowClock === true },
       });
       const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place) } : undefined;
       if (isNode) await startBmc({ ...place, small }, password);

@@ -42,6 +42,8 @@ export interface Hardware {
   readonly localBmc?: boolean;
   /** Whether the host runs Debian as it is installed (stock/), with a root that survives a reboot, and without Picket. */
   readonly stock?: boolean;
+  /** Whether the host's clocks run at a quarter of their speed, so that its CPU seems four times as fast. */
+  readonly slowClock?: boolean;
 }
 
 const DISK_MIB = 64;
@@ -49,6 +51,15 @@ const DISK_MIB = 64;
 const XEN_GUESTS_MIB = 384;
 /** The cache for translated code. QEMU discards all of it whenever it is full, and the setup of a host alone needs 700 MiB. */
 const TRANSLATIONS_MIB = totalmem() >= 12 * 2 ** 30 ? 2_000 : 768;
+
+/**
+ * All timers that QEMU emulates follow its own clock, while the BMCs and the tests keep the real time. A killed process
+ * would leave libfaketime's files in the machine's /dev/shm.
+ */
+const SLOW_CLOCK = [
+  ...['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs shm /dev/shm && exec "$@"', 'sh'],
+  ...['env', 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1', 'FAKETIME=+0 x0.25'],
+];
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
 
@@ -78,6 +89,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...['-device', `virtio-9p-pci,fsdev=${tag},mount_tag=${tag}`],
   ];
   return [
+    ...(hardware.slowClock ? SLOW_CLOCK : []),
     ...['qemu-system-x86_64', '-name', node, '-accel', `tcg,thread=multi,tb-size=${TRANSLATIONS_MIB}`],
     // With a second CPU, QEMU 7.2 sometimes executes code that has since been modified, and the kernel panics.
     ...['-machine', 'pc', '-smp', '1'],

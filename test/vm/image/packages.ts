@@ -8,6 +8,7 @@ export const HOST_PACKAGES: readonly string[] = [
   ...['qemu-system-x86', 'mmdebstrap', 'squashfs-tools', 'busybox-static', 'cpio', 'kmod', 'e2fsprogs'],
   ...['openipmi', 'ipmitool', 'fence-agents', 'iproute2', 'nftables', 'openssh-client', 'xz-utils'],
   ...['iputils-ping', 'binutils', 'curl', 'lintian', 'gcc', 'libc6-dev', 'openssh-server', 'qemu-utils'],
+  'libfaketime',
 ];
 
 /** Installed on every virtual host. Picket itself comes from the checkout (install.ts). */
