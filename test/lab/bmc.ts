@@ -46,8 +46,9 @@ export interface RedfishChoice {
 export interface SmallBmcChoice {
   /** The timeout with which a write to the watchdog file arms the watchdog. It must match <watchdog> in cluster.xml. */
   readonly watchdogMs?: number;
-  /** See SmallBmcOptions. */
+  /** For these two, see SmallBmcOptions. */
   readonly hostSocket?: string;
+  readonly slowdown?: number;
   /** The number of healthy fan sensors. */
   readonly fans?: number;
 }

@@ -84,7 +84,7 @@ export async function createBareHosts({
     witness: recommended,
     stock,
     // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
-    slowClock: stock,
+    slowdown: stock ? 4 : 1,
     files: (node) =>
       stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });

@@ -94,6 +94,7 @@ const BOOT_MS = 900_000;
 /** Builds the network, disks and BMCs, without powering on any host. Cleans up on failure. */
 export async function createVmLab({ password, files, witness, ...hardware }: VmLabOptions): Promise<VmLab> {
   const machines = witness ? [...NODES, WITNESS] : NODES;
+  const { slowdown = 1 } = hardware;
   const image = await obtainImage(console.log);
   const nodeImage = hardware.stock ? await obtainStockImage(console.log) : image;
   const directory = await mkdtemp(join(tmpdir(), 'picket-vm-'));
@@ -142,9 +143,9 @@ export async function createVmLab({ password, files, witness, ...hardware }: VmL
         image: isNode ? nodeImage : image,
         program,
         files: own,
-        hardware: isNode ? hardware : { slowClock: hardware.slowClock === true },
+        hardware: isNode ? hardware : { slowdown },
       });
-      const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place) } : undefined;
+      const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place), slowdown } : undefined;
       if (isNode) await startBmc({ ...place, small }, password);
     }
   } catch (error) {

@@ -42,8 +42,8 @@ export interface Hardware {
   readonly localBmc?: boolean;
   /** Whether the host runs Debian as it is installed (stock/), with a root that survives a reboot, and without Picket. */
   readonly stock?: boolean;
-  /** Whether the host's clocks run at a quarter of their speed, so that its CPU seems four times as fast. */
-  readonly slowClock?: boolean;
+  /** The factor by which the clocks of the host and its BMC are slower than real time, so that its CPU seems faster. Default 1. */
+  readonly slowdown?: number;
 }
 
 const DISK_MIB = 64;
@@ -52,13 +52,10 @@ const XEN_GUESTS_MIB = 384;
 /** The cache for translated code. QEMU discards all of it whenever it is full, and the setup of a host alone needs 700 MiB. */
 const TRANSLATIONS_MIB = totalmem() >= 12 * 2 ** 30 ? 2_000 : 768;
 
-/**
- * All timers that QEMU emulates follow its own clock, while the BMCs and the tests keep the real time. A killed process
- * would leave libfaketime's files in the machine's /dev/shm.
- */
-const SLOW_CLOCK = [
+/** All timers that QEMU emulates follow its own clock. A killed process would leave libfaketime's files in /dev/shm. */
+const slowedDown = (factor: number): readonly string[] => [
   ...['unshare', '--mount', 'sh', '-c', 'mount -t tmpfs shm /dev/shm && exec "$@"', 'sh'],
-  ...['env', 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1', 'FAKETIME=+0 x0.25'],
+  ...['env', 'LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1', `FAKETIME=+0 x${1 / factor}`],
 ];
 
 const own = ({ lab, node }: MachinePlace, name: string): string => `${lab}/nodes/${node}/${name}`;
@@ -73,6 +70,7 @@ const disksOf = ({ disks = [64] }: Hardware) => disks.map((size, index) => ({ na
 /** KVM is never used, because the lab must also run where it is missing or broken. */
 function commandLine(place: MachinePlace, { image, program, hardware }: Machine): readonly string[] {
   const { lab, node, index } = place;
+  const { slowdown = 1 } = hardware;
   const machineId = `${'0'.repeat(31)}${index + 1}`;
   const memory = hardware.memory ?? 512;
   const speed = hardware.linkSpeed === undefined ? '' : `,speed=${hardware.linkSpeed},duplex=full`;
@@ -89,7 +87,7 @@ function commandLine(place: MachinePlace, { image, program, hardware }: Machine)
     ...['-device', `virtio-9p-pci,fsdev=${tag},mount_tag=${tag}`],
   ];
   return [
-    ...(hardware.slowClock ? SLOW_CLOCK : []),
+    ...(slowdown === 1 ? [] : slowedDown(slowdown)),
     ...['qemu-system-x86_64', '-name', node, '-accel', `tcg,thread=multi,tb-size=${TRANSLATIONS_MIB}`],
     // With a second CPU, QEMU 7.2 sometimes executes code that has since been modified, and the kernel panics.
     ...['-machine', 'pc', '-smp', '1'],

@@ -22,6 +22,8 @@ export interface SmallBmcOptions extends Pick<Access, 'users'>, Partial<Omit<Acc
   readonly watchdogMs?: number;
   /** The Unix socket through which a QEMU machine uses this as its own BMC. */
   readonly hostSocket?: string;
+  /** The factor by which the watchdog timer is slower than real time. */
+  readonly slowdown?: number;
   /** The Unix socket that takes the place of the host's /dev/ipmi0. */
   readonly ipmiDevice?: string;
   /** The BMC does not respond to its host while this file exists. It still responds on the network. */
@@ -60,11 +62,13 @@ export async function serveSmallBmc(options: SmallBmcOptions): Promise<SmallBmc>
   const inTurn = (task: () => Promise<unknown>): void => {
     work = work.then(task).catch((error: unknown) => process.stderr.write(`small BMC: ${String(error)}\n`));
   };
-  const watchdog = createWatchdogTimer((action) =>
-    inTurn(async () => {
-      const what = ON_EXPIRY[action];
-      if (what !== undefined && (await chassis.isOn())) await control(parts, what);
-    }),
+  const watchdog = createWatchdogTimer(
+    (action) =>
+      inTurn(async () => {
+        const what = ON_EXPIRY[action];
+        if (what !== undefined && (await chassis.isOn())) await control(parts, what);
+      }),
+    options.slowdown,
   );
   const parts: Parts = { access, sessions, chassis, watchdog };
 

@@ -11,20 +11,20 @@ export interface WatchdogTimer {
   stop(): void;
 }
 
-const STEP = 100;
 const DONT_STOP = 0x40;
 const RUNNING = 0x40;
 const USED_BY_SYSTEM = 4;
 const HARD_RESET = 1;
 
 /** `expired` gets the action: 0 nothing, 1 reset, 2 power off, 3 power cycle. */
-export function createWatchdogTimer(expired: (action: number) => void): WatchdogTimer {
+export function createWatchdogTimer(expired: (action: number) => void, slowdown = 1): WatchdogTimer {
+  const step = 100 * slowdown;
   let settings: { use: number; actions: number; warning: number; steps: number } | undefined;
   let expiredUses = 0;
   let stoppedAt = 0;
   let running: { readonly ends: number; readonly timer: NodeJS.Timeout } | undefined;
   const present = (): number =>
-    running === undefined ? stoppedAt : Math.max(0, Math.ceil((running.ends - performance.now()) / STEP));
+    running === undefined ? stoppedAt : Math.max(0, Math.ceil((running.ends - performance.now()) / step));
 
   function stop(): void {
     stoppedAt = present();
@@ -41,8 +41,8 @@ export function createWatchdogTimer(expired: (action: number) => void): Watchdog
       stoppedAt = 0;
       expiredUses |= 1 << (use & 7);
       expired(actions & 7);
-    }, steps * STEP);
-    running = { ends: performance.now() + steps * STEP, timer };
+    }, steps * step);
+    running = { ends: performance.now() + steps * step, timer };
     return true;
   }
 
@@ -69,7 +69,7 @@ export function createWatchdogTimer(expired: (action: number) => void): Watchdog
 /** What Linux's ipmi_watchdog does when its device is written to: it arms the timer for a reset, or stops it. */
 export function drive(timer: WatchdogTimer, timeoutMs: number, what: 'feed' | 'stop'): void {
   const data = Buffer.of(USED_BY_SYSTEM, what === 'feed' ? HARD_RESET : 0, 0, 0, 0, 0);
-  data.writeUInt16LE(Math.round(timeoutMs / STEP), 4);
+  data.writeUInt16LE(Math.round(timeoutMs / step), 4);
   timer.set(data);
   if (what === 'feed') timer.reset();
 }
