@@ -14,19 +14,20 @@ Boot the two emulated hosts of test/vm. Requires root, fio, and the packages tha
                 and with Picket's settings; drbdadm adjust applies all but al-extents during writes
       resync    the latency of writes to a resyncing disk, while one disk and K disks (30) resync at 200 Mbit/s
       failover  resuming K devices after a cut of the replication link, and promoting them after a fence, with a script
-                and with Picket; 30 handlers can overload an emulated host, so use fewer disks on a slow machine
+                and with Picket; the hosts' clocks run at a quarter of their speed, and the times are theirs
 
 A resume is timed from the first suspension, and a promotion from the confirmed fence. cpuSeconds lists the busiest
 processes of the host. The children of kworker are DRBD's handlers.`;
 
 const PARTS = { writes: measureWrites, resync: measureResync, failover: measureFailover };
 const { numbers, lists } = options(HELP, { disks: 30 }, [], { parts: Object.keys(PARTS) });
-const lab = await startHosts(numbers.disks);
-try {
-  const results: Record<string, object> = {};
-  for (const [name, measure] of Object.entries(PARTS))
-    if (lists.parts.includes(name)) results[name] = await measure(lab, numbers.disks);
-  report({ bench: 'kernel-drbd', ...numbers, ...results });
-} finally {
-  await lab.destroy();
+const results: Record<string, object> = {};
+for (const [name, measure] of Object.entries(PARTS).filter(([part]) => lists.parts.includes(part))) {
+  const lab = await startHosts(numbers.disks, name === 'failover' ? 4 : 1);
+  try {
+    results[name] = await measure(lab, numbers.disks);
+  } finally {
+    await lab.destroy();
+  }
 }
+report({ bench: 'kernel-drbd', ...numbers, ...results });

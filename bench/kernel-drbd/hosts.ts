@@ -26,7 +26,7 @@ export function logged<T>(name: string, result: T): T {
   return result;
 }
 
-export async function startHosts(count: number): Promise<VmLab> {
+export async function startHosts(count: number, slowdown: number): Promise<VmLab> {
   const services = minors(count).map(
     (minor) =>
       `<service name="r${minor}" domain="n1"><drbd name="r${minor}" resource="r${minor}"/></service>`,
@@ -35,7 +35,8 @@ export async function startHosts(count: number): Promise<VmLab> {
     rm: `<rm><failoverdomains><failoverdomain name="n1"><failoverdomainnode name="n1"/></failoverdomain></failoverdomains>
       ${services.join('\n')}</rm>`,
     agent: 'fence_ipmi',
-    deadtime: '30s',
+    deadtime: '10s',
+    slowdown,
     later: true,
     memory: 3_072,
     disks: [2 ** 18],
@@ -62,7 +63,7 @@ export async function createResources(lab: VmLab, count: number, gib: number, co
   const resources = minors(count).map(
     (minor) => `resource r${minor} {
       device /dev/drbd${minor} minor ${minor}; disk /dev/dm-${minor}; meta-disk internal;
-      net { protocol C; timeout 100; ping-int 2; ping-timeout 50; connect-int 5; }
+      net { protocol C; timeout 100; ping-int 2; ping-timeout 20; connect-int 5; }
       ${lab.nodes.map((node) => `on ${node} { address ${lab.address(node, 'lan1')}:${7789 + minor}; }`).join(' ')}
     }`,
   );
