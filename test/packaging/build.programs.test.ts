@@ -15,7 +15,11 @@ import { addFile, filesOf, layOutTree, ROOT } from '../../tools/package/tree.ts'
 const MINUTES = 60_000;
 const RELEASE = { version: '0.1.0+20260102030405.abcdef01', epoch: 1_700_000_000 };
 /** Only the .deb has these. */
-const CONFFILES = ['etc/needrestart/conf.d/picket.conf', 'etc/needrestart/restart.d/picket.service'];
+const CONFFILES = [
+  'etc/apparmor.d/abstractions/libvirt-qemu.d/picket',
+  'etc/needrestart/conf.d/picket.conf',
+  'etc/needrestart/restart.d/picket.service',
+];
 const missing = await run(['rpmbuild', '--version']).then(
   () => undefined,
   () => 'needs rpm',

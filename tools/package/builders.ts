@@ -101,8 +101,12 @@ function within<T>(options: BuildOptions, work: (directory: string) => T): T {
   }
 }
 
-/** The files below packaging/ that the .deb installs below /etc, with their modes. needrestart reads no other directory. */
-const CONFFILES = { 'needrestart/conf.d/picket.conf': 0o644, 'needrestart/restart.d/picket.service': 0o755 };
+/** The files below packaging/ that the .deb installs below /etc, with their modes. Their programs read no other directory. */
+const CONFFILES = {
+  'apparmor.d/abstractions/libvirt-qemu.d/picket': 0o644,
+  'needrestart/conf.d/picket.conf': 0o644,
+  'needrestart/restart.d/picket.service': 0o755,
+};
 
 function addConffiles({ tree, epoch }: BuildOptions): void {
   for (const [path, mode] of Object.entries(CONFFILES)) {
