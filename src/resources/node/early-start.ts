@@ -5,7 +5,6 @@
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
-import type { GuestTurns } from './guest-turns.ts';
 import type { Order } from './order-queue.ts';
 import { createSlots, type Slots } from './slots.ts';
 
@@ -14,7 +13,6 @@ export function withEarlyStarts(
   slots: Slots,
   limit: () => number,
   registry: AgentRegistry,
-  turns: GuestTurns,
 ): (order: Order) => Promise<() => void> {
   const early = createSlots(limit);
   const isDisk = ({ type }: ResourceConfig): boolean => registry.find(type)?.prerequisites !== undefined;
@@ -30,11 +28,9 @@ export function withEarlyStarts(
   }
 
   return (order) => {
-    const needsTurn = turns.areNeeded(order);
-    const isQueued = slots.isFull() || needsTurn;
+    const isQueued = slots.isFull();
     // The command takes its place in the queue now, so that the order of the starts does not change.
-    const queued = slots.acquire(order.priority);
-    const slot = needsTurn ? turns.take(order, queued) : queued;
+    const slot = slots.acquire(order.priority);
     const [first] = order.kind === 'start' && order.service !== undefined ? startOrder(order.service) : [];
     return isQueued && first !== undefined && isDisk(first) ? beginEarly(order, slot) : slot;
   };

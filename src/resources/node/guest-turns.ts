@@ -8,36 +8,49 @@ import type { Clock, Millis } from '#src/host/ports.ts';
 import type { Order } from './order-queue.ts';
 import { createSlots } from './slots.ts';
 
-type Release = () => void;
-
-export interface GuestTurns {
-  areNeeded(order: Order): boolean;
-  /** Waits for the command's slot and then for its turn. The result releases both. */
-  take(order: Order, slot: Promise<Release>): Promise<Release>;
-}
+/** Resolves when the command may begin. The result releases whatever the command holds. */
+type Acquire = (order: Order) => Promise<() => void>;
 
 /** A start that takes longer is probably waiting for storage, which must not delay the other guests. */
 const TURN_MS: Millis = 2_000;
 
 /** Without `cpus`, there is no limit. */
-export function createGuestTurns(
+export function withGuestTurns(
+  acquireSlot: Acquire,
   clock: Clock,
   cpus: number | undefined,
   isGuest: (resource: ResourceConfig) => boolean,
-): GuestTurns {
-  const turns = createSlots(() => cpus ?? Infinity);
-  return {
-    areNeeded: ({ kind, service }) =>
-      cpus !== undefined && kind === 'start' && service !== undefined && startOrder(service).some(isGuest),
-    async take(order, slot) {
-      const releaseSlot = await slot;
-      const endTurn = await turns.acquire(order.priority);
-      const cancel = clock.after(TURN_MS, endTurn);
-      return () => {
+): Acquire {
+  if (cpus === undefined) return acquireSlot;
+  const turns = createSlots(() => cpus);
+
+  return async (order) => {
+    const releaseSlot = await acquireSlot(order);
+    const resources = order.kind === 'start' && order.service !== undefined ? startOrder(order.service) : [];
+    const guest = resources.find(isGuest);
+    if (guest === undefined) return releaseSlot;
+    let endTurn = (): void => {};
+
+    async function awaitTurn(): Promise<void> {
+      const release = await turns.acquireUnless(order.cancel.signal, order.priority);
+      const cancel = clock.after(TURN_MS, release);
+      endTurn = () => {
         cancel();
-        endTurn();
-        releaseSlot();
+        release();
       };
-    },
+    }
+
+    const { admit } = order;
+    // The command stays queued until its first resource may start, so that a new view can still drop it (S3).
+    if (guest === resources[0]) await awaitTurn();
+    else
+      order.admit = async (resource) => {
+        await admit?.(resource);
+        if (resource.id === guest.id) await awaitTurn();
+      };
+    return () => {
+      endTurn();
+      releaseSlot();
+    };
   };
 }

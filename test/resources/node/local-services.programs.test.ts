@@ -305,6 +305,7 @@ describe('queued services with a replicated disk', () => {
   async function queued(
     important: readonly string[] = [],
     limits: Partial<LocalDeps> = { maxParallel: () => 1 },
+    types = ['disk', 'guest'],
   ) {
     const started: string[] = [];
     const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
@@ -326,13 +327,15 @@ describe('queued services with a replicated disk', () => {
       }),
     });
     const services = ['a', 'b', 'c', ...important].map((name) => {
-      const resources = ['disk', 'guest'].map((type) => ({ ...program(name), type, id: `${type}:${name}` }));
+      const resources = types.map((type) => ({ ...program(name), type, id: `${type}:${name}` }));
       return service({ id: `service:${name}`, name, resources, priority: important.includes(name) ? 1 : 0 });
     });
     const registry = { types: base.types, find: agent };
     const daemon = fixture.daemon(services, { registry, ...limits });
     const results = Promise.all(services.map(({ id }) => daemon.start(id)));
-    await until('the second disk', () => started.includes('guest:a') && started.includes('disk:b'));
+    await until('the first guest, and any second disk', () =>
+      types.every((type) => started.includes(type === 'guest' ? 'guest:a' : 'disk:b')),
+    );
     return { daemon, started, results, finish };
   }
 
@@ -362,14 +365,28 @@ describe('queued services with a replicated disk', () => {
     expect(started).not.toContain('guest:b');
   });
 
-  it('starts one guest per CPU, and the next one when a start hangs', async () => {
+  /** One CPU. A turn ends only when the test calls its timer. */
+  function oneCpu() {
     const turns: (() => void)[] = [];
     const after: typeof ports.clock.after = (delay, fn) => {
       if (delay !== 2_000) return ports.clock.after(delay, fn);
       turns.push(fn);
       return () => {};
     };
-    const limits = { cpus: 1, ports: { ...ports, clock: { ...ports.clock, after } } };
+    return { turns, limits: { cpus: 1, ports: { ...ports, clock: { ...ports.clock, after } } } };
+  }
+
+  it('drops a guest that is still waiting for a CPU when the view ends', async () => {
+    const { daemon, started, results, finish } = await queued([], oneCpu().limits, ['guest']);
+    daemon.dropQueued();
+    finish();
+    expect(await results).toMatchObject([{ ok: true }, { dropped: true }, { dropped: true }]);
+    expect(await daemon.start('service:c')).toEqual({ ok: true });
+    expect(started).toEqual(['guest:a', 'guest:c']);
+  });
+
+  it('starts one guest per CPU, and the next one when a start hangs', async () => {
+    const { turns, limits } = oneCpu();
     const { started, results, finish } = await queued(['x'], limits);
     const guests = () => started.filter((id) => id.startsWith('guest'));
     await until('all disks', () => started.length >= 5);
