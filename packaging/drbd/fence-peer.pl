@@ -21,16 +21,18 @@ my $peer_id = $id eq '' ? '' : qq("peerId":$id,);
 my $body = qq({"peers":"$peers","address":"$address",$peer_id"patience":$timeout});
 my @head = ("POST /v1/drbd/$resource/fence-peer HTTP/1.0", 'Content-Type: application/json', 'Content-Length: ' . length $body);
 my ($AF_UNIX, $SOCK_STREAM) = (1, 1);
+# picketd responds when the timeout expires, so the client waits this many seconds longer.
+my $GRACE = 5;
 
 $SIG{ALRM} = $SIG{PIPE} = sub { die };
 my $reply = eval {
-  alarm $timeout + 1;
+  alarm $timeout + $GRACE;
   socket my $daemon, $AF_UNIX, $SOCK_STREAM, 0 or die;
   connect $daemon, pack 'S Z*', $AF_UNIX, $socket or die;
   syswrite $daemon, join "\r\n", @head, '', $body;
   join '', <$daemon>;
 };
-my $left = alarm(0) - 1;
+my $left = alarm(0) - $GRACE;
 
 my ($outcome, $message) = map { $reply =~ /[{,]"$_":"((?:[^"\\]|\\.)*)"/ } qw(outcome message);
 fall_back '--timeout', $left > 1 ? $left : 1 unless $reply =~ m{^HTTP/\S+ 200 } && defined $message;

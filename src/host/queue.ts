@@ -24,3 +24,24 @@ export function createKeyedQueue(): <T>(key: string, job: () => Promise<T>) => P
     return result;
   };
 }
+
+/**
+ * Lets concurrent callers with the same key share the runs of a job. A call during a run joins the next one, so no result
+ * predates its request.
+ */
+export function createSharedRuns<T>(): (key: unknown, job: () => Promise<T>) => Promise<T> {
+  const runs = new Map<unknown, { readonly current: Promise<T>; next?: Promise<T> }>();
+  return (key, job) => {
+    function begin(): Promise<T> {
+      const current = job().finally(() => {
+        if (runs.get(key)?.next === undefined) runs.delete(key);
+      });
+      runs.set(key, { current });
+      return current;
+    }
+    const run = runs.get(key);
+    if (run === undefined) return begin();
+    run.next ??= run.current.then(begin, begin);
+    return run.next;
+  };
+}

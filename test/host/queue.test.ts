@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { createKeyedQueue, createQueue } from '#src/host/queue.ts';
+import { createKeyedQueue, createQueue, createSharedRuns } from '#src/host/queue.ts';
 
 describe('a queue', () => {
   it('starts a job only after the previous one has finished, even if that one fails', async () => {
@@ -34,5 +34,20 @@ describe('a queue', () => {
     second.resolve();
     await third;
     expect(started).toEqual(['b', 'a']);
+  });
+});
+
+describe('shared runs', () => {
+  it('serves all calls during a run with one later run, even if the first one fails', async () => {
+    const share = createSharedRuns<number>();
+    const first = Promise.withResolvers<number>();
+    let runs = 0;
+    const job = async () => (++runs === 1 ? first.promise : runs);
+    const results = Promise.allSettled([share('a', job), share('a', job), share('a', job)]);
+    expect(await share('b', async () => 0)).toBe(0);
+    expect(runs).toBe(1);
+    first.reject('broken');
+    expect(await results).toMatchObject([{ reason: 'broken' }, { value: 2 }, { value: 2 }]);
+    expect(await share('a', job)).toBe(3);
   });
 });

@@ -1,5 +1,6 @@
 /** Finds a guest's QEMU process in /proc, for use when libvirt does not respond. */
 import { type Files, readText, readTextOrEmpty } from '#src/host/ports.ts';
+import { createSharedRuns } from '#src/host/queue.ts';
 
 export type QemuTrace =
   | { readonly kind: 'lives'; readonly pid: number }
@@ -18,25 +19,11 @@ type Proc = Pick<Files, 'read' | 'list'>;
 /** PIDs by guest name. */
 type Qemus = ReadonlyMap<string, number>;
 
-/** The process scan in progress, and the one queued after it. */
-const scans = new WeakMap<Proc, { readonly now: Promise<Qemus>; next?: Promise<Qemus> }>();
+const shareScan = createSharedRuns<Qemus>();
 
-/**
- * Returns the PID of the guest's QEMU if its main thread is alive. Cheaper than {@link findQemu}, which proves absence.
- * Concurrent callers share scans. A call during a scan waits for the next one, so no result predates its request.
- */
+/** Returns the PID of the guest's QEMU if its main thread is alive. Cheaper than {@link findQemu}, which proves absence. */
 export async function livingQemu(files: Proc, name: string): Promise<number | undefined> {
-  const scan = scans.get(files);
-  if (scan !== undefined) scan.next ??= scan.now.then(() => beginScan(files));
-  return (await (scan?.next ?? beginScan(files))).get(name);
-}
-
-function beginScan(files: Proc): Promise<Qemus> {
-  const now = allQemus(files).finally(() => {
-    if (scans.get(files)?.next === undefined) scans.delete(files);
-  });
-  scans.set(files, { now });
-  return now;
+  return (await shareScan(files, () => allQemus(files))).get(name);
 }
 
 async function allQemus(files: Proc): Promise<Qemus> {

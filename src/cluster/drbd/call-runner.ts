@@ -2,6 +2,7 @@
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import type { Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
+import { createSharedRuns } from '#src/host/queue.ts';
 import { committedLedger, nodeRecord } from '#src/membership/ledger.ts';
 import { answer, type DrbdCall, forgetPeerCopy, step } from './call.ts';
 import { type CallDeciderDeps, createCallDecider } from './call-decider.ts';
@@ -56,6 +57,8 @@ const RESUME_PAUSE_MS: Millis = 3_000;
 export function createCallRunner(deps: CallRunnerDeps): CallRunner {
   const { calls, cancel, claiming, clock, copies, kernelStatus, livePeer, membership, notes } = deps;
   const decide = createCallDecider(deps);
+  // A BMC has too few sessions for a reading per resource.
+  const shareReading = createSharedRuns<NonNullable<DrbdCall['power']>>();
 
   async function watch(call: DrbdCall): Promise<void> {
     const isDone = (): boolean => cancel.aborted || call.state === 'over';
@@ -224,11 +227,13 @@ export function createCallRunner(deps: CallRunnerDeps): CallRunner {
     if (call.readingPower || (call.power !== undefined && clock.now() - call.power.at < POWER_FRESH_MS))
       return;
     call.readingPower = true;
-    const off = await deps.powerOff(peer, cancel);
-    const isFenced = nodeRecord(committedLedger(membership().agreement), peer.id).standing === 'fenced';
-    const isOn = off === undefined && isFenced && (await deps.readsOn(peer));
+    call.power = await shareReading(peer.id, async () => {
+      const off = await deps.powerOff(peer, cancel);
+      const isFenced = nodeRecord(committedLedger(membership().agreement), peer.id).standing === 'fenced';
+      const isOn = off === undefined && isFenced && (await deps.readsOn(peer));
+      return { at: clock.now(), off, isOn };
+    });
     call.readingPower = false;
-    call.power = { at: clock.now(), off, isOn };
     call.poke();
   }
 

@@ -5,6 +5,7 @@
 
 import type { DrbdPeerHints } from '#src/api/types/commands.ts';
 import type { Files, Log } from '#src/host/ports.ts';
+import { createSharedRuns } from '#src/host/queue.ts';
 
 export interface DrbdNote extends DrbdPeerHints {
   readonly resource: string;
@@ -39,6 +40,7 @@ export function createDrbdNotes(files: Files, directory: string, log: Log): Drbd
   let isRead = false;
   let last = '';
   let writing: Promise<void> = Promise.resolve();
+  const shareWrite = createSharedRuns<void>();
 
   async function load(file: string): Promise<unknown> {
     try {
@@ -80,11 +82,9 @@ export function createDrbdNotes(files: Files, directory: string, log: Log): Drbd
       const text = JSON.stringify({ format: FORMAT, frozen, told: Object.fromEntries(reported) });
       if (text === last) return writing;
       last = text;
-      writing = writing
-        .then(() => files.writeDurably(path, new TextEncoder().encode(text), 0o600))
-        .catch((error: unknown) =>
-          log.warn({ error: String(error) }, 'cannot save the DRBD fence-peer calls'),
-        );
+      writing = shareWrite(path, () => files.writeDurably(path, new TextEncoder().encode(last), 0o600)).catch(
+        (error: unknown) => log.warn({ error: String(error) }, 'cannot save the DRBD fence-peer calls'),
+      );
       return writing;
     },
   };

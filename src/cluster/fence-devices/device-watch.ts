@@ -18,6 +18,7 @@ import { driverOf } from '#src/fencing/drivers/select.ts';
 import { ASSUMED_OFF_MS, CALLS_PER_POWER_OFF } from '#src/fencing/race.ts';
 import { sameJson } from '#src/host/json.ts';
 import { type Cancel, type Millis, pause } from '#src/host/ports.ts';
+import { createSharedRuns } from '#src/host/queue.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { createLatencies } from './latencies.ts';
 import type { Tried } from './tests-by-fence.ts';
@@ -103,6 +104,7 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
   const running = new Map<string, Promise<void>>();
   const concluded = new Set<string>();
   const kept = new Map<string, KeptSessions>();
+  const shareOpening = createSharedRuns<void>();
   /** When the periodic check of each device has to log in again. Until then, it only pings the device. */
   const loginAt = new Map<string, Millis>();
   const latencies = createLatencies();
@@ -208,7 +210,9 @@ export function createDeviceWatch(deps: DeviceWatchDeps): DeviceWatch {
     // The result decides with which method a fence begins (method-order.ts), so it must not predate the failure.
     const hasChoice = ahead && deviceMethods(due.node).length > 1;
     if (ageOf(key) >= (hasChoice ? deps.config().heartbeat.keepalive : FRESH_MS)) await check(due);
-    if (!failing.has(key)) await sessions?.open();
+    // Each DRBD resource that loses the peer causes a call.
+    if (sessions !== undefined && !failing.has(key))
+      await shareOpening(key, async () => kept.get(key)?.open());
   }
 
   function keepSessions({ key, device }: Due): KeptSessions | undefined {

@@ -335,6 +335,20 @@ test('the power state decides for a node that has left', async () => {
   expect(world.power.powerCommands).toEqual([]);
 });
 
+test('thirty resources share the readings of the power state', async () => {
+  const names = Array.from({ length: 30 }, (_, index) => `r${index}`);
+  const drbd = await clusterWithDrbd(TWO, names);
+  const { world } = drbd;
+  for (const name of names) drbd.primary(name, 1);
+  void world.host(2).leave();
+  await world.until('it has left', () => statusOf(world, 1).nodes[1]?.standing === 'left', 60_000);
+  const before = world.power.queries(2);
+  world.host(2).powerOff();
+  for (const name of names) drbd.cut(name);
+  await answered(drbd, ...names.map((name) => `${name}@1 fenced`));
+  expect(world.power.queries(2) - before).toBeLessThan(10);
+});
+
 test('a device that reported off for a live node proves nothing after the node has left', async () => {
   const drbd = await clusterWithDrbd(TWO, ['r0']);
   const { world } = drbd;
