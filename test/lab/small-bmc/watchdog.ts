@@ -1,4 +1,4 @@
-/** The watchdog timer of the small BMC (IPMI 2.0, chapter 27): a countdown in steps of 100 ms, in real time. */
+/** The watchdog timer of the small BMC (IPMI 2.0, chapter 27): a countdown in steps of 100 ms. */
 import { closeSync, openSync, readSync, watch } from 'node:fs';
 
 export interface WatchdogTimer {
@@ -11,6 +11,7 @@ export interface WatchdogTimer {
   stop(): void;
 }
 
+const STEP = 100;
 const DONT_STOP = 0x40;
 const RUNNING = 0x40;
 const USED_BY_SYSTEM = 4;
@@ -18,7 +19,7 @@ const HARD_RESET = 1;
 
 /** `expired` gets the action: 0 nothing, 1 reset, 2 power off, 3 power cycle. */
 export function createWatchdogTimer(expired: (action: number) => void, slowdown = 1): WatchdogTimer {
-  const step = 100 * slowdown;
+  const step = STEP * slowdown;
   let settings: { use: number; actions: number; warning: number; steps: number } | undefined;
   let expiredUses = 0;
   let stoppedAt = 0;
@@ -69,7 +70,7 @@ export function createWatchdogTimer(expired: (action: number) => void, slowdown 
 /** What Linux's ipmi_watchdog does when its device is written to: it arms the timer for a reset, or stops it. */
 export function drive(timer: WatchdogTimer, timeoutMs: number, what: 'feed' | 'stop'): void {
   const data = Buffer.of(USED_BY_SYSTEM, what === 'feed' ? HARD_RESET : 0, 0, 0, 0, 0);
-  data.writeUInt16LE(Math.round(timeoutMs / step), 4);
+  data.writeUInt16LE(Math.round(timeoutMs / STEP), 4);
   timer.set(data);
   if (what === 'feed') timer.reset();
 }
