@@ -9,7 +9,7 @@ import { cable } from '#test/vm/network.ts';
 import { configure, createResources, forAll, logged, onBoth, shell, waitFor } from './hosts.ts';
 
 const LINK_MBITS = 200;
-const RELEASED_FILL_TARGET = '1M';
+const RELEASED_CONTROLLER = '--c-fill-target=1M --c-plan-ahead=20';
 /** DRBD's resync controller plans 2 s ahead, and needs several such periods to settle. */
 const SETTLE_MS = 8_000;
 
@@ -110,20 +110,18 @@ export async function measureResync(lab: VmLab, count: number): Promise<object> 
 
   const qdisc = (action: string, args = ''): Promise<string> =>
     must(`tc -n ${lab.prefix}sw qdisc ${action} dev ${cable('lan1', 'n2')} root ${args}`.trim().split(' '));
-  const fill = (disks: number, size: string): string =>
-    forAll(disks, `disk-options {} --c-fill-target=${size}`);
 
   await installFio(lab);
   await createResources(lab, count, 4, settingsFor(LINK_MBITS));
   await shell(lab, 'n1', 'drbdsetup primary 0');
   await qdisc('replace', `tbf rate ${LINK_MBITS}mbit burst 256k latency 50ms`);
-  const current = /c-fill-target (\w+)/.exec(settingsFor(LINK_MBITS))?.[1] ?? '';
+  const released = forAll(count, `disk-options {} ${RELEASED_CONTROLLER}`);
   const invalidateRest = `${forAll(count, 'invalidate {}', 1)}; ${waitFor(count, 'cs:SyncTarget')}`;
   const result = {
     one: logged('one disk', await measure('drbdsetup invalidate 0')),
-    oneReleased: logged('one disk, 0.2.0', await measure(fill(count, RELEASED_FILL_TARGET))),
-    allReleased: logged('all disks, 0.2.0', await measure(invalidateRest)),
-    all: logged('all disks', await measure(fill(count, current))),
+    oneReleased: logged('one disk, 0.2.0', await measure(released)),
+    all: logged('all disks', await measure(`drbdadm adjust all; ${invalidateRest}`)),
+    allReleased: logged('all disks, 0.2.0', await measure(released)),
   };
   await qdisc('del');
   return result;
