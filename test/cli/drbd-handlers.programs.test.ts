@@ -88,6 +88,16 @@ describe.each(['Perl', 'Node.js'] as const)('the client in %s', (client) => {
   });
 });
 
+test('Node.js sends the request if Perl fails', async () => {
+  const path = await handlerWithOnly('Node.js');
+  const directory = `${dirname(path)}/../packaging/drbd`;
+  await mkdir(directory, { recursive: true });
+  await writeFile(`${directory}/fence-peer.pl`, 'use Missing;');
+  const { socketPath, cluster } = await serve();
+  cluster.drbdOutcome = 'fenced';
+  expect((await runCli('/bin/sh', [path], { socket: socketPath, env: ENV_84 })).code).toBe(7);
+});
+
 test('without a daemon it exits with 1 within the timeout, and leaves a note for the next daemon', async () => {
   const directory = await tempDirectory();
   const ran = await handler(`${directory}/run/control.sock`, ENV_84);
