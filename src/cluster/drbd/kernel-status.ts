@@ -1,6 +1,5 @@
 /** Caches DRBD's state for all calls, so that thirty resources that lose their peer cost only one query per second. */
 import type { Clock, Drbd, DrbdResource, Millis } from '#src/host/ports.ts';
-import { createSharedRuns } from '#src/host/queue.ts';
 
 export interface DrbdStatusCache {
   /** The resource's state, at most CACHE_MS old, or why it is unavailable. Undefined if the resource does not exist. */
@@ -13,13 +12,12 @@ const CACHE_MS: Millis = 1_000;
 
 export function createDrbdStatusCache(drbd: Drbd | undefined, clock: Clock): DrbdStatusCache {
   let last: { readonly at: Millis; readonly answer: ReturnType<Drbd['query']> } | undefined;
-  const share = createSharedRuns<Awaited<ReturnType<Drbd['query']>>>();
   return {
     async of(resource) {
       if (drbd === undefined) return { problem: 'DRBD is not available to this daemon' };
       // The age is measured from the request, because a slow response may already be stale.
       if (last === undefined || clock.now() - last.at >= CACHE_MS)
-        last = { at: clock.now(), answer: share(drbd, () => drbd.query()) };
+        last = { at: clock.now(), answer: drbd.query() };
       const seen = await last.answer;
       return 'problem' in seen ? seen : seen.find(({ name }) => name === resource);
     },
