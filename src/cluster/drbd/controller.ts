@@ -109,6 +109,8 @@ export interface DrbdController
   stop(): void;
 }
 
+const nameOf = ({ resource }: KnownPrerequisite): string => resource.attributes['resource'] ?? '';
+
 export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const { clock, config, membership, emit } = deps;
   const notes = createDrbdNotes(deps.files, deps.runDirectory, deps.log);
@@ -116,7 +118,8 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
   const kernelStatus = createDrbdStatusCache(deps.drbd, clock);
   const ending = new AbortController();
   const known = (): readonly (KnownPrerequisite & { readonly name: string })[] =>
-    deps.known().map((one) => ({ ...one, name: one.resource.attributes['resource'] ?? '' }));
+    deps.known().map((one) => ({ ...one, name: nameOf(one) }));
+  const isConfigured = (resource: string): boolean => deps.known().some((one) => nameOf(one) === resource);
   const inSync = createInSync({
     files: deps.files,
     path: deps.inSyncPath,
@@ -124,7 +127,12 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     log: deps.log,
     now: () => known().flatMap(({ ready, name }) => (ready ? [name] : [])),
   });
-  const copies = createCopyTracker({ ...deps, known, isObsolete: (name) => stalled.isObsolete(name) });
+  const copies = createCopyTracker({
+    ...deps,
+    known,
+    isConfigured,
+    isObsolete: (name) => stalled.isObsolete(name),
+  });
   const claiming = createDrbdClaiming({ ...deps, self: deps.self.id, began, copies });
   const disks = createStalledDisks({ ...deps, known, copies, claiming, kernelStatus });
   const connectionTimes = createConnectionTimes(clock);
@@ -148,7 +156,7 @@ export function createDrbdController(deps: DrbdControllerDeps): DrbdController {
     reportedProof: notes.reportedProof,
     isChosen: choice.isChosen,
     fencedAt: deps.fenceTimes.of,
-    isConfigured: (resource: string) => known().some(({ name }) => name === resource),
+    isConfigured,
     connectedSince,
   };
   const migrations = createMigrationAborter({ ...deps, self: deps.self.id, known, cancel: ending.signal });

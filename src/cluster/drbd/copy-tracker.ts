@@ -50,6 +50,7 @@ export interface CopyTrackerDeps extends Pick<NodeContext, 'clock' | 'membership
   readonly config: () => ClusterConfig;
   /** The DRBD resources of cluster.xml. */
   readonly known: () => readonly (KnownPrerequisite & { readonly name: string })[];
+  readonly isConfigured: (resource: string) => boolean;
   readonly unready: ServicePrerequisites['unready'];
   /** See StalledCopies. */
   readonly isObsolete?: (resource: string) => boolean;
@@ -86,10 +87,10 @@ export interface CopyTracker {
   /** Removes that mark if those peers are still connected. Call this once I/O has resumed. */
   resumed(drbd: DrbdResource): void;
   /**
-   * Marks this copy as diverged before it continues without a live peer. DRBD forgets that the peer's copy is Outdated
+   * Marks these copies as diverged before they continue without a live peer. DRBD forgets that the peer's copy is Outdated
    * as soon as the peer completes a handshake, even one that fails on this node. The mark stays until `endAlone`.
    */
-  announceAlone(resource: string): void;
+  announceAlone(resources: readonly string[]): void;
   /** Forbids the use of this copy until DRBD has compared it. Resolves with true once this node has stored that. */
   bar(resource: string): Promise<boolean>;
   /** Whether all members have stored that mark. True for a resource that is not in cluster.xml, which needs none. */
@@ -230,12 +231,12 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
   return {
     follow,
     whyStale(resource) {
-      if (!known().some(({ name }) => name === resource)) return undefined;
+      if (!deps.isConfigured(resource)) return undefined;
       const unchecked = `the local copy of DRBD ${resource} is not attached or has not been checked yet`;
       return whyStale(copiesOf(resource)) ?? (unobserved.has(resource) ? unchecked : undefined);
     },
     whyOvertaken(resource) {
-      if (!known().some(({ name }) => name === resource)) return undefined;
+      if (!deps.isConfigured(resource)) return undefined;
       if (isOverdue()) follow();
       const why = whyOvertaken(copiesOf(resource), isFencedSinceSync(resource, self.id, boot));
       const isUncompared = deps.overdueAt() !== undefined && records.get(resource)?.needsComparison === true;
@@ -306,9 +307,10 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       records.set(drbd.name, { ...record, diverged: undefined });
       follow();
     },
-    announceAlone(resource) {
-      const mark = announced.get(resource) ?? pendingMark(copiesOf(resource), Math.round(clock.wall()));
-      announced.set(resource, mark);
+    announceAlone(resources) {
+      for (const resource of resources)
+        if (!announced.has(resource))
+          announced.set(resource, pendingMark(copiesOf(resource), Math.round(clock.wall())));
       follow();
     },
     async bar(resource) {
@@ -325,7 +327,7 @@ export function createCopyTracker(deps: CopyTrackerDeps): CopyTracker {
       return awaitLedger(() => isBarred() && isSettled(), BAR_MS);
     },
     isAnnounced(resource) {
-      if (!known().some(({ name }) => name === resource)) return true;
+      if (!deps.isConfigured(resource)) return true;
       const mark = stored(resource)?.diverged;
       return mark?.isPending === true && mark.since === announced.get(resource)?.since;
     },

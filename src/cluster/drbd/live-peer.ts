@@ -117,6 +117,7 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
     const resources = calls.map(({ call }) => call.note.resource);
     const replyFor = offer === undefined ? await request(peer, resources) : (): PeerReply => offer;
     let isNewlyRefused = false;
+    const alone: string[] = [];
     for (const { call, loss } of calls) {
       if (call.loss !== loss || !needsReply(call) || deps.cancel.aborted) continue;
       const reply = replyFor(call.note.resource);
@@ -126,8 +127,10 @@ export function createLivePeer(deps: LivePeerDeps): LivePeer {
       call.reply = { ...reply, isStalled, since: before?.since ?? clock.now() };
       isNewlyRefused ||= reply.state === 'refused' && before === undefined;
       if (reply.state === 'refused') deps.abortMigrations(call.note.resource, peer);
-      if (reply.state === 'outdated') deps.copies.announceAlone(call.note.resource);
+      if (reply.state === 'outdated') alone.push(call.note.resource);
     }
+    // One ledger change covers all of them.
+    if (alone.length > 0) deps.copies.announceAlone(alone);
     if (isNewlyRefused) deps.checkDevices();
   }
 

@@ -33,7 +33,7 @@ export function createProvenCopies(deps: ProvenCopiesDeps): Loop {
   }
 
   async function accept(resource: string): Promise<void> {
-    copies.announceAlone(resource);
+    copies.announceAlone([resource]);
     const reason = await choice.accept(resource);
     copies.endAlone(resource);
     retryAt.set(resource, clock.now() + RETRY_MS);
