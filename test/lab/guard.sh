@@ -16,7 +16,10 @@ for file in "$lab"/bmc/*/pid; do
 done
 for disk in "$lab"/nodes/*/libvirt/luns/*; do
   device=$(readlink "$disk") || continue
-  case $(losetup -n -O BACK-FILE "$device" 2>/dev/null) in "$lab/"*) losetup -d "$device" ;; esac
+  case $(losetup -n -O BACK-FILE "$device" 2>/dev/null) in "$lab/"*) ;; *) continue ;; esac
+  # libvirt has given the device to QEMU's user, and cannot restore its owner after a power-off.
+  chown --reference=/dev/loop-control "$device"
+  losetup -d "$device"
 done
 for name in sw router client "$@"; do ip netns del "$prefix$name" 2>/dev/null; done
 rm -rf "$lab"

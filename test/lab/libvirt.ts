@@ -155,11 +155,11 @@ keepalive_count = 3
 log_outputs = "3:file:/var/log/libvirt/libvirtd.log"
 `;
 
-/** A namespace has neither cgroups of its own nor a security driver. */
-const qemuSettings = (address: string): string => `user = "root"
-group = "root"
-dynamic_ownership = 0
-remember_owner = 0
+/**
+ * QEMU runs as libvirt-qemu, which is Debian's default. A namespace has neither cgroups of its own nor a security driver.
+ * The hosts share files on a local file system, where libvirt's records of their owners would conflict.
+ */
+const qemuSettings = (address: string): string => `remember_owner = 0
 security_driver = "none"
 namespaces = []
 cgroup_controllers = []

@@ -70,8 +70,7 @@ describe.skipIf(missing)('a trial start', () => {
     fixture = await makeGuestFixture();
     ({ ports } = await fixture.operation('n2', ''));
     reuseConnections(ports.commands.dial);
-    await sh(`sed -i -e 's/"root"/"libvirt-qemu"/' -e 's/dynamic_ownership = 0/dynamic_ownership = 1/' /etc/libvirt/qemu.conf
-      mkdir -p ${DATA} /etc/libvirt/hooks/qemu.d
+    await sh(`mkdir -p ${DATA} /etc/libvirt/hooks/qemu.d
       cat >${HOOK} <<'END'
 #!/bin/sh
 [ "$2" != prepare ] || [ ! -e /run/refuse ] || exit 1
@@ -279,7 +278,7 @@ END
 
   test('has a direct check that agrees with libvirt without dynamic_ownership', async () => {
     async function restartWith(value: number): Promise<void> {
-      await sh(`sed -i 's/dynamic_ownership = ./dynamic_ownership = ${value}/' /etc/libvirt/qemu.conf`);
+      await sh(`sed -i -e /dynamic_ownership/d -e '1i dynamic_ownership = ${value}' /etc/libvirt/qemu.conf`);
       await fixture.hosts.signalLibvirtd('n2', 'KILL');
       await sh(EXITED);
       await fixture.hosts.startLibvirtd('n2');
