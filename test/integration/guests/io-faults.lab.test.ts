@@ -18,7 +18,8 @@ const ON_NBD = ['blk', 'scsi', 'idle', 'broken'];
 const POLL = { timeout: 120_000, interval: 2_000 };
 
 const serve = (lab: Lab, name: string): string =>
-  `qemu-nbd --fork -t -e 8 --pid-file /run/${name}.pid -k /run/${name}.nbd --image-opts driver=file,locking=off,filename=${lab.shared}/${name}.raw >/dev/null 2>&1`;
+  `qemu-nbd --fork -t -e 8 --pid-file /run/${name}.pid -k /run/${name}.nbd --image-opts driver=file,locking=off,filename=${lab.shared}/${name}.raw >/dev/null 2>&1
+  chown libvirt-qemu /run/${name}.nbd`;
 
 function daemon(lab: Lab, node: string): string {
   for (const name of Object.keys(GUESTS)) {

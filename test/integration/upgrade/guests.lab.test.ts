@@ -12,7 +12,8 @@ const WITHIN = 120_000;
 /** Only a trial start detects that this device is missing. */
 const SERIAL = "<serial type='dev'><source path='/run/radio'/><target port='1'/></serial>";
 const FIRST_PORT = "<target port='0'/>";
-const PLUG = 'ln -s /dev/ptmx /run/radio';
+/** libvirt changes the owner of the device, so this must not be a link into this machine's /dev. */
+const PLUG = 'mknod /run/radio c 1 3';
 
 test.skipIf(missing).each([
   ['coordinator', 'n1', 'n2'],
