@@ -12,7 +12,8 @@ import { PASSWORD } from '../cluster.ts';
 import { cacheDirectory } from '../image/cache.ts';
 import { attachVmLab, type VmLab } from '../lab.ts';
 
-const DIAGNOSTICS = `exec 2>&1; set -x; uptime; systemctl --failed; cat /proc/drbd; ps -eo pid,user,label,etime,time,comm f
+const DIAGNOSTICS = `exec 2>&1; set -x; uptime; systemctl --failed; cat /proc/drbd; ps -eo pid,user,label,stat,etime,time,args f
+  for pid in $(pgrep --runstates D); do tail -v -n 40 /proc/$pid/stack; done; dmesg | tail -n 200
   nft list ruleset; tail -n 20 /var/log/libvirt/qemu/*.log; timeout 60 virsh list --all; timeout 90 picket status`;
 
 export function onBoth(lab: VmLab, script: string): Promise<readonly string[]> {
