@@ -1,7 +1,7 @@
 /** The DRBD handlers, called as DRBD calls them: with only its variables in the environment. DRBD acts on the exit code. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFile, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { createServer as createHttpServer } from 'node:http';
 import { createServer } from 'node:net';
 import { dirname } from 'node:path';
@@ -96,6 +96,15 @@ test('Node.js sends the request if Perl fails', async () => {
   const { socketPath, cluster } = await serve();
   cluster.drbdOutcome = 'fenced';
   expect((await runCli('/bin/sh', [path], { socket: socketPath, env: ENV_84 })).code).toBe(7);
+});
+
+test('Node.js is not started again after a crash', async () => {
+  const home = `${dirname(await handlerWithOnly('Perl'))}/..`;
+  await rm(`${home}/bin/node`);
+  await writeFile(`${home}/bin/node`, `#!/bin/sh\necho started >>${home}/starts\nexit 134`, { mode: 0o755 });
+  const ran = await runCli('/bin/sh', [`${home}/bin/handler`], { socket: `${home}/none.sock`, env: ENV_84 });
+  expect(ran).toMatchObject({ code: 1, stderr: expect.stringContaining('exited with code 134') });
+  expect(await readFile(`${home}/starts`, 'utf8')).toBe('started\n');
 });
 
 test('without a daemon it exits with 1 within the timeout, and leaves a note for the next daemon', async () => {
