@@ -166,8 +166,11 @@ step('the documented rules are applied, with firewalld on n1 and nftables on n2'
     const commands = await documented('docs/install.md', pattern);
     return SUBNETS.map((subnet) => commands.replaceAll('10.30.0.0/24', subnet)).join('\n');
   }
+  const offline = (await rules(/^rule=[^`]*/m))
+    .replaceAll('firewall-cmd --permanent', 'firewall-offline-cmd')
+    .replaceAll('firewall-cmd --reload', '');
   await Promise.all([
-    shell(lab, 'n1', `systemctl enable --now firewalld\n${await rules(/^rule=[^`]*/m)}`),
+    shell(lab, 'n1', `${offline}\nsystemctl enable --now firewalld`),
     shell(
       lab,
       'n2',
