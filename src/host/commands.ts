@@ -47,8 +47,32 @@ exit $code`;
  * the timeout. The outcome is still `timed-out` or `cancelled`.
  */
 export function createCommands(spawn: Spawn = spawnGroup): Commands {
+  /** The last process group of each series that has timed out. */
+  const abandoned = new Map<string, ProcessId>();
+
+  async function runInSeries(
+    series: string,
+    command: Command,
+    cancel?: AbortSignal,
+  ): Promise<CommandOutcome> {
+    const earlier = abandoned.get(series);
+    if (earlier !== undefined && !(await groupGone(earlier, command.timeout)))
+      return { kind: 'timed-out', stdout: '', stderr: '' };
+    let group: ProcessId | undefined;
+    const started = (id: ProcessId): void => {
+      group = id;
+      command.started?.(id);
+    };
+    const outcome = await run(spawn, { ...command, started }, cancel);
+    if (outcome.kind === 'timed-out' && group !== undefined) abandoned.set(series, group);
+    return outcome;
+  }
+
   return {
-    run: (...args) => run(spawn, ...args),
+    run: (command, cancel) =>
+      command.series === undefined
+        ? run(spawn, command, cancel)
+        : runInSeries(command.series, command, cancel),
     launch: (...args) => launch(spawn, ...args),
     follow: (...args) => follow(spawn, ...args),
     dial,

@@ -66,7 +66,7 @@ export function createDrbd(
     parse: (text: string) => readonly DrbdResource[] | undefined,
   ): Promise<readonly DrbdResource[] | DrbdProblem> {
     const command = { file: 'drbdsetup', args: ['status', ...args], env, timeout: QUERY_LIMIT };
-    const outcome = await commands.run(command);
+    const outcome = await commands.run({ ...command, series: 'drbdsetup status' });
     if (outcome.kind === 'not-started') return { problem: whyNot(command, outcome), missing: true };
     if (outcome.kind !== 'exited' || outcome.code !== 0) {
       if (outcome.kind === 'timed-out') return { problem: whyNot(command, outcome), silent: true };

@@ -120,9 +120,9 @@ export function createHostWatch(deps: PartContext): HostWatch {
     problems: (facts) => keyProblems(node, facts, peers.latest()?.find(({ hasKey }) => hasKey)?.node),
   });
 
-  // The core monitors the resources of the services continuously.
+  // The core follows DRBD's events, so it does not notice that the commands are blocked.
   const drbd: HostWatch['drbd'] = inspection('drbd', {
-    interval: 10 * MINUTE,
+    interval: MINUTE,
     read: readDrbd,
     problems: (facts) => drbdProblems(node, facts.drbd ?? [], facts.spareDrbd),
     isComplete: ({ drbd: found = [] }) => !('silent' in found),

@@ -36,6 +36,7 @@ function run({ commands }: Ports, file: string, ...args: string[]): Promise<Comm
     env: { PATH: USUAL_PATH, LC_ALL: 'C' },
     timeout: 15_000,
     childless: true,
+    series: `${file} ${args[0]}`,
   });
 }
 

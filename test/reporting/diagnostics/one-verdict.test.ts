@@ -172,6 +172,17 @@ test('faults are detected without doctor, and clear in about a minute', async ()
   expect(pair.inspections()).toBe(before);
 });
 
+test('blocked DRBD commands end "Failover ready" within four minutes', async () => {
+  const pair = await startPair();
+  pair.set(FAULTS['check.unavailable']);
+  await pair.world.run(4 * MINUTE);
+  expect(pair.codes()).toContain('check.unavailable');
+  expect(pair.readiness()).toEqual(['unknown', 'unknown']);
+  pair.set({});
+  await pair.world.run(80_000);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
 test('an error that a member does not publish reaches its peer without waiting for the next poll', async () => {
   const pair = await startPair();
   for (const duration of [0, 170_000]) {
