@@ -2,6 +2,7 @@
 
 import { createConnection } from 'node:net';
 import { type Output, openHelperOutput, openOutput } from './capture.ts';
+import { limitingSeries } from './command-series.ts';
 import { hostError } from './host-error.ts';
 import { describeExit, launch } from './launch.ts';
 import { launchError, launched } from './launcher.ts';
@@ -16,7 +17,7 @@ import {
   type Millis,
   type ProcessId,
 } from './ports.ts';
-import { groupAlive, processAlive, signalGroup } from './process-table.ts';
+import { groupAlive, groupGone, processAlive, signalGroup } from './process-table.ts';
 import { type Exit, MissingProgramError, notStarted, type Spawn, type Spawned, spawnGroup } from './spawn.ts';
 import { inSpawnTurn } from './spawn-turns.ts';
 
@@ -47,32 +48,8 @@ exit $code`;
  * the timeout. The outcome is still `timed-out` or `cancelled`.
  */
 export function createCommands(spawn: Spawn = spawnGroup): Commands {
-  /** The last process group of each series that has timed out. */
-  const abandoned = new Map<string, ProcessId>();
-
-  async function runInSeries(
-    series: string,
-    command: Command,
-    cancel?: AbortSignal,
-  ): Promise<CommandOutcome> {
-    const earlier = abandoned.get(series);
-    if (earlier !== undefined && !(await groupGone(earlier, command.timeout)))
-      return { kind: 'timed-out', stdout: '', stderr: '' };
-    let group: ProcessId | undefined;
-    const started = (id: ProcessId): void => {
-      group = id;
-      command.started?.(id);
-    };
-    const outcome = await run(spawn, { ...command, started }, cancel);
-    if (outcome.kind === 'timed-out' && group !== undefined) abandoned.set(series, group);
-    return outcome;
-  }
-
   return {
-    run: (command, cancel) =>
-      command.series === undefined
-        ? run(spawn, command, cancel)
-        : runInSeries(command.series, command, cancel),
+    run: limitingSeries((...args) => run(spawn, ...args)),
     launch: (...args) => launch(spawn, ...args),
     follow: (...args) => follow(spawn, ...args),
     dial,
@@ -160,15 +137,6 @@ async function terminateGroup(group: ProcessId): Promise<void> {
   if (await groupGone(group, KILL_GRACE_MS)) return;
   signalGroup(group, 'SIGKILL');
   await groupGone(group, KILL_WAIT_MS);
-}
-
-async function groupGone(group: ProcessId, within: Millis): Promise<boolean> {
-  const deadline = performance.now() + within;
-  for (let pause = 5; groupAlive(group); pause = Math.min(2 * pause, 100)) {
-    if (performance.now() >= deadline) return false;
-    await new Promise((wake) => setTimeout(wake, pause));
-  }
-  return true;
 }
 
 /** Connects to the Unix socket of a local service. */

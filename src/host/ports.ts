@@ -197,8 +197,8 @@ export interface Command {
   /** Set if the program never leaves a process behind, so that its output need not be watched after it exits. */
   readonly childless?: true;
   /**
-   * Names commands that hang for the same reason. While an earlier one cannot be killed, this one waits for it, for up to
-   * `timeout`. Periodic commands would otherwise accumulate.
+   * Names the repetitions of a command. While several of them cannot be killed, another one waits for them until its
+   * `timeout`, and is rarely started. They would otherwise accumulate.
    */
   readonly series?: string;
   /** Called with the process group as soon as the command starts, so that it can be recorded on disk. */

@@ -3,7 +3,7 @@
  * process is in exec, which can hang on storage, so it is read only for processes that Picket has started.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import type { ProcessId } from '#src/host/ports.ts';
+import type { Millis, ProcessId } from '#src/host/ports.ts';
 
 interface ProcessLine {
   /** State as one letter: R running, S sleeping, Z zombie, X dead ... */
@@ -48,6 +48,16 @@ export function groupAlive(leader: ProcessId): boolean {
     const member = mayBeInGroup(pid, leader.pid) ? readProcess(pid) : undefined;
     return member !== undefined && member.group === leader.pid && lives(member);
   });
+}
+
+/** Waits for all members of the group to exit. Returns false after the timeout or a cancellation. */
+export async function groupGone(group: ProcessId, within: Millis, cancel?: AbortSignal): Promise<boolean> {
+  const deadline = performance.now() + within;
+  for (let pause = 5; groupAlive(group); pause = Math.min(2 * pause, 100)) {
+    if (performance.now() >= deadline || cancel?.aborted === true) return false;
+    await new Promise((wake) => setTimeout(wake, pause));
+  }
+  return true;
 }
 
 /** /proc/PID/status does not wait for exec. */

@@ -77,5 +77,6 @@ export async function askDistribution(ports: AskPorts): Promise<Distribution> {
 }
 
 function run({ commands }: AskPorts, file: string, args: readonly string[]): Promise<CommandOutcome> {
-  return commands.run({ file, args, env: ENVIRONMENT, timeout: ANSWER_WITHIN, childless: true });
+  const series = [file, ...args].join(' ');
+  return commands.run({ file, args, env: ENVIRONMENT, timeout: ANSWER_WITHIN, childless: true, series });
 }

@@ -14,7 +14,6 @@ export function drbdProblems(
 ): readonly HostProblem[] {
   if (!('problem' in drbd))
     return drbd.flatMap((one) => resourceProblems(node, one, spare.includes(one.name)));
-  // A host that has the tools but no loaded module does not use DRBD.
   if (drbd.silent !== true) return [];
   const steps = [run(node, 'journalctl', '-k', '-p', 'warning', '-n', '20')];
   return [hostProblem('check.unavailable', node, `DRBD: ${drbd.problem}`, steps, { area: 'storage' })];

@@ -4,28 +4,51 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { createDrbd } from '#src/agents/drbd/drbd-tools.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { tempDirectory } from '#test/api/serve.ts';
+import { until } from '#test/lab/until.ts';
 
-test('queries of a blocked DRBD leave only one process behind, and succeed again when it exits', async () => {
+/** Leaves three queries of DRBD behind. */
+async function blockedDrbd() {
   const directory = await tempDirectory();
-  const script = `#!/bin/sh\necho $$ >>${directory}/pids\n[ -e ${directory}/repaired ] || exec sleep 60\necho []`;
+  const script = `#!/bin/sh\n[ -e ${directory}/repaired ] && exec echo []\necho $$ >>${directory}/pids\nexec sleep 60`;
   await writeFile(`${directory}/drbdsetup`, script, { mode: 0o755 });
-  const pids = async () => (await readFile(`${directory}/pids`, 'utf8')).trim().split('\n');
+  await writeFile(`${directory}/pids`, '');
+  const pids = async () => (await readFile(`${directory}/pids`, 'utf8')).match(/\d+/g) ?? [];
   const kill = process.kill.bind(process);
-  const spy = vi.spyOn(process, 'kill').mockImplementation((pid) => kill(pid, 0));
-  onTestFinished(() => spy.mockRestore());
+  const unblock = async () => {
+    for (const pid of await pids()) kill(Number(pid), 'SIGKILL');
+    await writeFile(`${directory}/pids`, '');
+  };
+  vi.spyOn(process, 'kill').mockImplementation((pid) => kill(pid, 0));
+  onTestFinished(async () => {
+    vi.restoreAllMocks();
+    await unblock();
+  });
   const commands = createCommands();
-  let limit = 500;
-  const drbd = createDrbd(
-    { run: (command) => commands.run({ ...command, timeout: limit }) },
-    `${directory}:/usr/bin:/bin`,
-  );
+  const query = (timeout: number) =>
+    createDrbd(
+      { run: (command) => commands.run({ ...command, timeout }) },
+      `${directory}:/usr/bin:/bin`,
+    ).query();
+  await Promise.all([query(1), query(1), query(1)]);
+  await until('three processes', async () => (await pids()).length === 3 || undefined);
+  return { query, pids, unblock, repair: () => writeFile(`${directory}/repaired`, '') };
+}
 
-  for (let round = 0; round < 3; round += 1) expect(await drbd.query()).toMatchObject({ silent: true });
-  expect(await pids()).toHaveLength(1);
-
-  limit = 30_000;
-  const waiting = drbd.query();
-  await writeFile(`${directory}/repaired`, '');
-  kill(Number((await pids())[0]), 'SIGKILL');
+test('further queries of a blocked DRBD add no process, and succeed when it responds again', async () => {
+  const drbd = await blockedDrbd();
+  expect(await drbd.query(200)).toMatchObject({ silent: true });
+  expect(await drbd.pids()).toHaveLength(3);
+  const waiting = drbd.query(20_000);
+  await drbd.repair();
+  await drbd.unblock();
   expect(await waiting).toEqual([]);
+}, 60_000);
+
+test('processes that remain stuck after a repair do not block the queries permanently', async () => {
+  const drbd = await blockedDrbd();
+  await drbd.repair();
+  const later = vi.spyOn(performance, 'now').mockReturnValue(performance.now() + 11 * 60_000);
+  expect(await drbd.query(20_000)).toEqual([]);
+  later.mockRestore();
+  expect(await drbd.query(20_000)).toEqual([]);
 }, 60_000);

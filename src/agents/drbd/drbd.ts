@@ -47,6 +47,8 @@ export function createDrbdAgent(): Agent {
   const held = new Map<string, string>();
   /** The cause and the remedy, if the last restore could not load the kernel module. */
   let noModule: string | undefined;
+  /** Whether the last query of a readiness check timed out. */
+  let isBlocked = false;
 
   /** Returns the shared watch. Its commands cannot be canceled, so starts and stops run their own commands. */
   function watching(operation: Operation): DrbdWatch {
@@ -90,6 +92,10 @@ export function createDrbdAgent(): Agent {
   async function restore(operation: Operation): Promise<OperationResult> {
     const name = resourceOf(operation);
     const tools = toolsFor(operation);
+    // Each further attempt would leave a process behind that cannot be killed.
+    const state = isBlocked ? await watching(operation).query(name) : undefined;
+    if (state !== undefined && 'silent' in state)
+      return { ok: false, reason: state.problem, timedOut: false };
     const failure = await tools.adjust(name);
     if (failure?.disk === 'held') held.set(name, failure.reason);
     else held.delete(name);
@@ -103,6 +109,7 @@ export function createDrbdAgent(): Agent {
   async function checkReadiness(operation: Operation): Promise<Unready> {
     const name = resourceOf(operation);
     const found = await watching(operation).query(name);
+    isBlocked = found !== undefined && 'silent' in found;
     if (found !== undefined && !('problem' in found)) {
       let replica = replicaState(found);
       if (replica && (await isUnproven(found, watching(operation).timesStale(name), toolsFor(operation))))

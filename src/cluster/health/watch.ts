@@ -188,7 +188,7 @@ async function runCheck(
     }
     case 'script': {
       const env = { PATH: USUAL_PATH, LC_ALL: 'C', PICKET_NODE: nodeName };
-      const outcome = await commands.run({ file: target, args: [], env, timeout });
+      const outcome = await commands.run({ file: target, args: [], env, timeout, series: target });
       if (outcome.kind === 'exited' && outcome.code === 0) return '';
       return outcome.kind === 'exited'
         ? lastLine(outcome.stderr) || lastLine(outcome.stdout) || `${target} exited with ${outcome.code}`

@@ -83,6 +83,7 @@ export function createHostWatch(deps: PartContext): HostWatch {
   const logins = new Map<string, string | undefined>();
   let isReloaded = false;
   let announced = '';
+  let drbdProbeDue: Millis = 0;
 
   async function select(found: readonly HostProblem[]): Promise<readonly HostProblem[]> {
     const { redact } = createRedactor(await core.secrets());
@@ -120,9 +121,9 @@ export function createHostWatch(deps: PartContext): HostWatch {
     problems: (facts) => keyProblems(node, facts, peers.latest()?.find(({ hasKey }) => hasKey)?.node),
   });
 
-  // The core follows DRBD's events, so it does not notice that the commands are blocked.
+  // The core monitors the resources of the services continuously.
   const drbd: HostWatch['drbd'] = inspection('drbd', {
-    interval: MINUTE,
+    interval: 10 * MINUTE,
     read: readDrbd,
     problems: (facts) => drbdProblems(node, facts.drbd ?? [], facts.spareDrbd),
     isComplete: ({ drbd: found = [] }) => !('silent' in found),
@@ -190,11 +191,12 @@ export function createHostWatch(deps: PartContext): HostWatch {
   async function readDrbd(): Promise<DrbdFacts> {
     const found = await deps.drbd?.query();
     if (found === undefined || 'missing' in found) return {};
-    if ('problem' in found) return { drbd: found };
     const resources = config().services.flatMap(startOrder);
     const used = resources.flatMap(({ type, name, attributes }) =>
       type === 'drbd' ? (attributes['resource'] ?? name) : [],
     );
+    // A failure only matters if a service uses DRBD, and is then reported like a timeout.
+    if ('problem' in found) return { drbd: used.length > 0 ? { ...found, silent: true } : found };
     const spareDrbd = found.flatMap(({ name, role, connections }) =>
       used.includes(name) || role === 'Primary' || connections.some(({ peerRole }) => peerRole === 'Primary')
         ? []
@@ -250,8 +252,17 @@ export function createHostWatch(deps: PartContext): HostWatch {
     );
   }
 
+  /** The core follows DRBD's events, so only a command shows that DRBD's commands are blocked or broken. */
+  async function probeDrbd(): Promise<void> {
+    if (clock.now() < drbdProbeDue) return;
+    drbdProbeDue = clock.now() + MINUTE;
+    const hasFailed = (facts: DrbdFacts = {}): boolean => 'problem' in (facts.drbd ?? []);
+    if (hasFailed(drbd.latest()) || hasFailed(await readDrbd())) await drbd.run(false);
+  }
+
   async function round(): Promise<Millis> {
     announceChange();
+    await probeDrbd();
     if (isReloaded && !isChanging()) {
       isReloaded = false;
       await checks.run(false);

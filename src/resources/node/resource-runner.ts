@@ -10,7 +10,7 @@ import type {
   Unready,
 } from '#src/agents/agent.ts';
 import type { ResourceConfig } from '#src/config/model.ts';
-import { type Clock, errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
+import { type Clock, type Commands, errorMessage, type Millis, type ProcessId } from '#src/host/ports.ts';
 import type { LocalDeps } from './local-types.ts';
 import type { Order, Progress } from './order-queue.ts';
 import { markedCommands } from './process-marks.ts';
@@ -294,6 +294,7 @@ export function createResourceRunner(deps: RunnerDeps): ResourceRunner {
       const plain = operation(service, resource, timeout, cancel);
       const request = {
         ...plain,
+        ...(passive && { ports: { ...plain.ports, commands: inSeries(deps.ports.commands, resource.id) } }),
         probe,
         periodic,
         unseen,
@@ -398,5 +399,14 @@ function createUntouched(): Untouched {
       const refused = down.get(id);
       return refused === undefined || refused === result.unable;
     },
+  };
+}
+
+/** Passive probes continue on hung storage, because their timeouts stop nothing. */
+function inSeries(commands: Commands, resource: string): Commands {
+  return {
+    ...commands,
+    run: (command, cancel) =>
+      commands.run({ series: [resource, command.file, ...command.args].join(' '), ...command }, cancel),
   };
 }

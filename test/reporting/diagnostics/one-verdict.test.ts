@@ -183,6 +183,13 @@ test('blocked DRBD commands end "Failover ready" within four minutes', async () 
   expect(pair.verdicts()).toEqual(['OK', 'OK']);
 });
 
+test('a failing drbdsetup is no fault if no service uses DRBD', async () => {
+  const pair = await startPair();
+  pair.set({ drbd: { problem: 'drbdsetup status failed' } });
+  await pair.world.run(4 * MINUTE);
+  expect(pair.verdicts()).toEqual(['OK', 'OK']);
+});
+
 test('an error that a member does not publish reaches its peer without waiting for the next poll', async () => {
   const pair = await startPair();
   for (const duration of [0, 170_000]) {
