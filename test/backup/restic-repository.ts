@@ -21,8 +21,10 @@ export function createRepository(path: string): string {
 
 /** The code block of the manual that begins with these words. */
 export function documentedCommand(beginning: string): string {
-  const blocks = readFileSync('docs/backup.md', 'utf8').split('```');
+  const blocks = ['backup', 'restore', 'backup-format'].flatMap((page) =>
+    readFileSync(`docs/${page}.md`, 'utf8').split('```'),
+  );
   const block = blocks.find((text) => text.startsWith(`\n${beginning}`));
-  if (block === undefined) throw new Error(`docs/backup.md has no command that begins with ${beginning}`);
+  if (block === undefined) throw new Error(`the manual has no command that begins with ${beginning}`);
   return block.trim();
 }

@@ -26,7 +26,12 @@ export interface CaptureDeps {
   /** Returns the active cluster.xml, which can change while earlier guests are copied. */
   readonly readConfig: () => Promise<{ readonly text: string; readonly config: ClusterConfig }>;
   readonly connect: (node: NodeConfig, status: StatusDocument, guest: string) => Promise<Connection>;
-  readonly scratch: string;
+  /** The scratch directory that the operator has chosen. */
+  readonly scratch?: string | undefined;
+  /** The limit for reading the disks, in bytes per second. */
+  readonly rate?: number | undefined;
+  /** The largest number of incremental backups after a full one. */
+  readonly incremental: number;
   readonly report: Report;
   /** Aborted when the operator interrupts the command. */
   readonly interrupted: AbortSignal;
@@ -41,6 +46,7 @@ export interface Captured extends Pick<Export, 'uuid' | 'consistency' | 'disks' 
 
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
+const DEFAULT_SCRATCH = '/var/lib/libvirt/images';
 const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
@@ -111,7 +117,7 @@ async function copy(
 }
 
 /** Resolves only if `work` has read one point in time. The guest is released in any case. */
-async function withExport(
+export async function withExport(
   deps: CaptureDeps,
   name: string,
   dryRun: boolean,
@@ -130,7 +136,9 @@ async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const exported = await connection.export({ guest: name, scratch: deps.scratch, ...source, dryRun });
+    const { scratch = DEFAULT_SCRATCH, rate } = deps;
+    const preferPool = deps.scratch === undefined;
+    const exported = await connection.export({ guest: name, scratch, preferPool, rate, ...source, dryRun });
     try {
       await work(exported, connection.socket, signal);
     } finally {

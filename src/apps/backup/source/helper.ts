@@ -39,7 +39,7 @@ export async function exportGuest(
     const source = await (stopped === undefined
       ? exportRunning(context, request)
       : exportStopped(context, stopped, dryRun, AbortSignal.any([over.signal, command.ended])));
-    if (!dryRun) await context.relay(runFile(guest, 'nbd'), source.socket, over.signal);
+    if (!dryRun) await context.relay(runFile(guest, 'nbd'), source.socket, over.signal, request.rate);
     command.exported(source.export);
     const checkStorage = storageCheck(context.clock, readStatus, storage);
     for (; !command.ended.aborted; await pause(context.clock, POLL_MS, command.ended)) {

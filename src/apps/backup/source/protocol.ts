@@ -14,6 +14,10 @@ export const KEEPALIVE_MS: Millis = 5_000;
 export interface ExportRequest {
   readonly guest: string;
   readonly scratch: string;
+  /** The operator has not chosen `scratch`, so it is used only if the guest's pool cannot provide the space. */
+  readonly preferPool?: boolean;
+  /** The limit for reading the disks, in bytes per second. */
+  readonly rate?: number | undefined;
   /** Only for a stopped guest. */
   readonly stopped?: StoppedGuest;
   /** The services that provide shared storage to a stopped guest on this node. */

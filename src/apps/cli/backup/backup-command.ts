@@ -30,7 +30,9 @@ import { connectTo } from './helper-login.ts';
 export interface BackupOptions {
   readonly all?: boolean;
   readonly to: string;
-  readonly scratch: string;
+  readonly scratch?: string;
+  readonly rate?: number;
+  readonly incremental?: number;
   readonly schedule?: string;
   readonly keep?: string;
   readonly after?: string;
@@ -49,7 +51,7 @@ export async function backUpGuests(
   options: BackupOptions,
 ): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
-  const { scratch, schedule, after, dryRun = false, json = false } = options;
+  const { scratch, rate, incremental = 0, schedule, after, dryRun = false, json = false } = options;
   const readConfig: CaptureDeps['readConfig'] = async () => {
     const { text } = await client.config.show();
     return { text, config: good(text) };
@@ -83,6 +85,8 @@ export async function backUpGuests(
       readConfig,
       connect: connectTo,
       scratch,
+      rate,
+      incremental,
       report,
       interrupted,
     };

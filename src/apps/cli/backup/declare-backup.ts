@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { CliError } from '../shared/run.ts';
 import { type End, subcommand } from '../shared/subcommand.ts';
+import { size } from '../storage/options.ts';
 import type { BackupOptions } from './backup-command.ts';
 
 /** `guest` must already be declared. */
@@ -20,8 +21,9 @@ export function declareBackup(program: Command, end: End): void {
       '--scratch <directory>',
       "directory on the guest's node for the blocks that it overwrites during the backup",
       (path) => resolve(path),
-      '/var/lib/libvirt/images',
     )
+    .option('--incremental <count>', 'make up to this many incremental backups after each full one', Number)
+    .option('--rate <size>', 'read at most this much per second on each node, such as 100M', size)
     .option(
       '--schedule <calendar>',
       'skip the guests that any node has backed up since this systemd calendar event',
