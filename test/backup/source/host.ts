@@ -77,6 +77,7 @@ export class Host {
         const override = Object.entries(this.replies).find(([start]) => line.startsWith(start));
         return override?.[1] ?? this.#execute(line, domain(devices));
       },
+      unlock: async () => {},
       startDetached: async (_file, args) => void this.commands.push(args.join(' ')),
       relay: async (_path, _socket, over) => void this.servers.push(over),
       runProgram: (argv, options) => {

@@ -15,6 +15,8 @@ export interface Context extends SourcePorts {
   readonly paths: BackupPaths;
   /** Never rejects. */
   attempt(argv: readonly string[], timeout?: Millis): Promise<Exit>;
+  /** Releases the guest's lock early. `attempt` must not be called afterward. */
+  unlock(): Promise<void>;
 }
 
 /** A guest whose disks are exported. */
@@ -61,7 +63,7 @@ export async function lockGuest(guest: string, seconds?: number): Promise<Contex
 
   const limit = seconds === undefined ? [] : ['--wait', String(seconds)];
   if ((await attempt(['flock', ...limit, '3'], 0)).code === 0)
-    return { ...createSourcePorts(), guest, paths, attempt };
+    return { ...createSourcePorts(), guest, paths, attempt, unlock: () => lock.close() };
   await lock.close();
   return undefined;
 }
@@ -85,4 +87,10 @@ export async function run({ attempt }: Pick<Context, 'attempt'>, argv: readonly 
 
 export function virsh({ guest }: Context, verb: string, ...args: readonly string[]): readonly string[] {
   return ['virsh', '--connect', QEMU_URI, verb, '--domain', guest, ...args];
+}
+
+export async function capacityOf(context: Context, target: string): Promise<number> {
+  const [, bytes] =
+    /^Capacity: +(\d+)$/m.exec(await run(context, virsh(context, 'domblkinfo', '--device', target))) ?? [];
+  return Number(bytes ?? fail(`libvirt does not report the size of disk ${target}`));
 }

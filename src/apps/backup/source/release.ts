@@ -4,6 +4,7 @@ import { commandFile } from '#src/host/installation.ts';
 import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { type BackupRecord, bootTime, JOB_SOCKET, readBackupRecord } from '#src/libvirt/backup-record.ts';
 import { type Context, lockGuest, reasonOf, run, virsh } from './context.ts';
+import { removeUnusedScratch } from './scratch-volume.ts';
 
 /** A check that began during the freeze may report its failure this much later. */
 export const AFTER_THAW_MS: Millis = 30_000;
@@ -43,8 +44,12 @@ export async function startGuard(context: Context): Promise<void> {
 }
 
 /** `picket backup-helper --release`. */
-export async function guard(guest: string): Promise<void> {
-  await release((await lockGuest(guest)) ?? fail(`cannot lock the backup of ${guest}`), GUARD_MS);
+export async function guard(guest: string, lock: typeof lockGuest = lockGuest): Promise<void> {
+  const context = (await lock(guest)) ?? fail(`cannot lock the backup of ${guest}`);
+  await release(context, GUARD_MS);
+  // The next backup of the guest must not wait for LVM.
+  await context.unlock();
+  await removeUnusedScratch(context);
 }
 
 export async function hasJob(context: Context): Promise<boolean> {

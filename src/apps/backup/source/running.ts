@@ -10,10 +10,10 @@ import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { parseJobInfo } from '#src/libvirt/readings.ts';
 import { definitionFile, firmwareFiles, omittedDisks, writableDisks } from './contents.ts';
-import { type Context, reasonOf, run, type Source, virsh } from './context.ts';
+import { type Context, capacityOf, reasonOf, run, type Source, virsh } from './context.ts';
 import { type Export, type ExportRequest, RUN_DIRECTORY, runFile } from './protocol.ts';
 import { AFTER_THAW_MS, agentResponds, hasJob, startGuard, thaw, writeRecord } from './release.ts';
-import { requireScratchSpace } from './scratch.ts';
+import { openScratch } from './scratch.ts';
 
 /** AppArmor and SELinux allow QEMU to create a socket only in its own directory below this one. */
 const DOMAIN_DIRECTORIES = '/var/lib/libvirt/qemu';
@@ -21,9 +21,13 @@ const DOMAIN_DIRECTORIES = '/var/lib/libvirt/qemu';
 const STARTING_MS: Millis = 180_000;
 
 /** The caller must call `release`, even if this fails. */
-export async function exportRunning(context: Context, { scratch, dryRun }: ExportRequest): Promise<Source> {
+export async function exportRunning(context: Context, request: ExportRequest): Promise<Source> {
   const { guest, clock, files, paths } = context;
+  const { dryRun } = request;
   if (await isXenHost(files)) fail('libvirt cannot back up a running Xen guest. Stop the guest first');
+  if (!dryRun) await startGuard(context);
+  // This can be slow, so it precedes the queries of the guest, and the record that a migration waits for.
+  const scratch = await openScratch(context, request);
   const live = await run(context, virsh(context, 'dumpxml'));
   const domainId =
     readTree(live)?.attributes['id'] ??
@@ -48,7 +52,7 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   async function poll(): Promise<void> {
     const cause = await readTextOrEmpty(files, paths.cancel);
     if (cause !== '') fail(`the backup was canceled because ${cause}. Run it again`);
-    await requireScratchSpace(files, scratch);
+    await scratch.requireSpace();
   }
 
   await files.rm(paths.cancel, { force: true });
@@ -56,6 +60,7 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   const { uuid = '', agent } = parseDomain(live) ?? {};
   const hasAgent = agent === 'connected' && (await agentResponds(context));
   const warnings = [
+    ...scratch.warnings,
     ...omittedDisks(disks, live, inactive),
     ...(agent === 'none' || hasAgent
       ? []
@@ -63,11 +68,12 @@ export async function exportRunning(context: Context, { scratch, dryRun }: Expor
   ];
 
   async function begin(): Promise<Pick<Export, 'time' | 'consistency' | 'files'>> {
-    const scratchFiles = disks.map(({ target }) => `${scratch}/picket-backup-${uuid}-${target}.scratch`);
+    const scratchFiles = disks.map(
+      ({ target }) => `${scratch.directory}/picket-backup-${uuid}-${target}.scratch`,
+    );
     // A host crash during an earlier start may have left these files.
     for (const file of [...scratchFiles, socket]) await files.rm(file, { force: true });
     await files.writeFile(runFile(guest, 'xml'), jobXml(live, disks, scratchFiles, socket));
-    await startGuard(context);
     const excused = (time: Millis): Millis => bootTime(clock) + time;
     const record: BackupRecord = {
       phase: 'starting',
@@ -156,10 +162,4 @@ function jobXml(
       : `<disk name="${target}" backup="yes" type="file"><scratch file="${escaped(file)}"/></disk>`;
   });
   return `<domainbackup mode="pull"><server transport="unix" socket="${escaped(socket)}"/><disks>${elements.join('')}</disks></domainbackup>`;
-}
-
-async function capacityOf(context: Context, target: string): Promise<number> {
-  const [, bytes] =
-    /^Capacity: +(\d+)$/m.exec(await run(context, virsh(context, 'domblkinfo', '--device', target))) ?? [];
-  return Number(bytes ?? fail(`libvirt does not report the size of disk ${target}`));
 }

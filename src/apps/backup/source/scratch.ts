@@ -2,10 +2,23 @@
 import { fail } from '#src/apps/storage/node.ts';
 import { MIB, sizeText } from '#src/apps/storage/values.ts';
 import { errorMessage } from '#src/host/ports.ts';
+import type { Context } from './context.ts';
 import type { SourceFiles } from './ports.ts';
+import type { ExportRequest } from './protocol.ts';
+
+export interface Scratch {
+  readonly directory: string;
+  readonly warnings: readonly string[];
+  /** Throws if the backup must be aborted, because the space is about to run out. */
+  requireSpace(): Promise<void>;
+}
 
 /** A guest on fast disks can write this much between two checks and during the abort. */
 const LARGEST_RESERVE = 4096 * MIB;
+
+export async function openScratch({ files }: Context, { scratch }: ExportRequest): Promise<Scratch> {
+  return { directory: scratch, warnings: [], requireSpace: () => requireScratchSpace(files, scratch) };
+}
 
 export async function requireScratchSpace(files: SourceFiles, directory: string): Promise<void> {
   const { bavail, blocks, bsize } = await files
