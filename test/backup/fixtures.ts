@@ -60,10 +60,12 @@ export async function backUp(
   disks: readonly NbdDisk[],
   changes: Partial<Description> = {},
   guest = 'web0',
+  config?: string,
 ): Promise<BackupSummary> {
   const writer = await store.begin(guest, changes.cluster ?? DESCRIPTION.cluster, changes.clusterId);
   try {
     await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
+    if (config !== undefined) await writer.addConfig(Buffer.from(config));
     for (const disk of disks) await writer.addDisk(disk);
     return await writer.commit({ ...DESCRIPTION, ...changes });
   } finally {

@@ -93,10 +93,13 @@ function backupOf(local: Node, contents: Contents): Backup {
     latestOf: isLatest ? '' : undefined,
     skipped: contents.skipped,
     manifest,
-    readFile: async ({ role }) =>
-      Buffer.from(
+    verify: async () => {},
+    readFile: async (file) => {
+      const role = manifest.files.find(({ name }) => name === file.name)?.role;
+      return Buffer.from(
         role === 'definition' ? edit(domainXml(guest, disks.join('') + devices)) : `restored ${role}`,
-      ),
+      );
+    },
     async copyDisk({ name, target }, path, { signal } = {}) {
       await Promise.race([
         local.run(['qemu-img', 'convert', '--target-is-zero', name, path]),

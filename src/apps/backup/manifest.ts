@@ -11,6 +11,7 @@ import { fail } from '../storage/node.ts';
 export const FORMAT = 1;
 export const MANIFEST_FILE = 'manifest.json';
 export const DEFINITION_FILE = 'domain.xml';
+export const CONFIG_FILE = 'cluster.xml';
 export const CHECKSUM_FILE = 'SHA256SUMS';
 /** The limit for the files other than disks, which are read into memory. The UEFI variables of an ARM guest take 64 MiB. */
 export const LARGEST_STATE_FILE: number = 128 << 20;
@@ -64,6 +65,8 @@ export interface Manifest extends Description {
   readonly guest: string;
   readonly files: readonly StateFile[];
   readonly disks: readonly StoredDisk[];
+  /** cluster.xml without its secrets. It is not in `files`, because version 0.2.0 refuses unknown roles. */
+  readonly config?: StoredFile;
 }
 
 /** Such a name is neither a path nor an option, and `sha256sum` does not escape it. */
@@ -105,6 +108,7 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
     ),
   }),
   files: list(object({ role: oneOf(ROLES), name: fileName, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
+  config: v.exactOptional(object({ name: fileName, size: bytes(0, LARGEST_STATE_FILE), sha256 })),
   disks: list(
     object({
       target: matching(/^[a-z]\w{1,31}$/, 'must be a device name such as vda'),
@@ -132,6 +136,15 @@ export function stateFile(role: FileRole, name: string, data: Uint8Array): State
   return { role, name, size: data.length, sha256: sha256Of(data) };
 }
 
+export function configFile(data: Uint8Array): StoredFile {
+  return { name: CONFIG_FILE, size: data.length, sha256: sha256Of(data) };
+}
+
+/** Returns the files other than disks. */
+export function smallFiles({ files, config }: Manifest): readonly StoredFile[] {
+  return config === undefined ? files : [...files, config];
+}
+
 function isReserved(text: string): boolean {
   return text === MANIFEST_FILE || text === CHECKSUM_FILE;
 }
@@ -143,7 +156,7 @@ function isReserved(text: string): boolean {
 export function closingFiles(manifest: Manifest): ReadonlyMap<string, Buffer> {
   const checked = validate(manifest, (problem) => fail(`cannot write the backup's manifest: ${problem}`));
   const text = Buffer.from(`${JSON.stringify(checked, undefined, 2)}\n`);
-  const listed = [...checked.files, ...checked.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
+  const listed = [...smallFiles(checked), ...checked.disks, { name: MANIFEST_FILE, sha256: sha256Of(text) }];
   const checksums = Buffer.from(listed.map((file) => `${file.sha256}  ${file.name}\n`).join(''));
   return new Map([
     [CHECKSUM_FILE, checksums],
@@ -172,7 +185,7 @@ function validate(value: unknown, refuse: (problem: string) => never): Manifest 
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (!result.success) return refuse(describe(result.issues[0]));
   const { files, disks } = result.output;
-  const names = [...files, ...disks].map((file) => file.name);
+  const names = [...smallFiles(result.output), ...disks].map((file) => file.name);
   const clash = names.find(isReserved) ?? repeated(names);
   if (clash !== undefined) refuse(`the file name ${clash} is used twice`);
   const target = repeated(disks.map((disk) => disk.target));

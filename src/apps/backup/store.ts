@@ -2,7 +2,7 @@
  * The interfaces of the places that hold backups. A store is accessed from the node that runs the command, and all paths
  * and sockets are on that node. Failures are thrown as HostError, with the location, the cause and a remedy.
  */
-import type { Description, FileRole, Manifest, StateFile, StoredDisk } from './manifest.ts';
+import type { Description, FileRole, Manifest, StoredDisk, StoredFile } from './manifest.ts';
 
 export interface Transfer {
   /** Receives the bytes of the disk that remain, as `progressMeter` expects them. */
@@ -20,20 +20,32 @@ export interface NbdDisk extends Pick<StoredDisk, 'target' | 'virtualSize'> {
 export interface BackupStore {
   /** For messages and records. It contains no password. */
   readonly location: string;
+  /** Verifies that this node can write to the store, and leaves nothing behind. */
+  check(): Promise<void>;
   /** Verifies that the store is usable, so call it before touching the guest. Must be followed by `commit` or `discard`. */
   begin(guest: string, cluster: string, clusterId?: string): Promise<BackupWriter>;
-  /** Lists the backups that any cluster has made of guests with these names, except those that an operator has pinned. */
-  list(guests: readonly string[]): Promise<readonly ListedBackup[]>;
+  /** Lists the backups that any cluster has made of guests with these names, or of all guests. Each guest's oldest is first. */
+  list(guests?: readonly string[]): Promise<readonly ListedBackup[]>;
   remove(backups: readonly ListedBackup[], signal: AbortSignal): Promise<void>;
 }
 
 export interface ListedBackup {
   readonly source: string;
+  /** Empty for damage that may affect any guest, which is listed only together with all guests. */
   readonly guest: string;
   /** Its directory, or the IDs of its snapshots. */
   readonly parts: readonly string[];
   /** Undefined if the backup is incomplete, or if damage is evident without reading its disks. */
   readonly origin: Origin | undefined;
+  /** Why `origin` is undefined. */
+  readonly problem?: string | undefined;
+  /** What is known about the origin, even of a damaged backup. */
+  readonly label: Partial<Origin>;
+  /** An operator has excluded it from the retention. */
+  readonly isPinned: boolean;
+  /** The bytes of its files, before any deduplication. */
+  readonly size: number | undefined;
+  open(): Promise<Backup>;
 }
 
 export interface Origin extends Pick<Description, 'cluster' | 'time'> {
@@ -51,6 +63,8 @@ export interface BackupSummary {
 export interface BackupWriter {
   /** `name` has only letters, digits, dots, hyphens and underscores. The definition is named DEFINITION_FILE. */
   addFile(role: FileRole, name: string, data: Uint8Array): Promise<void>;
+  /** Saves CONFIG_FILE. */
+  addConfig(data: Uint8Array): Promise<void>;
   addDisk(disk: NbdDisk, transfer?: Transfer): Promise<void>;
   /**
    * Writes the manifest. The backup is complete and durable when this resolves. A store may first read all disks back
@@ -70,7 +84,13 @@ export interface Backup extends BackupSummary {
   readonly latestOf?: string | undefined;
   /** The source of a newer backup that was not selected, because it is from another cluster. */
   readonly skipped?: string | undefined;
-  readFile(file: StateFile): Promise<Uint8Array>;
+  /** The saved cluster.xml is checked only here and by `verify`, because the guest can be restored without it. */
+  readFile(file: StoredFile): Promise<Uint8Array>;
+  /**
+   * Reads all files and compares their checksums, without writing. The progress is that of all disks together.
+   * A store may record intact files in `verified`, and skip them for other backups that share them.
+   */
+  verify(transfer?: Transfer, verified?: Set<string>): Promise<void>;
   /**
    * Writes the disk in raw format to an existing block device or file, which reads as zeros and has at least
    * `virtualSize` bytes. The data is durable when this resolves. After a rejection, the target may hold damaged data.

@@ -1,8 +1,8 @@
 /** Collects the diagnostics of one host for a period. It changes nothing and does not require the daemon. */
 import type { AgentRegistry } from '#src/agents/agent.ts';
+import { createCleaner } from '#src/config/secrets/cleaner.ts';
 import { secretAttributes } from '#src/config/secrets/secrets.ts';
 import { type Clock, type Commands, errorMessage, type Files, type Millis } from '#src/host/ports.ts';
-import { createCleaner } from './cleaner.ts';
 import { hardwareFile } from './hardware.ts';
 import { type Gap, type HostPart, PART_LIMIT, type ReportFile, type Span } from './host-part.ts';
 import { knownSecrets, type Places } from './known-secrets.ts';

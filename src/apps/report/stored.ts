@@ -1,7 +1,8 @@
 /** Reads the state that is stored on this host: events, the ledger, cluster.xml versions and guest definitions. */
+
+import type { Cleaner } from '#src/config/secrets/cleaner.ts';
 import { parseJson } from '#src/host/json.ts';
 import { type Files, HostError, readText } from '#src/host/ports.ts';
-import type { Cleaner } from './cleaner.ts';
 import { type Gap, type ReportFile, type Span, safeName } from './host-part.ts';
 import type { Places } from './known-secrets.ts';
 

@@ -1,7 +1,7 @@
 /** The links to the web page in the ledger: a revocation holds through every absence, split and merge. */
 import { expect, test } from 'vitest';
 import type { ClusterLinks } from '#src/api/types/web-links.ts';
-import { createCleaner } from '#src/apps/report/cleaner.ts';
+import { createCleaner } from '#src/config/secrets/cleaner.ts';
 import { toLedger } from '#src/membership/ledger.ts';
 import type { LedgerRecord } from '#src/membership/types.ts';
 import { MAX_LINKS, removals } from '#src/reporting/web/records.ts';

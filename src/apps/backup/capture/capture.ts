@@ -18,6 +18,7 @@ import { UNKNOWN_MS, WATCH_MS } from '../source/storage-watch.ts';
 import type { BackupStore, BackupWriter } from '../store.ts';
 import type { Connection } from './connection.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
+import { withoutSecrets } from './saved-config.ts';
 import { settingsOf } from './settings.ts';
 
 export interface CaptureDeps {
@@ -66,6 +67,7 @@ export async function captureGuest(
   const { clusterId } = await retryTemporary(deps.clock, () => deps.client.status(), deps.interrupted);
   const writer = await store.begin(name, config.name, clusterId);
   try {
+    await writer.addConfig(Buffer.from(withoutSecrets(text)));
     const { node, uuid, time, consistency, disks, warnings } = await withExport(
       deps,
       name,

@@ -16,12 +16,13 @@ import {
   type StoredDisk,
   type StoredFile,
   sha256Of,
+  smallFiles,
   USE_ANOTHER,
 } from '../manifest.ts';
 import { type ClusterIdentity, eligibleBackups } from '../selection.ts';
 import type { Backup, ListedBackup, Transfer } from '../store.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
-import { backupsIn, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
+import { allBackupsIn, backupsIn, guestDirectory, guestsIn, INCOMPLETE, namesIn } from './layout.ts';
 
 const LARGEST_MANIFEST = 1 << 20;
 const MISMATCH = 'does not match its checksum';
@@ -56,13 +57,25 @@ export async function openDirectoryBackup(source: string, local?: ClusterIdentit
 
 export async function listDirectory(
   directory: string,
-  guests: readonly string[],
+  guests?: readonly string[],
 ): Promise<readonly ListedBackup[]> {
+  if (guests === undefined && !(await exists(directory)))
+    fail(`${directory} does not exist on this node. Check the path, and mount its file system`);
   const listed: ListedBackup[] = [];
-  for (const guest of guests)
-    for (const source of await backupsIn(guestDirectory(directory, guest))) {
-      const backup = await openOne(source).catch(() => undefined);
-      listed.push({ source, guest, parts: [source], origin: backup?.manifest });
+  for (const guest of guests ?? (await guestsIn(directory)))
+    for (const { path: source, time, isPinned } of await allBackupsIn(guestDirectory(directory, guest))) {
+      // A name such as TIMESTAMP.tar belongs to the operator's own scripts.
+      if (isPinned && (await namesIn(source)).length === 0) continue;
+      const open = (): Promise<Backup> => openOne(source);
+      const { origin, problem } = await open().then(
+        ({ manifest }) => ({ origin: manifest, problem: undefined }),
+        (error: unknown) => ({ origin: undefined, problem: errorMessage(error) }),
+      );
+      const manifest = origin ?? (await readManifest(source).catch(() => undefined));
+      const size =
+        manifest && [...smallFiles(manifest), ...manifest.disks].reduce((sum, file) => sum + file.size, 0);
+      const label = manifest ?? { time };
+      listed.push({ source, guest, parts: [source], origin, problem, label, isPinned, size, open });
     }
   return listed;
 }
@@ -99,6 +112,8 @@ async function openOne(source: string): Promise<Backup> {
         const data = await handle.readFile();
         return sha256Of(data) === file.sha256 ? data : damaged(source, file.name, MISMATCH);
       }),
+    verify: (transfer = {}, verified = new Set()) =>
+      verifyFiles(source, manifest, transfer, verified).finally(() => transfer.signal?.throwIfAborted()),
     async copyDisk(disk, path, transfer = {}) {
       const target = resolve(path);
       await withDisk(source, disk, (handle) => copyDisk(source, disk, handle, target, transfer)).finally(() =>
@@ -106,6 +121,28 @@ async function openOne(source: string): Promise<Backup> {
       );
     },
   };
+}
+
+async function verifyFiles(
+  source: string,
+  manifest: Manifest,
+  transfer: Transfer,
+  verified: Set<string>,
+): Promise<void> {
+  let later = manifest.disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+  const others = smallFiles(manifest).map((file) => ({ ...file, virtualSize: 0 }));
+  for (const file of [...manifest.disks, ...others]) {
+    later -= file.virtualSize;
+    const key = `${file.sha256} ${join(source, file.name)}`;
+    if (verified.has(key)) continue;
+    const onProgress = (left: number): void =>
+      transfer.onProgress?.(later + (file.virtualSize * left) / file.size);
+    const found = await withStored(source, file, (handle) =>
+      sha256OfFile(handle, { ...transfer, onProgress }),
+    );
+    if (found !== file.sha256) damaged(source, file.name, MISMATCH);
+    verified.add(key);
+  }
 }
 
 async function readManifest(source: string): Promise<Manifest> {

@@ -10,7 +10,9 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 import { HostError } from '#src/host/ports.ts';
 import { fail } from '../../storage/node.ts';
 import {
+  CONFIG_FILE,
   closingFiles,
+  configFile,
   FORMAT,
   type Manifest,
   type StateFile,
@@ -32,6 +34,11 @@ export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupSt
   const directory = resolve(path);
   return {
     location: directory,
+    check: () =>
+      explaining(directory, undefined, async () => {
+        await requireTarget(directory, fstab);
+        await probe(directory);
+      }),
     begin: (guest) =>
       explaining(directory, undefined, async () => {
         await requireTarget(directory, fstab);
@@ -46,6 +53,20 @@ export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupSt
         }
       }),
   };
+}
+
+/** No guest's directory begins with a dot, so this does not disturb a backup in progress. */
+async function probe(directory: string): Promise<void> {
+  await requireReserve(directory);
+  const path = await mkdtemp(join(directory, '.picket-check-'));
+  try {
+    await requirePrivate(path);
+    await using lock = await takeLock(path, 'a guest');
+    await lock.writeFile('\n');
+    await lock.sync();
+  } finally {
+    await rm(path, { recursive: true, force: true });
+  }
 }
 
 async function begin(directory: string, guest: string): Promise<BackupWriter> {
@@ -109,6 +130,7 @@ function createWriter(
   discard: () => Promise<void>,
 ): BackupWriter {
   const files: StateFile[] = [];
+  let config: Manifest['config'];
   const disks: Omit<StoredDisk, 'sha256'>[] = [];
 
   async function write(name: string, data: Uint8Array): Promise<void> {
@@ -174,11 +196,23 @@ function createWriter(
         await write(name, data);
         files.push(file);
       }),
+    addConfig: (data) =>
+      explaining(directory, undefined, async () => {
+        await write(CONFIG_FILE, data);
+        config = configFile(data);
+      }),
     addDisk: (disk, transfer = {}) => explaining(directory, transfer.signal, () => addDisk(disk, transfer)),
     commit: (description, transfer = {}) =>
       explaining(directory, transfer.signal, async () => {
         const hashed = await hashDisks(transfer);
-        const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks: hashed };
+        const manifest: Manifest = {
+          ...description,
+          format: FORMAT,
+          guest,
+          files,
+          disks: hashed,
+          ...(config && { config }),
+        };
         const source = await publish(manifest);
         await discard();
         return { source, manifest };

@@ -10,15 +10,25 @@ import {
   MANIFEST_FILE,
   parseManifest,
   type StoredDisk,
+  type StoredFile,
   sha256Of,
+  smallFiles,
   USE_ANOTHER,
 } from '../manifest.ts';
 import { type Environment, onAbort } from '../programs.ts';
 import type { ClusterIdentity } from '../selection.ts';
-import type { Backup, Transfer } from '../store.ts';
+import type { Backup, ListedBackup, Transfer } from '../store.ts';
 import { type Repository, refuseSecret, repositoryOf } from './location.ts';
 import { checkRestic, startRestic } from './process.ts';
-import { listBackups, type Part, pathOf, type SavedBackup, selectBackup, sourceOf } from './snapshots.ts';
+import {
+  archiveSizes,
+  listBackups,
+  type Part,
+  pathOf,
+  type SavedBackup,
+  selectBackup,
+  sourceOf,
+} from './snapshots.ts';
 import { writeSparse } from './sparse.ts';
 import { readTar, type TarReader } from './tar.ts';
 
@@ -51,6 +61,41 @@ export async function openResticBackup(
   };
 }
 
+export async function listRepository(
+  repository: Repository,
+  guests?: readonly string[],
+): Promise<readonly ListedBackup[]> {
+  const [{ backups, unreadable }, sizes] = await Promise.all([
+    listBackups(repository),
+    archiveSizes(repository),
+  ]);
+  const listed = backups
+    .filter(({ guest }) => guests?.includes(guest) ?? true)
+    .map((saved): ListedBackup => {
+      const source = sourceOf(repository, saved);
+      const label = { ...saved, time: saved.time.toISOString() };
+      return {
+        source,
+        guest: saved.guest,
+        parts: [saved.archive, saved.index ?? []].flat(),
+        ...(saved.index === undefined
+          ? {
+              origin: undefined,
+              problem: `${source} is incomplete: it has no index, so it was interrupted or is still being written`,
+            }
+          : { origin: label }),
+        label,
+        isPinned: saved.isPinned === true,
+        size: sizes.get(saved.archive),
+        open: () => readBackup(repository, saved),
+      };
+    });
+  if (guests !== undefined || unreadable === undefined) return listed;
+  const problem = `${repository.location} has an unreadable snapshot: ${unreadable}. Run restic check`;
+  const unknown = { guest: '', parts: [], origin: undefined, label: {}, isPinned: false, size: undefined };
+  return [...listed, { ...unknown, source: repository.location, problem, open: async () => fail(problem) }];
+}
+
 async function readBackup(repository: Repository, saved: SavedBackup): Promise<Backup> {
   const source = sourceOf(repository, saved);
   const damaged = (cause: string): never => fail(`${source} is damaged: ${cause}. ${USE_ANOTHER}`);
@@ -61,9 +106,11 @@ async function readBackup(repository: Repository, saved: SavedBackup): Promise<B
     contents.get(MANIFEST_FILE) ??
     fail(`${source} is incomplete: it has no ${MANIFEST_FILE}. ${USE_ANOTHER}`);
   const manifest = parseManifest(text.toString(), `${MANIFEST_FILE} of ${source}`);
-  const contentOf = (name: string): Buffer => contents.get(name) ?? damaged(`${name} is missing`);
-  for (const { name, sha256 } of manifest.files)
-    if (sha256Of(contentOf(name)) !== sha256) damaged(`the checksum of ${name} does not match`);
+  function contentOf({ name, sha256 }: StoredFile, members = contents): Buffer {
+    const data = members.get(name) ?? damaged(`${name} is missing`);
+    return sha256Of(data) === sha256 ? data : damaged(`the checksum of ${name} does not match`);
+  }
+  for (const file of manifest.files) contentOf(file);
   for (const { name, format, size, virtualSize } of manifest.disks)
     if (format !== 'raw' || size !== virtualSize) damaged(`${name} is not a raw image of the disk`);
   /** restic cannot seek, so the download of one disk continues for the next. */
@@ -94,7 +141,25 @@ async function readBackup(repository: Repository, saved: SavedBackup): Promise<B
   return {
     source,
     manifest,
-    readFile: async ({ name }) => contentOf(name),
+    readFile: async (file) => contentOf(file),
+    async verify({ onProgress, signal } = {}) {
+      signal?.throwIfAborted();
+      const archive = download(repository, saved, 'archive');
+      using _ = onAbort(signal, archive.close);
+      let remaining = manifest.disks.reduce((sum, { size }) => sum + size, 0);
+      try {
+        for (const disk of manifest.disks)
+          for await (const { length } of verified(archive, disk, {})) {
+            remaining -= length;
+            onProgress?.(remaining);
+          }
+        for (const members of [contents, await readSmallFiles(archive)])
+          for (const file of smallFiles(manifest)) contentOf(file, members);
+      } finally {
+        await archive.close();
+        signal?.throwIfAborted();
+      }
+    },
     async copyDisk(disk, path, transfer = {}) {
       const { signal } = transfer;
       signal?.throwIfAborted();

@@ -55,6 +55,10 @@ const Snapshots = v.nullable(
   ),
 );
 
+const Matches = v.array(
+  v.object({ snapshot: v.string(), matches: v.array(v.object({ size: v.optional(v.number(), 0) })) }),
+);
+
 export function pathOf(guest: string, part: Part): string {
   return part === 'archive' ? `/${guest}.tar` : `/${guest}.index`;
 }
@@ -120,6 +124,17 @@ export async function listBackups(repository: Repository): Promise<Listing> {
     backups: backups.toSorted((a, b) => a.time.getTime() - b.time.getTime()),
     unreadable: /^(?:could not load snapshot|Ignoring ).*/m.exec(repository.redact(stderr))?.[0],
   };
+}
+
+/** Returns the size of each archive by its snapshot ID. Before version 0.17, a snapshot does not record its size. */
+export async function archiveSizes(repository: Repository): Promise<ReadonlyMap<string, number | undefined>> {
+  const args = ['find', '--no-lock', '--json', `--tag=${TAG}`, '*.tar'];
+  // A damaged repository must still be listed.
+  const found = await queryRestic(repository, args).catch(() => undefined);
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), Matches), found?.stdout);
+  return new Map(
+    parsed.success ? parsed.output.map(({ snapshot, matches }) => [snapshot, matches[0]?.size]) : [],
+  );
 }
 
 /**

@@ -5,6 +5,7 @@ import { createClock } from '#src/host/clock.ts';
 import type { Millis } from '#src/host/ports.ts';
 import {
   closingFiles,
+  configFile,
   FORMAT,
   type Manifest,
   type StateFile,
@@ -15,7 +16,8 @@ import { type Environment, failureText, onAbort, startProgram } from '../program
 import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
 import { type Repository, repositoryOf } from './location.ts';
 import { checkRestic, queryRestic, startRestic } from './process.ts';
-import { listBackups, snapshotOptions, sourceOf } from './snapshots.ts';
+import { listRepository } from './reader.ts';
+import { snapshotOptions, sourceOf } from './snapshots.ts';
 import { END_OF_ARCHIVE, tarHeader, tarPadding } from './tar.ts';
 import { startUpload, type Upload } from './upload.ts';
 
@@ -24,27 +26,23 @@ const UNLOCK_MS: Millis = 5_000;
 
 export function openResticStore(name: string, environment: Environment): BackupStore {
   const repository = repositoryOf(name, environment);
+  async function check(): Promise<void> {
+    const { code } = await startProgram(['nbdcopy', '--version'], ['ignore', 'ignore', 'pipe']).exited;
+    if (code !== 0)
+      fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
+    // This removes only the locks of dead processes, which would block `restic forget` forever.
+    await queryRestic(repository, ['unlock']);
+    // This takes a lock, so it fails if the repository is read-only or is being pruned.
+    await queryRestic(repository, ['cat', 'config']);
+  }
   return {
     location: repository.location,
+    check,
     async begin(guest, cluster, clusterId) {
-      const { code } = await startProgram(['nbdcopy', '--version'], ['ignore', 'ignore', 'pipe']).exited;
-      if (code !== 0)
-        fail('nbdcopy is not installed on this node. Install the package libnbd-bin (libnbd in RHEL)');
-      // This removes only the locks of dead processes, which would block `restic forget` forever.
-      await queryRestic(repository, ['unlock']);
-      // This takes a lock, so it fails if the repository is read-only or is being pruned.
-      await queryRestic(repository, ['cat', 'config']);
+      await check();
       return createWriter(repository, guest, cluster, clusterId);
     },
-    list: async (guests) =>
-      (await listBackups(repository)).backups
-        .filter(({ guest, isPinned }) => guests.includes(guest) && !isPinned)
-        .map((saved) => ({
-          source: sourceOf(repository, saved),
-          guest: saved.guest,
-          parts: [saved.archive, saved.index ?? []].flat(),
-          origin: saved.index === undefined ? undefined : { ...saved, time: saved.time.toISOString() },
-        })),
+    list: (guests) => listRepository(repository, guests),
     async remove(backups, signal) {
       await queryRestic(repository, ['unlock']);
       signal.throwIfAborted();
@@ -63,6 +61,7 @@ function createWriter(
   clusterId: string | undefined,
 ): BackupWriter {
   const files: StateFile[] = [];
+  let config: Manifest['config'];
   const disks: StoredDisk[] = [];
   /** The members that follow the disks in the archive, and that the index repeats. */
   const trailer: Uint8Array[] = [];
@@ -93,6 +92,10 @@ function createWriter(
       files.push(stateFile(role, name, data));
       append(name, data);
     },
+    async addConfig(data) {
+      config = configFile(data);
+      append(config.name, data);
+    },
     async addDisk(disk, transfer = {}) {
       const { target, virtualSize: size } = disk;
       const name = `${target}.raw`;
@@ -104,7 +107,14 @@ function createWriter(
       });
     },
     async commit(description, transfer = {}) {
-      const manifest: Manifest = { ...description, format: FORMAT, guest, files, disks };
+      const manifest: Manifest = {
+        ...description,
+        format: FORMAT,
+        guest,
+        files,
+        disks,
+        ...(config && { config }),
+      };
       for (const [name, data] of closingFiles(manifest)) append(name, data);
       await uploading(await archive(), transfer, finish);
       upload = await startUpload(

@@ -40,7 +40,7 @@ export async function applyRetention(
     );
     return [];
   }
-  const listed = await store.list(saved.map(({ guest }) => guest));
+  const listed = (await store.list(saved.map(({ guest }) => guest))).filter(({ isPinned }) => !isPinned);
   function reportSkipped(kind: string, matches: (backup: ListedBackup) => boolean): void {
     const sources = listed.filter(matches).map(({ source }) => source);
     if (sources.length > 0)

@@ -3,9 +3,9 @@
  * This is stricter than the daemon's own log, because a report is shared with third parties.
  */
 import { mapTexts } from '#src/config/safe-text.ts';
-import { createRedactor } from '#src/config/secrets/redactor.ts';
-import { isSecretName, MASK, type Part, replaceParts } from '#src/config/secrets/secret-parts.ts';
-import { maskSecrets } from '#src/config/secrets/secrets.ts';
+import { createRedactor } from './redactor.ts';
+import { isSecretName, MASK, type Part, replaceParts } from './secret-parts.ts';
+import { maskSecrets } from './secrets.ts';
 
 export interface Cleaner {
   /** Redacts program output or a log. */

@@ -1,0 +1,22 @@
+/** Prepares cluster.xml for a backup. This is stricter than `picket config show`, because a backup leaves the hosts. */
+
+import { heldGuests } from '#src/config/edit/held-guests.ts';
+import { createCleaner } from '#src/config/secrets/cleaner.ts';
+import { isSecretName, MASK } from '#src/config/secrets/secret-parts.ts';
+
+const COMMENT = /(?:\n[ \t]*)?<!--.*?-->/gs;
+const VALUE = /(=\s*)(["'])(.*?)\2/gs;
+/** A command may call a webhook, whose path or user name acts as its password. */
+const URL_PATH = /(https?:\/\/[^\s/?]+[/?])(?:(?!&quot;|&apos;)[^\s"'])+/gi;
+const URL_USER = /(https?:\/\/)[^\s/:@]+(?=@)/gi;
+
+/** Comments are removed, because no rule finds every secret in free text. The exception is a guest during its rollback. */
+export function withoutSecrets(clusterXml: string): string {
+  const clean = createCleaner([], isSecretName);
+  return clean
+    .xml(clusterXml.replaceAll(COMMENT, (comment) => (heldGuests(comment).length > 0 ? comment : '')))
+    .replaceAll(VALUE, (_, equals: string, quote: string, value: string) => {
+      const masked = clean.text(value).replaceAll(URL_PATH, `$1${MASK}`).replaceAll(URL_USER, `$1${MASK}`);
+      return `${equals}${quote}${masked}${quote}`;
+    });
+}
