@@ -1,4 +1,5 @@
 /** Recognizes the retention commands from the manual of 0.2.0, which also delete the backups of other clusters. */
+import { parseVariables } from './environment-file.ts';
 
 /** `--host` is not sufficient, because clusters can have the same name. */
 export function isUnsafeRetention(command: string): boolean {
@@ -8,8 +9,6 @@ export function isUnsafeRetention(command: string): boolean {
 
 export const BACKUP_SETTINGS = '/etc/picket/backup.env';
 
-/** `settings` is an EnvironmentFile of systemd, in which the last assignment applies and a value can span lines. */
 export function hasUnsafeRetention(settings: string): boolean {
-  const assignments = settings.match(/^[^\S\n]*AFTER[ \t]*=(?:'[^']*'|"(?:\\.|[^"\\])*"|\\.|[^\n\r])*/gms);
-  return isUnsafeRetention(assignments?.at(-1) ?? '');
+  return isUnsafeRetention(parseVariables(settings)['AFTER'] ?? '');
 }
