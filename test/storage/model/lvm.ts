@@ -192,6 +192,8 @@ export const LVM_CHANGES: Programs = {
     groupOf(call, group).volumes.delete(name);
   },
   blkdiscard({ world, host, last, value }) {
+    const lun = world.sharedFiles.get(last);
+    if (lun !== undefined) return void Object.assign(lun, { content: 'zeros' });
     const volume = volumeAt(world, host, last);
     const start = Number(value('--offset'));
     const end = start + Number(value('--length'));

@@ -142,7 +142,9 @@ export function putFile(files: Host['files'], path: string, content: string, mod
   files.set(path, { content, mode, size: content.length });
 }
 
+/** /nfs and the devices in /dev/san are always shared. */
 export function filesFor(world: World, host: Host, path: string): Host['files'] {
+  if (/^\/(nfs|dev\/san)\b/.test(path)) return world.sharedFiles;
   return path.startsWith('/images') && world.owners.has(`service:storage@${host.name}`)
     ? world.sharedFiles
     : host.files;

@@ -59,7 +59,12 @@ export const SYSTEM_QUERIES: Programs = {
   ss: ({ host }) => host.ports.map((port) => `LISTEN 0 128 0.0.0.0:${port} 0.0.0.0:*\n`).join(''),
   realpath: ({ operands }) => `${operands.map(normalize).join('\0')}\0`,
   test: (call) =>
-    (call.last === '/images' && isMounted(call)) || below(call, call.last).length > 0 || refuse(''),
+    (!call.has('-L') &&
+      ((call.last === '/images' && isMounted(call)) || below(call, call.last).length > 0)) ||
+    refuse(''),
+  // The script that identifies disks. The model has no links.
+  'sh -c': ({ args }) => args.slice(2).join('\n'),
+  cmp: (call) => fileAt(call, call.last).content === 'zeros' || refuse('differ'),
   find: (call) =>
     below(call, call.last)
       .map(([path, { size, mode }]) => `${size} ${mode.toString(8)} ${path}\0`)
@@ -71,10 +76,14 @@ export const SYSTEM_QUERIES: Programs = {
       .join(''),
   df: (call) =>
     `Type Avail\n${isMounted(call) ? 'gfs2' : 'ext4'} ${below(call, call.last).reduce((free, [, { size }]) => free - size, 50 * GIB)}\n`,
-  lsblk: ({ host, last }) =>
+  lsblk: ({ world, host, last }) =>
     JSON.stringify({
       blockdevices: [
-        { name: last, mountpoint: null, ...(host.devices.get(last) ?? refuse('not a block device')) },
+        {
+          name: last,
+          mountpoint: null,
+          ...(host.devices.get(last) ?? world.sharedFiles.get(last) ?? refuse('not a block device')),
+        },
       ],
     }),
   'wipefs --no-act': ({ host, last }) => host.devices.get(last)?.content,
@@ -134,6 +143,8 @@ export const SYSTEM_CHANGES: Programs = {
     const [from = '', to = ''] = call.operands;
     filesFor(call.world, call.host, to).set(to, fileAt(call, from)).delete(from);
   },
+  truncate: (call) =>
+    Object.assign(fileAt(call, call.last), { size: Number(call.value('--size')), content: 'zeros' }),
   fallocate(call) {
     const file = fileAt(call, call.last);
     if (!call.has('--keep-size'))

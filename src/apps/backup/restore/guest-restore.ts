@@ -3,6 +3,7 @@ import { parseDefinition, readDefinition, withoutDisks } from '#src/apps/storage
 import type { FirmwareFiles } from '#src/apps/storage/copies/firmware-files.ts';
 import { planGuestCopy, savedDefinition } from '#src/apps/storage/copies/guest-copy.ts';
 import { layoutOf, type SourceDisk } from '#src/apps/storage/copies/layout.ts';
+import { sharedResources } from '#src/apps/storage/designs/design.ts';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
@@ -18,6 +19,7 @@ import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import type { Backup } from '../store.ts';
 import { rollbackChanges } from './changes.ts';
 import { withLocalConsoles } from './consoles.ts';
+import { diskOptions, givenPaths, type PathRequest } from './given-paths.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
 import { matchDisks, withRetainedDisks } from './present-disks.ts';
@@ -33,7 +35,7 @@ import {
 import { diskAt, findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
-export interface RestoreRequest extends GuestSettings, Placement {
+export interface RestoreRequest extends GuestSettings, Placement, PathRequest {
   /** The name of a clone. */
   readonly as?: string;
   /** Whether the network interfaces of a clone are connected. */
@@ -58,6 +60,7 @@ const REPEATED_OPTIONS = [
   'allowHostAccess',
   'force',
   'rollback',
+  'overwrite',
 ] as const;
 
 const REMEDY =
@@ -80,7 +83,10 @@ export async function planGuestRestore(
     manifest.time,
     manifest.disks.map(({ sha256 }) => sha256),
   ];
-  const layout = layoutOf(inventory, name, identity, sourcesOf(cluster, backup), labelOf(backup));
+  const sources = sourcesOf(cluster, backup);
+  const given = request.disk && (await givenPaths(inventory, name, identity, sources, request));
+  if (given === undefined) requirePool(inventory, sources);
+  const layout = given?.layout ?? layoutOf(inventory, name, identity, sources, labelOf(backup));
   const seed = [cluster.config.name, name, layout.base, identity];
   const renamed = isClone ? cloned(original, name, seed, request.connect === true) : original;
   const archive = `${mediaDirectory(name)}/before-${layout.base}`;
@@ -110,10 +116,9 @@ export async function planGuestRestore(
   const replaced = presentDisks.filter(({ saved }) => saved !== undefined);
   const retained = presentDisks.filter(({ saved }) => saved === undefined);
   const { domain: _, ...others } = request;
-  const discard = restoreCommand([
-    backup.source,
-    ...optionsOf({ ...others, attributes: {}, rollback: true }),
-  ]);
+  const discard =
+    restoreCommand([backup.source, ...optionsOf({ ...others, attributes: {}, rollback: true, disk: [] })]) +
+    (given ? ` ${diskOptions(sources)}, with unused paths` : '');
   const firstDisk = present?.isHeld === false ? diskAt(inventory, replaced[0]?.source ?? '') : undefined;
   const isRepeated = isRepeatedRecovery(backup, firstDisk);
   if (isRepeated && request.yes === true && request.rollback !== true)
@@ -187,16 +192,22 @@ export async function planGuestRestore(
           force,
           remedy: REMEDY,
           kept,
-          retained: [...retained.map(({ source }) => source), ...shared],
+          retained: [
+            ...retained.map(({ source }) => source),
+            ...shared,
+            ...(request.disk ?? []).map(({ path }) => path),
+          ],
           args: [publicSource(backup), ...options],
         });
   const isOffline = isClone && request.connect !== true && find(domain, 'devices', 'interface').length > 0;
   // An earlier run has released these disks, so the guest may have written to them.
   const mayHaveRun = isDefined && present?.isHeld !== true;
+  const disks = await given?.plan(nodes);
   const plan = await planGuestCopy(inventory, {
     verb: 'restore',
     domain,
     layout,
+    disks,
     firmware: await firmwareOf(backup),
     settings: {
       ...settings,
@@ -215,6 +226,7 @@ export async function planGuestRestore(
         unchanged: `${name} was not restored again. It has the disks of an earlier restore of this backup, which was interrupted at its start, and may have written to them since.\nTo start it on these disks, run: picket enable ${present.service.id}\nTo discard any such writes, run: ${discard}`,
       }),
     warnings: [
+      ...(disks?.warnings ?? []),
       ...(present === undefined
         ? []
         : [
@@ -274,8 +286,21 @@ export async function planGuestRestore(
   return {
     ...plan,
     command,
+    ...(request.overwrite === true && !isDefined && { destroys: name }),
     result: () => ({ ...plan.result(), ...(!mayHaveRun && { time: manifest.time }), keptDisks: kept }),
   };
+}
+
+function requirePool(inventory: Inventory, sources: readonly SourceDisk[]): void {
+  if (inventory.pools.length > 0) return;
+  const shared = sharedResources(inventory).find(({ type }) => ['clvm', 'gfs2'].includes(type));
+  const cause =
+    shared === undefined
+      ? 'the cluster has no storage for disks yet. To set up an empty disk of each node, run: picket disk init DEVICE'
+      : `${shared.depend} provides no pool on ${inventory.local.name}; see picket why ${shared.depend}`;
+  fail(
+    `${cause}\nTo restore to shared devices or to new files in a shared directory, specify: ${diskOptions(sources)}`,
+  );
 }
 
 /** A guest keeps its UUID in another cluster, so the UUID does not show the origin of a backup. */
@@ -293,6 +318,7 @@ function optionsOf(request: RestoreRequest): readonly string[] {
       const [option, value] = [`--${key.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`, request[key]];
       return typeof value === 'string' ? [option, value] : value === true ? option : [];
     }),
+    ...(request.disk ?? []).flatMap(({ target, path }) => ['--disk', `${target}=${path}`]),
     ...(settings.length === 0 ? [] : ['--set', ...settings]),
   ];
 }

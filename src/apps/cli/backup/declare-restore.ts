@@ -1,14 +1,23 @@
 /** Declares `picket guest restore` and `picket guest import`. */
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Backup } from '#src/apps/backup/store.ts';
 import type { ImportRequest } from '#src/apps/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
-import { file, newName, planned, type Run, withPlacement } from '../storage/options.ts';
+import { each, file, newName, planned, type Run, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 
 const FORCE = 'continue even if a node lacks the memory or fails another check';
+
+function destination(text: string): { readonly target: string; readonly path: string } {
+  const [, target, path] = /^(\w+)=(\/\P{Cc}*)$/u.exec(text) ?? [];
+  if (target === undefined || path === undefined || path.endsWith('/'))
+    throw new InvalidArgumentError(
+      'Specify a disk and the absolute path of a file or device, such as vda=/srv/nfs/web0.raw.',
+    );
+  return { target, path: file(path) };
+}
 
 export function declareRestore(guest: Command, run: Run): void {
   const restore = planned(
@@ -21,6 +30,12 @@ export function declareRestore(guest: Command, run: Run): void {
     .option('--as <name>', 'create a clone with this name, a new UUID and new MAC addresses', newName)
     .option('--rollback', 'with --yes, roll a guest back although the command repeats its recovery')
     .option('--connect', 'connect the network interfaces of the clone')
+    .option(
+      '--disk <target=path>',
+      'write a disk to this new file or shared device instead of a pool; repeat for each disk',
+      each(destination),
+    )
+    .option('--overwrite', 'with --disk, erase an unused device that holds data')
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
     .option(
       '--allow-host-access',
@@ -34,6 +49,10 @@ export function declareRestore(guest: Command, run: Run): void {
         throw new CliError('--connect requires --as', 2);
       if (options.rollback === true && options.as !== undefined)
         throw new CliError('specify either --rollback or --as', 2);
+      if (options.overwrite === true && options.disk === undefined)
+        throw new CliError('--overwrite requires --disk', 2);
+      if (options.disk !== undefined && (options.pool ?? options.link) !== undefined)
+        throw new CliError('--disk cannot be combined with --pool or --link', 2);
       const request = { ...options, attributes: guestAttributes(options) };
       const { openBackup } = await import('#src/apps/backup/open.ts');
       const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');

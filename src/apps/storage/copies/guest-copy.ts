@@ -34,6 +34,8 @@ export interface GuestCopy {
   /** It has its final name and UUID, and the old sources of the disks in `layout`. */
   readonly domain: XmlNode;
   readonly layout: Layout;
+  /** Replaces the new disks in a pool. */
+  readonly disks?: GuestDisks | undefined;
   readonly firmware: FirmwareFiles;
   readonly settings: GuestSettings & Placement;
   /** The directory, on each node, for the definition and the firmware state that are replaced. */
@@ -73,7 +75,9 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const domain = withoutConflicts(inventory, copy);
   const isDefined = layout.finished.length > 0;
   const managed = guestsOf(inventory.config).get(name)?.service;
-  const disks = await planDisks(inventory, nodes, layout.disks, settings, isDefined);
+  const disks = copy.disks ?? (await planDisks(inventory, nodes, layout.disks, settings, isDefined));
+  const replicated = (plan: Plan): Plan =>
+    copy.disks === undefined ? withAbsentNodes(inventory, settings.domain, `the guest ${name}`, plan) : plan;
   const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
   const untag = (): Promise<void> => disks.setTag(layout.startingTag, false);
   const ending: readonly Step[] = [
@@ -88,7 +92,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
     }
     const note = `This run only finished an interrupted ${verb}, and did not change the guest's disks.`;
     const plan = { steps: ending, result: () => addition.result([note, ...copy.notes]) };
-    return withAbsentNodes(inventory, settings.domain, `the guest ${name}`, plan);
+    return replicated(plan);
   }
 
   const targets = layout.disks.map(({ target }) => target);
@@ -151,7 +155,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
     },
     ...ending,
   ];
-  return withAbsentNodes(inventory, settings.domain, `the guest ${name}`, {
+  return replicated({
     steps,
     warnings: [...copy.warnings, ...missingState(domain, copy.firmware), ...findings],
     result: () => addition.result(copy.notes),

@@ -1,0 +1,263 @@
+/**
+ * The disks of `picket guest restore --disk`, which are in no pool. A marker on each node takes the place of a disk's tags.
+ * Anything may have written to such a path after an interruption, so it is copied again unless the guest is defined with it.
+ */
+import { basename, dirname } from 'node:path';
+import type { Layout, SourceDisk } from '#src/apps/storage/copies/layout.ts';
+import { RESERVED, STARTING, sharedResources } from '#src/apps/storage/designs/design.ts';
+import { digestOf, type GuestDisks } from '#src/apps/storage/guest-disks.ts';
+import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
+import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
+import { type Step, settled } from '#src/apps/storage/plan.ts';
+import { sizeText } from '#src/apps/storage/values.ts';
+import { zeroVolume } from '#src/apps/storage/zeroing.ts';
+import { listed } from '#src/conditions/format.ts';
+import { parseJson } from '#src/host/json.ts';
+import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
+import { SHARED } from '#src/libvirt/image-locks.ts';
+import { requireUnusedPaths } from './path-users.ts';
+
+export interface PathRequest {
+  /** The absolute path for each disk of the backup. */
+  readonly disk?: readonly { readonly target: string; readonly path: string }[];
+  /** Allows a device that holds data. */
+  readonly overwrite?: boolean;
+}
+
+export interface GivenPaths {
+  readonly layout: Layout;
+  /** `nodes` are those that may run the guest. */
+  plan(nodes: readonly Node[]): Promise<GuestDisks & Pick<Preparation, 'warnings'>>;
+}
+
+interface Destination extends SourceDisk {
+  readonly path: string;
+  /** The path holds only what an interrupted run of this command has written. */
+  readonly isReserved: boolean;
+}
+
+/** After these steps, the path is reserved and reads as zeros. */
+interface Preparation {
+  readonly steps: readonly Step[];
+  readonly warnings: readonly string[];
+}
+
+interface BlockDevice {
+  readonly size: number;
+  readonly type?: string;
+  readonly mountpoint: string | null;
+  readonly children?: readonly BlockDevice[];
+}
+
+const markerOf = (path: string): string => `${MEDIA_DIRECTORY}/.restoring-${digestOf([path])}`;
+
+export function diskOptions(disks: readonly { readonly target: string }[]): string {
+  return disks.map(({ target }) => `--disk ${target}=PATH`).join(' ');
+}
+
+export async function givenPaths(
+  inventory: Inventory,
+  guest: string,
+  identity: readonly unknown[],
+  sources: readonly SourceDisk[],
+  { disk: given = [], overwrite = false }: PathRequest,
+): Promise<GivenPaths> {
+  const paths = sources.flatMap(({ target }) => given.find((one) => one.target === target)?.path ?? []);
+  if (paths.length !== sources.length || given.length !== sources.length)
+    fail(`each disk of the backup requires exactly one path. Specify: ${diskOptions(sources)}`);
+  const digest = digestOf([guest, identity]);
+  const [tag, startingTag] = [RESERVED + digest, STARTING + digest];
+  const markers = await settled(
+    paths.map((path) => settled(inventory.nodes.map((node) => node.text(markerOf(path))))),
+  );
+  // A node that was offline may still have the marker of a restore that has finished.
+  const destinations = sources.map(
+    (source, index): Destination => ({
+      ...source,
+      path: paths[index] ?? '',
+      isReserved: markers[index]?.every((text) => text === tag) === true,
+    }),
+  );
+  const mark = (path: string, text: string | undefined): Promise<unknown> =>
+    settled<unknown>(
+      inventory.nodes.map((node) =>
+        text === undefined ? node.run(['rm', '-f', markerOf(path)]) : node.write(markerOf(path), text, 0o600),
+      ),
+    );
+  const defined = inventory.guests.filter(({ name }) => name === guest);
+  const switched = defined.filter(({ disks }) =>
+    destinations.every(({ target, path }) =>
+      disks.some((one) => one.target === target && one.paths[0] === path),
+    ),
+  );
+  const isDefined =
+    switched.length > 0 &&
+    markers.flat().some((text) => text === tag || text === startingTag) &&
+    defined.every((one) => !one.isRunning || switched.includes(one));
+
+  async function plan(nodes: readonly Node[]): ReturnType<GivenPaths['plan']> {
+    const steps: Step[] = [];
+    const warnings: string[] = [];
+    if (!isDefined) await requireUnusedPaths(inventory, paths);
+    for (const destination of isDefined ? [] : destinations) {
+      const { path, fill } = destination;
+      const reserve: Step = {
+        text: `Verify that ${path} is still unused, and reserve it`,
+        async run() {
+          // The previous disk may have taken hours.
+          await requireUnusedPaths(await takeInventory(inventory), [path]);
+          await prepare();
+          await mark(path, tag);
+        },
+      };
+      const prepare = (): Promise<Preparation> =>
+        path.startsWith('/dev/')
+          ? prepareDevice(inventory, nodes, destination, reserve, overwrite)
+          : prepareFile(inventory, nodes, destination, reserve);
+      const prepared = await prepare();
+      steps.push(...prepared.steps, ...(fill?.(path) ?? []));
+      warnings.push(...prepared.warnings);
+    }
+    const mounts = sharedResources(inventory).filter(
+      ({ attributes: { mountpoint } }) =>
+        mountpoint !== undefined && paths.some((path) => path.startsWith(mountpoint.replace(/\/*$/, '/'))),
+    );
+    return {
+      steps,
+      warnings,
+      service: { drbd: [], depend: [...new Set(mounts.map(({ depend }) => depend))] },
+      drives: () => paths.map((path) => ({ path, serial: '' })),
+      // The starting tag has already replaced the reservation.
+      release: async () => {},
+      async setTag(wanted, isSet) {
+        if (wanted === startingTag) for (const path of paths) await mark(path, isSet ? wanted : undefined);
+      },
+    };
+  }
+
+  return {
+    plan,
+    layout: {
+      base: `${basename(paths[0] ?? '')}-${digestOf(paths).slice(0, 6)}`,
+      disks: destinations.map(({ target, path, size }) => ({ target, name: path, size, tag })),
+      startingTag,
+      finished: isDefined ? switched : [],
+      interrupted: [],
+    },
+  };
+}
+
+async function passes(node: Node, ...test: readonly string[]): Promise<boolean> {
+  return (await node.attempt(['test', ...test])).code === 0;
+}
+
+async function prepareFile(
+  { local, random, absent = [] }: Inventory,
+  nodes: readonly Node[],
+  { path, size, isReserved }: Destination,
+  reserve: Step,
+): Promise<Preparation> {
+  const directory = dirname(path);
+  const remedy = 'Specify a directory on shared storage that is mounted on all nodes';
+  for (const node of nodes) {
+    if (!(await passes(node, '-d', directory)))
+      fail(`${directory} is not a directory on ${node.name}. ${remedy}`);
+    if ((await passes(node, '-L', path)) || (!isReserved && (await passes(node, '-e', path))))
+      fail(`${path} already exists on ${node.name}. Specify a new file, or a device by its path in /dev`);
+  }
+  const { type, free } = await fileSystemAt(local, directory);
+  if (absent.length > 0 && !SHARED.includes(type))
+    fail(`${directory} is on ${type}, which ${namesOf(absent)} cannot share. ${remedy}`);
+  async function requireShared(): Promise<void> {
+    // NFS clients cache that a name does not exist, so the name is new.
+    const probe = `${directory}/.picket-${Buffer.from(random.bytes(8)).toString('hex')}`;
+    await local.write(probe, '', 0o600);
+    try {
+      for (const node of nodes)
+        if (!(await passes(node, '-e', probe)))
+          fail(`${local.name} and ${node.name} do not share ${directory}. ${remedy}`);
+    } finally {
+      await local.run(['rm', '-f', probe]);
+    }
+  }
+  async function create(): Promise<void> {
+    await local.write(path, '', 0o600);
+    await local.run(['truncate', '--size', String(size), path]);
+  }
+  return {
+    steps: [
+      { text: `Verify that the nodes share ${directory}`, run: requireShared },
+      reserve,
+      { text: `Create the sparse file ${path} (${sizeText(size)})`, run: create },
+    ],
+    warnings:
+      size > free
+        ? [
+            `${path} can grow to ${sizeText(size)}, but only ${sizeText(free)} is free. A full file system pauses its guests.`,
+          ]
+        : [],
+  };
+}
+
+function isBusy({ mountpoint, children = [] }: BlockDevice): boolean {
+  return mountpoint !== null || children.some((child) => child.type !== 'part' || isBusy(child));
+}
+
+async function prepareDevice(
+  { local, clock, nodes: all, absent = [] }: Inventory,
+  nodes: readonly Node[],
+  { path, target, size, isReserved }: Destination,
+  reserve: Step,
+  overwrite: boolean,
+): Promise<Preparation> {
+  const sizes = new Set<number>();
+  for (const node of all) {
+    const { stdout } = await node.attempt([
+      'lsblk',
+      '--json',
+      '--bytes',
+      '-o',
+      'NAME,SIZE,TYPE,MOUNTPOINT',
+      path,
+    ]);
+    const device = parseJson<{ readonly blockdevices?: readonly BlockDevice[] }>(stdout)?.blockdevices?.[0];
+    if (device !== undefined && isBusy(device))
+      fail(`${path} is in use on ${node.name}; see lsblk ${path} there`);
+    if (nodes.includes(node))
+      sizes.add(
+        Number(device?.size ?? fail(`${path} is not a block device on ${node.name}; see lsblk there`)),
+      );
+  }
+  const [end = 0] = sizes;
+  if (sizes.size > 1)
+    fail(
+      `${path} has different sizes on ${namesOf(nodes)}. Specify a shared device by its name in /dev/disk/by-id`,
+    );
+  if (end < size)
+    fail(`${path} has ${end} bytes, but disk ${target} requires ${size}. Specify a larger device`);
+  const found = await local.run(['wipefs', '--no-act', '--noheadings', '--output', 'TYPE', path]);
+  const signatures = found.trim() === '' ? '' : ` (${listed([...new Set(found.match(/\S+/g))])})`;
+  const warnings =
+    absent.length === 0
+      ? []
+      : [`Verify that nothing outside cluster.xml uses ${path} on ${namesOf(absent)}.`];
+  if (overwrite || isReserved) {
+    const run: Step['run'] = (report) =>
+      zeroVolume(clock, local, path.slice('/dev/'.length), { end, report });
+    return {
+      steps: [reserve, { text: `Zero ${path}`, isLong: true, run }],
+      warnings: [`All data on ${path}${signatures} will be lost.`, ...warnings],
+    };
+  }
+  const refusal = `${path} holds data${signatures}. If you are sure that it is not needed, specify --overwrite`;
+  if (signatures !== '') fail(refusal);
+  // A database or an encrypted disk may have no signature.
+  async function requireZeros(): Promise<void> {
+    const { code, stderr } = await local.attempt(['cmp', `--bytes=${end}`, '/dev/zero', path], UNLIMITED);
+    if (code !== 0) fail(code === 1 ? refusal : `cannot read ${path}: ${stderr.trim()}`);
+  }
+  return {
+    steps: [{ text: `Verify that ${path} contains only zeros`, isLong: true, run: requireZeros }, reserve],
+    warnings,
+  };
+}

@@ -1,0 +1,86 @@
+/** `picket guest restore --disk`. */
+import { expect, test } from 'vitest';
+import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
+import { diskElement, domainXml, guestRestore } from './copies.ts';
+import { run } from './model/run.ts';
+import { diskPathOf, GIB, putFile, type World } from './model/state.ts';
+import { bareWorld, populatedWorld, succeed } from './worlds.ts';
+
+const restoreTo = (path: string, request: RestoreRequest = {}) =>
+  guestRestore({ disk: [{ target: 'vda', path }], ...request });
+
+function withStorage(world: World): World {
+  putFile(world.sharedFiles, '/nfs/other.raw', 'data');
+  for (const [name, content, size] of [
+    ['empty', 'zeros', GIB],
+    ['full', 'data', GIB],
+    ['taken', 'data', GIB],
+    ['small', 'zeros', 512],
+  ] as const)
+    world.sharedFiles.set(`/dev/san/${name}`, { content, size, mode: 0o600 });
+  world.hosts[1].definitions.set('other', domainXml('other', diskElement('vda', '/dev/san/taken')));
+  return world;
+}
+
+test('without a pool, the error names the option for each disk', async () => {
+  const world = bareWorld();
+  for (const { groups } of world.hosts) groups.clear();
+  for (const request of [{}, { disk: [{ target: 'vda', path: '/nfs/a' }] }]) {
+    const { message } = await run(world, guestRestore(request, { targets: ['vda', 'vdb'] }));
+    expect(message).toContain('--disk vda=PATH --disk vdb=PATH');
+  }
+});
+
+test.each([
+  ['/nfs/other.raw', true, 'already exists'],
+  ['/missing/web.raw', true, 'is not a directory'],
+  ['/etc/web.raw', true, 'do not share /etc'],
+  ['/dev/san/full', false, 'specify --overwrite'],
+  ['/dev/san/small', true, 'Specify a larger device'],
+  ['/dev/san/missing', true, 'is not a block device'],
+  ['/dev/san/taken', true, 'used by the guest other'],
+  ['/dev/drbd1', true, 'used by the guest web'],
+  ['/dev/vg0/spare', true, 'used by the disk spare'],
+  ['/dev/sdb', true, 'used by the volume group vg0'],
+])('%s is not written', async (path, overwrite, refusal) => {
+  const world = withStorage(await populatedWorld());
+  const before = structuredClone(world);
+  expect((await run(world, restoreTo(path, { overwrite }))).message).toContain(refusal);
+  expect(world).toEqual(before);
+});
+
+test.each([
+  ['recovery', '/dev/san/empty', {}],
+  ['clone', '/dev/san/full', { as: 'copy', overwrite: true }],
+  ['rollback', '/nfs/web.raw', {}],
+])(
+  'a %s to %s can be repeated after any interruption, and never overwrites a guest that has run',
+  async (kind, path, request: RestoreRequest) => {
+    const initial = withStorage(bareWorld());
+    if (kind !== 'recovery') await succeed(initial, restoreTo('/nfs/first.raw'));
+    const [command, name] = [restoreTo(path, request), request.as ?? 'web'];
+    const { changes } = await succeed(structuredClone(initial), command);
+    for (let crashAfter = 1; crashAfter <= changes.length; crashAfter++) {
+      const world = structuredClone(initial);
+      const [host] = world.hosts;
+      await run(world, command, { crashAfter });
+      const hasRun = host.running.has(name) && diskPathOf(host.definitions.get(name)) === path;
+      if (hasRun) Object.assign(world.sharedFiles.get(path) ?? {}, { content: 'later writes' });
+      const { ok, message } = await run(world, command);
+      expect(ok || hasRun || message.includes('run: picket enable'), message).toBe(true);
+      expect(diskPathOf(host.definitions.get(name))).toBe(path);
+      expect(world.sharedFiles.get(path)?.content).toBe(hasRun ? 'later writes' : 'copy of vda.qcow2');
+    }
+  },
+);
+
+test('the disk of a guest whose rollback was interrupted is still in use', async () => {
+  const world = withStorage(bareWorld());
+  await succeed(world, restoreTo('/dev/san/empty'));
+  const { changes } = await succeed(structuredClone(world), restoreTo('/nfs/web.raw'));
+  const crashAfter = changes.findIndex((change) => change.includes('virsh define'));
+  await run(world, restoreTo('/nfs/web.raw'), { crashAfter });
+  expect(world.hosts[0].definitions.has('web')).toBe(false);
+  const { message } = await run(world, restoreTo('/dev/san/empty', { as: 'copy', overwrite: true }));
+  expect(message).toContain('used by the guest web');
+});
