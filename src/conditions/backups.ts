@@ -45,7 +45,9 @@ export function overdueBackup(
   return {
     cause: `no recent backup of ${firstOf(guests, MAX_NAMES)}; ${state}`,
     remedies: [
-      isSilent ? advise`check the timer on each node: ${timer}` : checkLog(lastNode),
+      isSilent
+        ? advise`check the timer on each node: ${timer}. To enable all timers, run: ${picket('guest', 'schedule')}`
+        : checkLog(lastNode),
       endSchedule(facts),
     ],
   };

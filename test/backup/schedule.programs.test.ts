@@ -1,7 +1,7 @@
 /** The periods of a schedule, as the real systemd-analyze evaluates them, and the command that follows a run. */
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { runAfterCommand } from '#src/apps/backup/after-command.ts';
-import { currentPeriod } from '#src/apps/backup/schedule.ts';
+import { currentPeriod, timerDelay } from '#src/apps/backup/schedule.ts';
 
 test.each([
   ['02:00 UTC', '2026-01-31T01:59:59.999', '2026-01-30T02:00', '2026-01-31T02:00'],
@@ -26,6 +26,17 @@ test.each([
 ])('the schedule "%s" is refused', (calendar, message) =>
   expect(currentPeriod(calendar, Date.parse('2026-01-31T12:00Z'))).rejects.toThrow(message),
 );
+
+test.each([
+  ['UTC', '02:00', 0],
+  ['UTC', '02:15', 45],
+  ['Asia/Kolkata', '20:30', 0],
+  ['Asia/Kolkata', '21:00', 30],
+])('in %s, a backup that is due at %s UTC starts %i minutes later', (zone, time, minutes) => {
+  vi.stubEnv('TZ', zone);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(timerDelay(Date.parse(`2026-01-31T${time}Z`))).toBe(minutes * 60_000);
+});
 
 test('a failure of the --after command is reported without passwords', async () => {
   const { signal } = new AbortController();

@@ -36,6 +36,11 @@ export const backupClaimFields = {
   ...command,
   start: count('The latest time at which the schedule was due, in ms since 1970'),
   next: count('The next time at which it is due'),
+  delay: optional(
+    count(
+      'The ms from `next` until a timer starts the run. If set, a run that does not start is overdue within minutes',
+    ),
+  ),
   guests: list(shortText(), 'All guests that the schedule includes'),
 };
 

@@ -28,7 +28,7 @@ export interface BackupReporter {
    * list is empty if only the end of the last run failed, such as its pruning.
    */
   scheduled(
-    claim: Pick<BackupClaim, 'start' | 'next' | 'guests'>,
+    claim: Pick<BackupClaim, 'start' | 'next' | 'delay' | 'guests'>,
     work: (due: readonly string[]) => Promise<void>,
   ): Promise<{ readonly turn: 'granted' | 'taken'; readonly message: string }>;
 }
@@ -100,9 +100,10 @@ export function createBackupReporter(client: Client, { target, warn }: ReporterO
         });
       return reported(subject, run, ({ consistency }) => ({ consistency }));
     },
-    async scheduled({ start, next, guests }, work) {
+    async scheduled(schedule, work) {
+      const { start, guests } = schedule;
       const since = Math.floor(clock.wall());
-      const claim = () => client.backups.claim({ start, next, guests, since, ...command });
+      const claim = () => client.backups.claim({ ...schedule, since, ...command });
       const { due, message } = await retryTemporary(clock, claim).catch((error: unknown) => {
         const cause = errorMessage(error);
         // Without a record, every hourly run would make new backups, which would displace the older ones.

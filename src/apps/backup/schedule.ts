@@ -36,6 +36,12 @@ export async function currentPeriod(calendar: string, now: Millis): Promise<Peri
   return fail(`the schedule "${calendar}" does not repeat at least once a year. Specify one such as 02:00`);
 }
 
+/** The time from `due` until picket-backup.timer elapses, which is at every full hour of the local time. */
+export function timerDelay(due: Millis): Millis {
+  const local = due - new Date(due).getTimezoneOffset() * 60_000;
+  return Math.ceil(local / HOUR) * HOUR - local;
+}
+
 async function occurrencesAfter(calendar: string, time: Millis): Promise<readonly Millis[]> {
   const times: Millis[] = [];
   const options = [`--base-time=@${Math.floor(time / 1_000)}`, `--iterations=${BATCH}`];

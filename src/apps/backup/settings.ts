@@ -8,6 +8,7 @@ import { fail } from '../storage/node.ts';
 import { parseSize } from '../storage/values.ts';
 import type { Environment } from './programs.ts';
 
+export const TIMER = 'picket-backup.timer';
 export const NO_TARGET: string = `no backup target is specified, and ${BACKUP_SETTINGS} has none on this node`;
 /** restic accepts only one variable of each group. */
 const PASSWORDS = ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND', 'RESTIC_PASSWORD'];

@@ -3,7 +3,7 @@ import * as v from 'valibot';
 import { type Infer, list, number, object, optional, text, union } from '#src/api/types/schema.ts';
 
 export type Period = Infer<typeof Period>;
-const Period = object({ start: number(), next: number() });
+const Period = object({ start: number(), next: number(), delay: optional(number()) });
 
 /** The work of one process: the backup of a guest, or a whole scheduled run. */
 export type BackupRun = Infer<typeof BackupRun>;

@@ -33,6 +33,8 @@ export type Schedule = Infer<typeof Schedule>;
 const Schedule = object({
   start: number(),
   next: number(),
+  /** The time from `next` until a timer should start the run, if that is known. */
+  delay: optional(number()),
   /** The last run. */
   run: BackupRun,
   isRunning: flag(),

@@ -11,8 +11,11 @@ export type Services = ReadonlyMap<string, string>;
 /** The backup of a guest, or without `guest`, a whole scheduled run. */
 export type Activity = Pick<Update<'result'>, 'run' | 'guest'>;
 
-/** The timer polls hourly, so this allows for one failed attempt. */
-const LEAST_GRACE: Millis = 2 * 3_600_000;
+const TIMER_INTERVAL: Millis = 3_600_000;
+/** This allows for one failed attempt. */
+const LEAST_GRACE: Millis = 2 * TIMER_INTERVAL;
+/** This allows for the accuracy of the timer, and for the retries of a claim. */
+const START_GRACE: Millis = 5 * 60_000;
 
 function sameProcess(a: BackupRun, b: BackupRun): boolean {
   return a.node === b.node && a.boot === b.boot && a.pid === b.pid && a.startTicks === b.startTicks;
@@ -101,6 +104,11 @@ export function isOverdue({ deadline, goodFor = 0 }: ScheduledGuest, period: Per
   return now > deadline || goodFor > now + (period.next - period.start);
 }
 
+/** Whether no node has started the run that is due. */
+export function isMissed({ next, delay, isRunning }: Schedule, now: Millis): boolean {
+  return !isRunning && delay !== undefined && now > next + delay + START_GRACE;
+}
+
 /** Half a period after the next backup is expected. A guest that comes late in a long run is expected as late again. */
 function deadlineAfter({ start, next }: Period, finished: Millis): Millis {
   return Math.max(next, finished + next - start) + Math.max((next - start) / 2, LEAST_GRACE);
@@ -143,7 +151,9 @@ function reported(before: GuestBackups, update: Update<'start' | 'result'>): Gue
 function credited(schedule: Schedule, { guest, at, error }: Update<'result'>): Schedule {
   if (guest === undefined) {
     const { error: _, ...rest } = schedule;
-    return { ...rest, isRunning: false, ...(error !== undefined && { error }) };
+    // The timers could not start the next run while this one was in progress.
+    const overran = rest.delay !== undefined && at > rest.next && { delay: at - rest.next + TIMER_INTERVAL };
+    return { ...rest, ...overran, isRunning: false, ...(error !== undefined && { error }) };
   }
   const entry = entryOf(schedule, guest);
   if (entry === undefined) return schedule;

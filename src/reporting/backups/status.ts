@@ -5,7 +5,7 @@ import { condition } from '#src/conditions/catalog.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Millis } from '#src/host/ports.ts';
 import type { Backups, Schedule } from './records.ts';
-import { type Activity, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
+import { type Activity, isMissed, isOverdue, type Services, withoutRemovedGuests } from './rules.ts';
 
 interface Input extends Pick<NodeContext, 'nodeName'> {
   readonly services: Services;
@@ -50,7 +50,9 @@ function scheduleStatus(schedule: Schedule, { now, nodeName }: Input): BackupSch
     guests: guests.map(([guest]) => guest),
     failed: failed.map(([guest]) => guest),
     error: failed[0]?.[1].error ?? schedule.error ?? null,
-    overdue: guests.flatMap(([guest, entry]) => (isOverdue(entry, schedule, now) ? guest : [])),
+    overdue: guests.flatMap(([guest, entry]) =>
+      isMissed(schedule, now) || isOverdue(entry, schedule, now) ? guest : [],
+    ),
   };
 }
 

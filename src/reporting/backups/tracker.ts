@@ -156,9 +156,10 @@ export function createBackupTracker(deps: PartContext): Part<'backups'> {
       if (reply.code === 'SUCCESS') polled.set(keyOf(activity), { percent });
       return reply;
     },
-    claim({ start, next, guests, ...command }) {
+    claim({ start, next, delay, guests, ...command }) {
       misconfigured = undefined;
-      return submit({ kind: 'claim', run: runOf(command), period: { start, next }, guests });
+      const period = { start, next, ...(delay !== undefined && { delay }) };
+      return submit({ kind: 'claim', run: runOf(command), period, guests });
     },
     misconfigured(error) {
       misconfigured = { at: clock.now(), error: publicError(error, '') };

@@ -1,7 +1,7 @@
-/** picket-backup.timer from the package, on two hosts with real systemd, libvirt and restic. */
+/** picket-backup.timer with a handwritten backup.env, as in version 0.2.0, on two hosts with real systemd, libvirt and restic. */
 import { readdir, readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { createRepository, documentedCommand, PASSWORD } from '#test/backup/restic-repository.ts';
+import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { PICKET_WITH_POOL } from '#test/lab/cloud/hosts.ts';
 import { addDisk, type Guest, installLibvirt, libvirtMissing } from '#test/lab/libvirt.ts';
 import { installLibvirtUnits, obtainLibvirtUnits } from '#test/lab/libvirt-units.ts';
@@ -72,8 +72,9 @@ test.skipIf(packages === undefined)(
       (await readFile(`${lab.shared}/runs`, 'utf8').catch(() => '')).split('\n').slice(0, -1);
     await onBoth(`${FAST_TIMER}
       echo ${PASSWORD} > /etc/picket/restic-password
-      editor() { printf '%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >> "$1"; }
-      ${documentedCommand('install -m 600')}`);
+      install -m 600 /usr/lib/picket/packaging/backup.env /etc/picket/backup.env
+      printf '%s\\n' ${settings.map((line) => `'${line}'`).join(' ')} >> /etc/picket/backup.env
+      systemctl enable --now picket-backup.timer`);
     await until('the first run', async () => (await runs())[0], 90_000, hosts.lastOutput);
     await onBoth(
       'systemctl stop picket-backup.timer; systemctl start picket-backup; systemctl start picket-backup',

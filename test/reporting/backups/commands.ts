@@ -18,7 +18,7 @@ export function cluster(nodes = 2, guests = GUESTS): Promise<World> {
 }
 
 export interface Command {
-  claim(guests?: readonly string[], length?: number): Promise<BackupTurn>;
+  claim(guests?: readonly string[], length?: number, timer?: { delay: number }): Promise<BackupTurn>;
   report(fields: Omit<BackupReport, 'target' | 'pid' | 'startTicks' | 'since'>): Promise<CommandResult>;
   backUp(name: string, error?: string): Promise<void>;
   kill(): void;
@@ -38,11 +38,11 @@ export function command(world: World, node: number, target = TARGET): Command {
     return reply;
   };
   return {
-    claim(guests = GUESTS, length = DAY) {
+    claim(guests = GUESTS, length = DAY, timer = undefined) {
       const start = Math.floor(since / length) * length;
       return asked(
         world,
-        host.daemon?.backups.claim({ ...id, target, since, start, next: start + length, guests }),
+        host.daemon?.backups.claim({ ...id, target, since, start, next: start + length, guests, ...timer }),
       );
     },
     report,

@@ -99,7 +99,30 @@ test.each([
   expect(codesOf(world, 2)).toEqual([]);
 });
 
-test('a timer that stops firing is noticed half a period late', async () => {
+test.each([
+  ['ends in time', -HOUR, HOUR / 2],
+  ['lasts into the next period', 3 * HOUR, 4 * HOUR],
+])(
+  'after a run that %s, a packaged timer that does not fire is noticed within minutes',
+  async (_, end, expected) => {
+    const world = await cluster();
+    const run = command(world, 2);
+    await run.claim(GUESTS, DAY, { delay: HOUR / 2 });
+    for (const name of GUESTS) await run.backUp(name);
+    await later(world, DAY - (statusOf(world, 1).at % DAY) + end);
+    await run.report({ state: 'done' });
+    await later(world, expected - end + 4 * 60_000);
+    expect(codesOf(world, 1)).toEqual([]);
+    await later(world, 2 * 60_000);
+    expect(warningsOf(world, 1)).toMatchObject([
+      { code: 'backup.overdue', cause: expect.stringContaining('no run has started') },
+    ]);
+    await poll(world, 1);
+    expect(codesOf(world, 1)).toEqual([]);
+  },
+);
+
+test('any other timer that stops firing is noticed half a period late', async () => {
   const world = await cluster();
   await poll(world, 2);
   await later(world, 35 * HOUR);

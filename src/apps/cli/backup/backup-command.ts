@@ -1,43 +1,34 @@
-/** `picket guest backup`: backs up guests one after another. A failure does not affect the remaining guests. */
+/** `picket guest backup`. The failure of one guest does not affect the others. */
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import { runAfterCommand } from '#src/apps/backup/after-command.ts';
-import {
-  type CaptureDeps,
-  type Captured,
-  captureGuest,
-  previewBackup,
-} from '#src/apps/backup/capture/capture.ts';
-import { openStore } from '#src/apps/backup/open.ts';
+import type { Captured } from '#src/apps/backup/capture/capture.ts';
 import { createBackupReporter, reportMisconfigured } from '#src/apps/backup/reporter.ts';
 import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
-import { applyRetention } from '#src/apps/backup/retention/apply.ts';
-import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { currentPeriod } from '#src/apps/backup/schedule.ts';
+import { distribute, type SaveGuest } from '#src/apps/backup/run/distribution.ts';
+import { isPackagedUnit, markReporting } from '#src/apps/backup/run/unit-result.ts';
+import type { Listener, Worker } from '#src/apps/backup/run/worker.ts';
+import { createWorkers } from '#src/apps/backup/run/workers.ts';
+import { currentPeriod, timerDelay } from '#src/apps/backup/schedule.ts';
+import { readSettings } from '#src/apps/backup/settings.ts';
+import { fail } from '#src/apps/storage/node.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
 import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
-import type { ClusterConfig } from '#src/config/model.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
+import { socketPath } from '../shared/socket-path.ts';
 import { print, printError } from '../shared/terminal.ts';
-import { connectTo } from './helper-login.ts';
+import { openWorker } from './helper-login.ts';
+import { runSettings, type SettingOptions, selectGuests } from './run-settings.ts';
 
-export interface BackupOptions {
+export interface BackupOptions extends SettingOptions {
   readonly all?: boolean;
-  readonly to: string;
-  readonly scratch?: string;
-  readonly rate?: number;
-  readonly incremental?: number;
-  readonly schedule?: string;
-  readonly keep?: string;
-  readonly after?: string;
-  readonly dryRun?: boolean;
-  readonly json?: boolean;
+  readonly socket?: string;
 }
 
 type Result = { readonly guest: string } & (
@@ -45,56 +36,60 @@ type Result = { readonly guest: string } & (
   | { readonly ok: false; readonly error: string }
 );
 
+const warn = (text: string): void => printError(`Warning: ${text}`);
+
 export async function backUpGuests(
   client: ControlClient,
   names: readonly string[],
   options: BackupOptions,
 ): Promise<number> {
   if (process.getuid?.() !== 0) throw new CliError('this command must be run as root');
-  const { scratch, rate, incremental = 0, schedule, after, dryRun = false, json = false } = options;
-  const readConfig: CaptureDeps['readConfig'] = async () => {
-    const { text } = await client.config.show();
-    return { text, config: good(text) };
-  };
-  const { config, text: configText } = await readConfig();
+  const { schedule, after, dryRun = false, json = false } = options;
+  const { text: configText } = await client.config.show();
+  const config = good(configText);
   for (const { name, args } of heldGuests(configText))
     if ((names.length === 0 || names.includes(name)) && !guestsOf(config).has(name))
-      printError(
-        `Warning: ${name} is not backed up, because its rollback has not finished. If that was interrupted, run: ${restoreCommand(args)}`,
+      warn(
+        `${name} is not backed up, because its rollback has not finished. If that was interrupted, run: ${restoreCommand(args)}`,
       );
-  const { period, store, policy } = await readSettings(options).catch(async (error: unknown) => {
+  const { period, settings } = await settingsOf(options).catch(async (error: unknown) => {
     if (schedule !== undefined && !dryRun) await reportMisconfigured(client, error);
     throw error;
   });
-  const warn = (text: string): void => printError(`Warning: ${text}`);
   if (isUnsafeRetention(after ?? ''))
     warn(
       'the command of --after also deletes the backups of any other cluster that uses this target. Replace it with --keep, or with KEEP in /etc/picket/backup.env',
     );
-  const reporter = createBackupReporter(client, {
-    target: store.location,
-    warn,
-  });
+  const { location: target, keep } = settings;
+  const reporter = createBackupReporter(client, { target, warn });
   const interrupted = interruption();
+  const readStatus = () => retryTemporary(createClock(), () => client.status(), interrupted);
+  const status = await readStatus();
+  using workers = createWorkers(async (name) => {
+    const node = config.nodes.find((one) => one.name === name);
+    const socket = socketPath(options.socket);
+    const worker =
+      node && (await openWorker(node, await readStatus(), settings, socket, config.replicationLink));
+    if (worker === undefined)
+      warn(
+        `${name} has an older version of Picket or lacks this schedule, so ${status.node} reads its guests over the network. To set up all nodes, run: picket guest schedule`,
+      );
+    return worker;
+  }, interrupted);
+  const localWorker = async (): Promise<Worker> =>
+    (await workers.on(status.node)) ?? fail('the backup settings have changed. Run the command again');
 
-  async function backUp(guest: string): Promise<Result> {
+  const saveHere: SaveGuest = (guest, line) => {
+    const save = async (listener: Listener) =>
+      (await localWorker()).call('save', { guest }, listener) as Promise<Captured>;
+    return dryRun ? save({ line }) : reporter.guest(guest, (progress) => save({ line, progress }));
+  };
+
+  async function backUp(guest: string, save: SaveGuest): Promise<Result> {
     const report = (line: string): void => printError(`${guest}: ${line}`);
-    const deps = {
-      client,
-      clock: createClock(),
-      readConfig,
-      connect: connectTo,
-      scratch,
-      rate,
-      incremental,
-      report,
-      interrupted,
-    };
     try {
       interrupted.throwIfAborted();
-      const captured = await (dryRun
-        ? previewBackup(deps, guest)
-        : reporter.guest(guest, (progress) => captureGuest(deps, guest, store, progress)));
+      const captured = await save(guest, report);
       for (const warning of captured.warnings) report(`warning: ${warning}`);
       if (!json) print(summary(guest, captured));
       return { guest, ok: true, ...captured };
@@ -108,30 +103,41 @@ export async function backUpGuests(
   const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
   const failures = (): string =>
     `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
-  let removed: readonly string[] = [];
+  const removed: string[] = [];
 
   async function finish(guests: readonly string[]): Promise<void> {
     // A run without results repeats a removal that has failed.
     const saved = results.length === 0 ? guests.map((guest) => ({ guest })) : results.filter((one) => one.ok);
+    const warnings = new Set<string>();
     try {
-      if (policy === undefined || saved.length === 0 || interrupted.aborted) return;
-      const status = await retryTemporary(createClock(), () => client.status(), interrupted);
-      removed = await applyRetention(store, policy, saved, { status, dryRun, warn, signal: interrupted });
-      for (const source of json ? [] : removed) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
+      if (keep === '' || saved.length === 0 || interrupted.aborted) return;
+      // The first worker removes everything, unless each node has its own directory.
+      for (const worker of workers.running().length > 0 ? workers.running() : [await localWorker()])
+        removed.push(...(await worker.call('prune', saved, { line: (text) => warnings.add(text) })));
     } finally {
+      warnings.forEach(warn);
+      for (const source of json ? [] : removed) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
       if (after && !dryRun) await runAfterCommand(after, results, interrupted);
     }
   }
 
   if (period === undefined || dryRun) {
-    for (const guest of selectGuests(config, names)) results.push(await backUp(guest));
+    const guests = selectGuests(config, names);
+    if (dryRun) await (await localWorker()).call('check', null);
+    for (const guest of guests) results.push(await backUp(guest, saveHere));
     if (results.length === 0 && !json) print('The cluster has no guests');
     if (results.length > 1 && failed().length > 0 && !json) printError(failures());
     await finish([]);
   } else {
-    const guests = selectGuests(config, []).filter((guest) => names.length === 0 || names.includes(guest));
-    const { turn, message } = await reporter.scheduled({ ...period, guests }, async (due) => {
-      for (const guest of due) results.push(await backUp(guest));
+    const services = guestsOf(config);
+    const guests = [...services.keys()].filter((guest) => names.length === 0 || names.includes(guest));
+    const serviceOf = (guest: string) => services.get(guest)?.service;
+    const save = distribute({ status, readStatus, serviceOf, workers, reporter, interrupted });
+    const isUnit = isPackagedUnit(process.env);
+    const claim = { ...period, guests, ...(isUnit && { delay: timerDelay(period.next) }) };
+    if (isUnit) markReporting();
+    const { turn, message } = await reporter.scheduled(claim, async (due) => {
+      results.push(...(await Promise.all(due.map((guest) => backUp(guest, save)))));
       await finish(guests);
       if (failed().length > 0) throw new CliError(failures());
       // The name of a removed guest is an error, but must not prevent the backups of the others.
@@ -140,28 +146,14 @@ export async function backUpGuests(
     if (turn === 'taken' && !json) print(`No backup is due: ${message}`);
   }
   const ok = failed().length === 0;
-  if (json)
-    print(
-      JSON.stringify({ ok, dryRun, target: store.location, guests: results, ...(policy && { removed }) }),
-    );
+  if (json) print(JSON.stringify({ ok, dryRun, target, guests: results, ...(keep !== '' && { removed }) }));
   return ok ? 0 : 1;
 }
 
-async function readSettings({ schedule, to, keep = '' }: BackupOptions) {
+async function settingsOf(options: BackupOptions) {
+  const { schedule } = options;
   const period = schedule === undefined ? undefined : await currentPeriod(schedule, createClock().wall());
-  return { period, store: openStore(to), policy: parsePolicy(keep) };
-}
-
-/** No names select all guests. */
-function selectGuests(config: ClusterConfig, names: readonly string[]): readonly string[] {
-  const all = [...guestsOf(config).keys()];
-  const unknown = names.find((name) => !all.includes(name));
-  if (unknown !== undefined)
-    throw new CliError(
-      `there is no guest ${unknown} in cluster.xml${all.length === 0 ? '' : `. Its guests are ${listed(all)}`}`,
-      2,
-    );
-  return names.length === 0 ? all : [...new Set(names)];
+  return { period, settings: runSettings(options, readSettings()) };
 }
 
 /** The first signal lets the store remove the incomplete backup. A second one terminates the command. */

@@ -1,54 +1,104 @@
-/** Declares `picket guest backup`. */
-import { resolve } from 'node:path';
-import type { Command } from 'commander';
+/** Declares `picket guest backup` and `picket guest schedule`. */
+import { type Command, Option } from 'commander';
 import { CliError } from '../shared/run.ts';
 import { type End, subcommand } from '../shared/subcommand.ts';
-import { size } from '../storage/options.ts';
+import { planned } from '../storage/options.ts';
 import type { BackupOptions } from './backup-command.ts';
+import type { ScheduleOptions } from './schedule-settings.ts';
+
+const EITHER = 'specify either the names of guests or --all';
+
+interface HelperOptions {
+  readonly release?: string;
+  readonly worker?: boolean;
+  readonly test?: boolean;
+  readonly unitResult?: boolean;
+}
 
 /** `guest` must already be declared. */
 export function declareBackup(program: Command, end: End): void {
   const guest = program.commands.find((one) => one.name() === 'guest') ?? program;
-  subcommand(
-    guest,
-    'backup [name...]',
-    'back up guests, even while they are running',
-    'guest backup web0 --to /mnt/backup',
+  withSettings(
+    subcommand(
+      guest,
+      'backup [name...]',
+      'back up guests, even while they are running',
+      'guest backup web0 --to /mnt/backup',
+    ),
   )
-    .option('--all', 'back up all guests')
-    .requiredOption('--to <target>', 'directory on this node, or restic:REPOSITORY')
-    .option(
-      '--scratch <directory>',
-      "directory on the guest's node for the blocks that it overwrites during the backup",
-      (path) => resolve(path),
-    )
-    .option('--incremental <count>', 'make up to this many incremental backups after each full one', Number)
-    .option('--rate <size>', 'read at most this much per second on each node, such as 100M', size)
     .option(
       '--schedule <calendar>',
       'skip the guests that any node has backed up since this systemd calendar event',
     )
-    .option(
-      '--keep <policy>',
-      'keep only these backups of each guest: a number, or rules such as daily=7,weekly=4',
-    )
-    .option('--after <command>', 'run this shell command after the backups, unless all of them failed')
-    .option('--dry-run', 'show what would be backed up, and change nothing')
+    .option('--dry-run', 'test the target, and show what would be backed up')
     .action(async (names: readonly string[], options: BackupOptions, command: Command) => {
-      if (names.length > 0 === (options.all === true))
-        throw new CliError('specify either the names of guests or --all', 2);
+      if (names.length > 0 === (options.all === true)) throw new CliError(EITHER, 2);
       const { backUpGuests } = await import('./backup-command.ts');
-      await end(command, (client) => backUpGuests(client, names, options));
+      await end(command, (client) => backUpGuests(client, names, command.optsWithGlobals()));
+    });
+
+  const settings = ['all', 'to', 'incremental', 'rate', 'scratch', 'keep', 'after', 'at'];
+  withSettings(
+    planned(
+      guest,
+      'schedule [name...]',
+      'set up or change the scheduled backups, and test the target from all nodes',
+      'guest schedule --to /mnt/backup --keep daily=7,weekly=4',
+    ),
+  )
+    .option('--at <calendar>', 'when a backup is due, as a systemd calendar event (initially 02:00)')
+    .addOption(new Option('--off', 'end the schedule, and keep its backups and settings').conflicts(settings))
+    .action(async (names: readonly string[], options: ScheduleOptions, command: Command) => {
+      if (names.length > 0 && options.all === true) throw new CliError(EITHER, 2);
+      if (names.length > 0 && options.off === true)
+        throw new CliError(
+          '--off ends the backups of all guests. To omit some, name the others without --off',
+          2,
+        );
+      const { planSchedule } = await import('./schedule-plan.ts');
+      const { runPlan, withStorage } = await import('../storage/run-plan.ts');
+      // The command takes no lock, so that a hung target blocks nothing else.
+      await end(command, (client) =>
+        withStorage(client, 'guest schedule', options, 'read', (session) =>
+          runPlan(session, (cluster) => planSchedule(cluster, client, names, options), options),
+        ),
+      );
     });
 
   program
     .command('backup-helper', { hidden: true })
     .description('export a guest for the backup command on standard input')
     .option('--release <guest>', 'wait for the helper to exit, then abort its job and thaw the guest')
-    .action(async ({ release }: { readonly release?: string }) => {
+    .option('--worker', 'write to the target for the backup command')
+    .option('--test', 'test the settings in the environment')
+    .option('--unit-result', 'report an early failure of picket-backup.service')
+    .action(async ({ release, worker, test, unitResult }: HelperOptions, command: Command) => {
       if (release !== undefined) return (await import('#src/apps/backup/source/release.ts')).guard(release);
       if (process.stdin.isTTY)
         throw new CliError('this command is internal; see picket guest backup --help', 2);
+      if (worker) return end(command, (await import('./worker-command.ts')).serveWorker);
+      if (test) return end(command, (await import('./test-command.ts')).testSettings);
+      if (unitResult) {
+        const { reportUnitResult } = await import('#src/apps/backup/run/unit-result.ts');
+        return end(command, (client) => reportUnitResult(client, process.env));
+      }
       await (await import('./helper-command.ts')).serveBackup();
     });
+}
+
+function withSettings(command: Command): Command {
+  return command
+    .option('--all', 'back up all guests')
+    .option('--to <target>', "directory, or restic:REPOSITORY (default: the schedule's target)")
+    .option('--incremental <count>', 'make up to this many incremental backups after each full one')
+    .option('--rate <size>', 'read at most this much per second on each node, such as 100M')
+    .option(
+      '--scratch <directory>',
+      "directory on the guest's node for the blocks that it overwrites during the backup (default: its pool)",
+    )
+    .option(
+      '--keep <policy>',
+      'keep only these backups of each guest: a number, or rules such as daily=7,weekly=4',
+    )
+    .option('--after <command>', 'run this shell command after the backups, unless all of them failed');
 }

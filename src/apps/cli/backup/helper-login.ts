@@ -1,29 +1,73 @@
-/** Starts the backup helper on a node. ssh never prompts, because a backup usually runs unattended. */
+/** Starts the backup helper or a worker on a node. ssh never prompts, because a backup usually runs unattended. */
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { type Connection, connectHelper } from '#src/apps/backup/capture/connection.ts';
+import type { WorkerSettings } from '#src/apps/backup/run/protocol.ts';
+import { startWorker, type Worker } from '#src/apps/backup/run/worker.ts';
 import type { NodeConfig } from '#src/config/model.ts';
+import { createClock } from '#src/host/clock.ts';
+import { errorCode } from '#src/host/host-error.ts';
 import { commandFile } from '#src/host/installation.ts';
-import { HostError } from '#src/host/ports.ts';
+import { HostError, type Program } from '#src/host/ports.ts';
 import { asRoot, logIn, loginsTo, SSH_FAILED } from '../setup/login.ts';
 import { CliError } from '../shared/run.ts';
 
-export async function connectTo(
+/** The exit code of version 0.2.0, which has no workers. */
+const USAGE_ERROR = '2';
+/** As in picket-backup.service, the guests take priority. */
+const BACKGROUND = ['nice', 'ionice', '-t', '-n7', 'choom', '-n800', '--'];
+
+/** `avoidedLink` is used only if no other login works. */
+export function connectTo(
   node: NodeConfig,
   status: StatusDocument,
   guest: string,
+  avoidedLink?: string,
 ): Promise<Connection> {
-  const { name } = node;
-  const logins = await loginsTo(node, status.nodes.find((one) => one.name === name)?.links);
+  const picket = node.name === status.node ? commandFile('picket') : 'picket';
+  const connect = (program: Program) => connectHelper(program, guest, node.name);
+  return startOn(node, status, [picket, 'backup-helper'], avoidedLink, connect);
+}
+
+/** Resolves with undefined if another node has no workers or lacks this schedule. `socket` is that of the local daemon. */
+export function openWorker(
+  node: NodeConfig,
+  status: StatusDocument,
+  settings: WorkerSettings,
+  socket: string,
+  avoidedLink?: string,
+): Promise<Worker | undefined> {
+  const isLocal = node.name === status.node;
+  const picket = isLocal ? [commandFile('picket'), `--socket=${socket}`] : [...BACKGROUND, 'picket'];
+  const { to: _, ...shared } = settings;
+  return startOn(node, status, [...picket, 'backup-helper', '--worker'], avoidedLink, async (program) => {
+    const worker = startWorker(program, node.name, settings.location, createClock());
+    let isOpen = false;
+    try {
+      isOpen = await worker.call('open', isLocal ? settings : shared);
+    } catch (error) {
+      if (errorCode(error) !== USAGE_ERROR) throw error;
+    } finally {
+      if (!isOpen) worker.close();
+    }
+    return isOpen ? worker : undefined;
+  });
+}
+
+async function startOn<T>(
+  node: NodeConfig,
+  status: StatusDocument,
+  command: readonly string[],
+  avoidedLink: string | undefined,
+  open: (program: Program) => Promise<T>,
+): Promise<T> {
+  const { name, addresses } = node;
+  const avoided = addresses.find(({ link }) => link === avoidedLink)?.ip;
+  const logins = (await loginsTo(node, status.nodes.find((one) => one.name === name)?.links)).toSorted(
+    (a, b) => Number(a.address === avoided) - Number(b.address === avoided),
+  );
   try {
-    if (name === status.node)
-      return await connectHelper(
-        asRoot(undefined, [commandFile('picket'), 'backup-helper'], false),
-        guest,
-        name,
-      );
-    return await logIn(logins, false, (login) =>
-      connectHelper(asRoot(login, ['picket', 'backup-helper'], false), guest, name),
-    );
+    if (name === status.node) return await open(asRoot(undefined, command, false));
+    return await logIn(logins, false, (login) => open(asRoot(login, command, false)));
   } catch (error) {
     if (!(error instanceof HostError)) throw error;
     const reason = error.message.replace(/\.$/, '');

@@ -1,0 +1,45 @@
+/** Detects whether a process and its programs transfer data. qemu-img reports only each percent, which can take an hour. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { MIB } from '#src/apps/storage/values.ts';
+
+/** Polling takes far longer than any timeout to write this much. */
+const LEAST_BYTES = 4 * MIB;
+
+/** The result returns whether data has been transferred since it last returned true. */
+export function createActivityCheck(pid: number): () => boolean {
+  let last = new Map(countersOf(String(pid)));
+  let bytes = 0;
+  return () => {
+    const current = new Map(countersOf(String(pid)));
+    for (const [thread, count] of current) bytes += Math.max(0, count - (last.get(thread) ?? 0));
+    last = current;
+    if (bytes < LEAST_BYTES) return false;
+    bytes = 0;
+    return true;
+  };
+}
+
+/** The calls are synchronous, because a hung target can occupy the whole thread pool. */
+function countersOf(pid: string): readonly (readonly [thread: string, bytes: number])[] {
+  try {
+    return readdirSync(`/proc/${pid}/task`).flatMap((thread) => {
+      const numbers = (file: string): readonly string[] =>
+        readOrEmpty(`/proc/${pid}/task/${thread}/${file}`).match(/\d+/g) ?? [];
+      const [read = 0, written = 0] = numbers('io').map(Number);
+      // A main thread keeps reading the cluster's status while the target hangs. Files are read by the other threads.
+      const own = [thread, written + (thread === pid ? 0 : read)] as const;
+      return [own, ...numbers('children').flatMap(countersOf)];
+    });
+  } catch {
+    return [];
+  }
+}
+
+/** A thread can exit at any time. */
+function readOrEmpty(path: string): string {
+  try {
+    return readFileSync(path, 'latin1');
+  } catch {
+    return '';
+  }
+}

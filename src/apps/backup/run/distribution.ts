@@ -1,0 +1,95 @@
+/**
+ * Has each guest of a scheduled run saved by the node that runs it. One command holds the list for all nodes, so a guest
+ * that moves is neither skipped nor saved twice.
+ */
+import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import type { Captured } from '../capture/capture.ts';
+import type { BackupReporter } from '../reporter.ts';
+import type { Saving } from './protocol.ts';
+import { createTurns, type Turn } from './turns.ts';
+import type { Listener } from './worker.ts';
+import type { Workers } from './workers.ts';
+
+type Status = Pick<StatusDocument, 'node' | 'nodes' | 'services'>;
+
+export interface DistributionDeps {
+  readonly status: Status;
+  readonly readStatus: () => Promise<Status>;
+  readonly serviceOf: (guest: string) => string | undefined;
+  readonly workers: Pick<Workers, 'on'>;
+  readonly reporter: Pick<BackupReporter, 'guest'>;
+  readonly interrupted: AbortSignal;
+}
+
+export type SaveGuest = (guest: string, line: (text: string) => void) => Promise<Captured>;
+
+/** A guest that keeps restarting must not occupy a node all night. */
+const MOST_ATTEMPTS = 5;
+
+/** Call the result for all guests concurrently. */
+export function distribute(deps: DistributionDeps): SaveGuest {
+  const { workers, reporter, interrupted } = deps;
+  let { status } = deps;
+  const self = status.node;
+  /** The nodes that do not take part. This node reads their guests through SSH. */
+  const passive = new Set<string>();
+  const takeTurn = createTurns(refresh);
+
+  async function refresh(): Promise<void> {
+    status = await deps.readStatus().catch(() => status);
+  }
+
+  function serviceOf(guest: string): Partial<ServiceStatus> {
+    return status.services.find(({ id }) => id === deps.serviceOf(guest)) ?? {};
+  }
+
+  /** If this is the wrong node, its worker waits for the guest to settle, and names the right one. */
+  function saverOf(guest: string, movedTo?: string): string {
+    const { owner, lastOwner } = serviceOf(guest);
+    const node = movedTo ?? owner ?? lastOwner ?? self;
+    const isMember = status.nodes.some(({ name, standing }) => name === node && standing === 'member');
+    return isMember && !passive.has(node) ? node : self;
+  }
+
+  function stateOf(guest: string): string {
+    const { state, since } = serviceOf(guest);
+    return [state, since, saverOf(guest)].join();
+  }
+
+  /** Returns undefined if the guest has moved, stopped or started, which may have aborted its backup. */
+  async function attempt(guest: string, turn: Turn, listener: Listener): Promise<Saving | undefined> {
+    using _ = turn;
+    const { node } = turn;
+    const before = stateOf(guest);
+    try {
+      const worker = await workers.on(node);
+      const from = node === self ? [self, ...passive] : [node];
+      if (worker !== undefined) return await worker.call('save', { guest, from }, listener);
+      passive.add(node);
+      return { movedTo: node };
+    } catch (error) {
+      interrupted.throwIfAborted();
+      await refresh();
+      const cause = errorMessage(error);
+      if (stateOf(guest) === before) fail(cause.startsWith(`on ${node},`) ? cause : `on ${node}, ${cause}`);
+      listener.line?.(`retrying after this error: ${cause}`);
+      return undefined;
+    }
+  }
+
+  return async (guest, line) => {
+    let turn = await takeTurn(() => saverOf(guest), 'last');
+    if (interrupted.aborted) turn[Symbol.dispose]();
+    interrupted.throwIfAborted();
+    return reporter.guest(guest, async (progress) => {
+      for (let count = 1; ; count++) {
+        const result = await attempt(guest, turn, { line, progress });
+        if (result !== undefined && !('movedTo' in result)) return result;
+        if (count === MOST_ATTEMPTS) fail(`the guest keeps moving or restarting; see picket why ${guest}`);
+        turn = await takeTurn(() => saverOf(guest, result?.movedTo), 'first');
+      }
+    });
+  };
+}

@@ -1,0 +1,28 @@
+/** `picket backup-helper --test`: verifies that this node can perform a scheduled run with the settings in the environment. */
+
+import { type ControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
+import { runProgram } from '#src/apps/backup/programs.ts';
+import type { Variables } from '#src/config/environment-file.ts';
+import { good } from '../setup/change.ts';
+import { CliError } from '../shared/run.ts';
+import { openWorker } from './helper-login.ts';
+import { runSettings } from './run-settings.ts';
+
+export async function testSettings(client: ControlClient): Promise<number> {
+  const settings = runSettings({}, process.env as Variables);
+  const { scratch } = settings;
+  if (scratch !== undefined && (await runProgram(['test', '-d', scratch])).code !== 0)
+    throw new CliError(`the scratch directory ${scratch} does not exist. Create it, or specify another one`);
+  const { nodes, replicationLink } = good((await client.config.show()).text);
+  const status = await client.status();
+  for (const node of nodes) {
+    // For the other nodes, this tests the login without the operator's SSH agent.
+    const worker = await openWorker(node, status, settings, DEFAULT_SOCKET, replicationLink);
+    try {
+      if (node.name === status.node) await worker?.call('check', null);
+    } finally {
+      worker?.close();
+    }
+  }
+  return 0;
+}

@@ -1,0 +1,140 @@
+/** `picket backup-helper --worker`: saves guests and removes old backups for `picket guest backup`, on standard input and output. */
+import { createInterface } from 'node:readline';
+import type { ControlClient } from '#src/api/client.ts';
+import { retryTemporary } from '#src/api/client-error.ts';
+import { type CaptureDeps, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
+import { openStore } from '#src/apps/backup/open.ts';
+import { runProgram } from '#src/apps/backup/programs.ts';
+import { applyRetention } from '#src/apps/backup/retention/apply.ts';
+import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
+import { createActivityCheck } from '#src/apps/backup/run/activity.ts';
+import {
+  TICK_MS,
+  type WorkerCalls,
+  type WorkerMessage,
+  type WorkerRequest,
+  type WorkerSettings,
+} from '#src/apps/backup/run/protocol.ts';
+import { CLOSE_MS } from '#src/apps/backup/run/worker.ts';
+import { readSettings, TIMER } from '#src/apps/backup/settings.ts';
+import type { BackupStore } from '#src/apps/backup/store.ts';
+import { createClock } from '#src/host/clock.ts';
+import { parseJson } from '#src/host/json.ts';
+import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
+import { good } from '../setup/change.ts';
+import { CliError } from '../shared/run.ts';
+import { connectTo } from './helper-login.ts';
+
+/** sshd takes hours to detect that the client's host has crashed. */
+const SILENCE_MS: Millis = 60_000;
+/** As in picket-backup.service. */
+const RESTIC_CACHE_DIR = '/var/cache/picket-backup';
+
+function send(message: WorkerMessage): void {
+  process.stdout.write(`\n${JSON.stringify(message)}\n`);
+}
+
+const report = (text: string): void => send({ type: 'line', text });
+
+export async function serveWorker(client: ControlClient): Promise<number> {
+  const clock = createClock();
+  const ended = new AbortController();
+  const end = (): void => ended.abort(new CliError('the backup was interrupted'));
+  const calls = createCalls(client, ended.signal);
+  let current = Promise.resolve();
+  let silence: Millis = 0;
+  createInterface({ input: process.stdin })
+    .on('close', end)
+    .on('line', (line) => {
+      silence = 0;
+      const request = parseJson<WorkerRequest>(line);
+      if (request === undefined) return;
+      current = calls[request.call](request.argument as never).then(
+        (value) => send({ type: 'result', value }),
+        (error: unknown) => send({ type: 'failed', text: errorMessage(error) }),
+      );
+    });
+  process.stdout.removeAllListeners('error').on('error', end);
+  for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, end);
+  const isActive = createActivityCheck(process.pid);
+  for (; !ended.signal.aborted; await pause(clock, TICK_MS, ended.signal), silence += TICK_MS) {
+    if (isActive()) send({ type: 'active' });
+    if (silence >= SILENCE_MS) end();
+  }
+  process.stdin.destroy();
+  // An ordinary exit would wait for the threads that a hung target blocks.
+  await current.finally(clock.after(CLOSE_MS, () => process.kill(process.pid, 'SIGKILL')));
+  return 0;
+}
+
+function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCalls {
+  const clock = createClock();
+  let settings: WorkerSettings;
+  let store: BackupStore;
+
+  return {
+    async open(given) {
+      const found = given.to === undefined ? await scheduledStore() : openStore(given.to);
+      if (found?.location !== given.location) return false;
+      [settings, store] = [given, found];
+      return true;
+    },
+    check: () => store.check(),
+    async save({ guest, from }) {
+      let movedTo: string | undefined;
+      let avoidedLink: string | undefined;
+      let percent = 0;
+      const deps: CaptureDeps = {
+        ...settings,
+        client,
+        clock,
+        report,
+        interrupted,
+        async readConfig() {
+          // The wait for a migration polls this, and is not a stall.
+          send({ type: 'active' });
+          const { text } = await client.config.show();
+          const config = good(text);
+          if (from !== undefined) avoidedLink = config.replicationLink;
+          return { text, config };
+        },
+        async connect(node, status) {
+          if (from?.includes(node.name) !== false) return connectTo(node, status, guest, avoidedLink);
+          movedTo = node.name;
+          throw new CliError(`the guest is on ${movedTo}`);
+        },
+      };
+      function progress(fraction: number): void {
+        if (Math.floor(100 * fraction) !== percent) send({ type: 'progress', fraction });
+        percent = Math.floor(100 * fraction);
+      }
+      try {
+        return await (settings.dryRun
+          ? previewBackup(deps, guest)
+          : captureGuest(deps, guest, store, progress));
+      } catch (error) {
+        if (movedTo === undefined) throw error;
+        return { movedTo };
+      }
+    },
+    async prune(saved) {
+      const { keep, dryRun } = settings;
+      const policy = parsePolicy(keep);
+      if (policy === undefined) return [];
+      const status = await retryTemporary(clock, () => client.status(), interrupted);
+      return applyRetention(store, policy, saved, { status, dryRun, warn: report, signal: interrupted });
+    },
+  };
+}
+
+/** On a node without the schedule, the same path may be an empty mount point. */
+async function scheduledStore(): Promise<BackupStore | undefined> {
+  try {
+    if ((await runProgram(['systemctl', 'is-enabled', TIMER])).code !== 0) return undefined;
+    const settings = readSettings();
+    return openStore(settings['TARGET'] ?? '', { ...process.env, RESTIC_CACHE_DIR, ...settings });
+  } catch {
+    // This node's own timer reports invalid settings.
+    return undefined;
+  }
+}
