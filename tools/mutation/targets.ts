@@ -10,7 +10,7 @@ export const TARGETS: Readonly<Record<string, string>> = {
   'apps/backup/source/idle-copy.ts': 'backup/source/{idle-copy,stopped}.test.ts',
   'apps/backup/source/release.ts': 'backup/source/{release,running}.test.ts',
   'apps/backup/source/running.ts': 'backup/source/running.test.ts',
-  'apps/backup/source/scratch.ts': 'backup/source/running.test.ts',
+  'apps/backup/source/scratch.ts': 'backup/source/{running,scratch}.test.ts',
   'apps/backup/source/stopped.ts': 'backup/source/{stopped,helper}.test.ts',
   'apps/backup/source/storage-watch.ts': 'backup/source/storage-watch.test.ts',
   'cluster/drbd/copy-rules.ts': 'cluster/drbd/copy-rules.unit.test.ts',

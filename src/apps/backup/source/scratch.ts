@@ -1,10 +1,13 @@
-/** Watches the file system to which QEMU copies each block before the guest overwrites it. A failed copy pauses the guest. */
+/** Chooses and watches the file system to which QEMU copies each block before the guest overwrites it. A failed copy pauses the guest. */
 import { fail } from '#src/apps/storage/node.ts';
 import { MIB, sizeText } from '#src/apps/storage/values.ts';
-import { errorMessage } from '#src/host/ports.ts';
-import type { Context } from './context.ts';
+import { errorMessage, type Millis } from '#src/host/ports.ts';
+import { writableDisks } from './contents.ts';
+import { type Context, capacityOf, run, virsh } from './context.ts';
 import type { SourceFiles } from './ports.ts';
 import type { ExportRequest } from './protocol.ts';
+import { findGroup, type LocalGroup } from './scratch-group.ts';
+import { createScratchVolume, hasLvm, lvmHost, removeVolumes } from './scratch-volume.ts';
 
 export interface Scratch {
   readonly directory: string;
@@ -15,9 +18,76 @@ export interface Scratch {
 
 /** A guest on fast disks can write this much between two checks and during the abort. */
 const LARGEST_RESERVE = 4096 * MIB;
+/** A volume that can hold the whole disks never gets this full. */
+const SMALLEST_RESERVE = 16 * MIB;
+/** The rest of the group's free space remains for new disks and other backups. */
+const SHARE = 1 / 4;
+const SETUP_MS: Millis = 60_000;
 
-export async function openScratch({ files }: Context, { scratch }: ExportRequest): Promise<Scratch> {
-  return { directory: scratch, warnings: [], requireSpace: () => requireScratchSpace(files, scratch) };
+/** Unless this is a dry run, the guard must be running, because it removes the volume. */
+export async function openScratch(context: Context, request: ExportRequest): Promise<Scratch> {
+  const { files } = context;
+  const { scratch: directory, preferPool } = request;
+  const plain = { directory, warnings: [], requireSpace: () => requireScratchSpace(files, directory) };
+  if (preferPool !== true || !hasLvm(files)) return plain;
+  try {
+    return (await openInPool(context, request)) ?? plain;
+  } catch (error) {
+    const warning = `the scratch space is in ${directory} instead of the pool: ${errorMessage(error)}`;
+    return { ...plain, warnings: [warning] };
+  }
+}
+
+/** Returns undefined if the node has no pool. */
+async function openInPool(
+  context: Context,
+  { scratch, dryRun }: ExportRequest,
+): Promise<Scratch | undefined> {
+  const { files } = context;
+  const disks = writableDisks(await run(context, virsh(context, 'dumpxml')));
+  const host = lvmHost(context, SETUP_MS);
+  const warnings = dryRun ? [] : await removeVolumes(files, host);
+  const group = await findGroup(host, disks);
+  if (group === undefined) return undefined;
+  let capacity = 0;
+  for (const { target } of disks) capacity += await capacityOf(context, target);
+  const { size, reserve } = planVolume(group, capacity, await freeSpace(files, scratch).catch(() => 0));
+  if (dryRun) return { directory: '', warnings, requireSpace: async () => {} };
+  const directory = await createScratchVolume(context, host, group.name, size);
+  return {
+    directory,
+    warnings,
+    async requireSpace() {
+      if ((await freeSpace(files, directory)) < reserve)
+        fail(
+          `the scratch volume of ${sizeText(size)} is almost full. Free some space in volume group ${group.name}, specify a directory with --scratch, or run the backup when the guest writes less`,
+        );
+    },
+  };
+}
+
+/** Throws if the group is too full. `elsewhere` is the free space of the directory that is used in that case. */
+function planVolume(
+  { name, free }: LocalGroup,
+  capacity: number,
+  elsewhere: number,
+): { readonly size: number; readonly reserve: number } {
+  // The surplus covers the metadata of qcow2 and ext4.
+  const whole = Math.ceil((1.05 * capacity) / MIB + 64) * MIB;
+  const size = Math.floor((SHARE * free) / MIB) * MIB;
+  if (size >= whole) return { size: whole, reserve: SMALLEST_RESERVE };
+  // A volume that is small for the disks must not abort a backup for which the directory has room.
+  const least = Math.max(2 * LARGEST_RESERVE, Math.min(capacity / 10 + LARGEST_RESERVE, elsewhere));
+  if (size < least)
+    fail(
+      `volume group ${name} has ${sizeText(free)} free, but ${sizeText(Math.min(least, whole) / SHARE)} is required. Free some space, or specify a directory with --scratch`,
+    );
+  return { size, reserve: LARGEST_RESERVE };
+}
+
+async function freeSpace(files: SourceFiles, directory: string): Promise<number> {
+  const { bavail, bsize } = await files.statfs(directory);
+  return bavail * bsize;
 }
 
 export async function requireScratchSpace(files: SourceFiles, directory: string): Promise<void> {

@@ -1,4 +1,5 @@
 /** Queries and changes LVM on a node. */
+import { commandLine } from '#src/conditions/step.ts';
 import { parseJson } from '#src/host/json.ts';
 import { fail, type Node } from '../node.ts';
 import { sizeText } from '../values.ts';
@@ -34,11 +35,22 @@ export interface LvmState {
   readonly volumes: readonly Volume[];
 }
 
+export type LvmHost = Pick<Node, 'name' | 'run' | 'runIfInstalled'>;
+
 /** lvmlockd grants no locks for new volume groups unless a shared group is running. */
 export const WITHOUT_LOCKS: readonly string[] = ['--config', 'global/use_lvmlockd=0'];
 
+/**
+ * Returns one command that runs these in order, while no backup can allocate scratch space on the node. LVM closes the
+ * descriptors that it inherits, so a shell keeps the lock even if flock is killed.
+ */
+export function withExtentLock(...commands: readonly (readonly string[])[]): readonly string[] {
+  const script = `${commands.map((command) => commandLine({ command })).join(' && ')} || exit 1`;
+  return ['flock', '/run/picket-extents.lock', 'env', 'LVM_SUPPRESS_FD_WARNINGS=1', 'sh', '-c', script];
+}
+
 export async function lvmReport<Field extends string>(
-  node: Node,
+  node: LvmHost,
   kind: 'pv' | 'vg' | 'lv',
   fields: readonly Field[],
 ): Promise<readonly Readonly<Record<Field, string>>[]> {
@@ -131,7 +143,7 @@ export function requireNoSnapshots(node: Node & LvmState, { id, group, name }: V
 
 /** The tags are set atomically with the creation, which fails if the name is taken. */
 export function createVolume(
-  node: Node,
+  node: LvmHost,
   group: string,
   name: string,
   size: number,
