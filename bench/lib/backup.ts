@@ -30,12 +30,23 @@ export interface Round {
   readonly restore: Comparison;
 }
 
+export interface Increment {
+  readonly fullMs: number;
+  readonly incrementalMs: number;
+  readonly speedup: number;
+  readonly readPercent: number;
+}
+
 export interface BackupHosts extends AsyncDisposable {
   round(guest: string, run: number): Promise<Round>;
+  /** This changes the large guest's disk, so no `round` may follow. */
+  increment(run: number): Promise<Increment>;
 }
 
 const SLOW = { timeout: 3_600_000 };
 const PID_FILE = '/run/bench.pid';
+const CLUSTER = 1 << 16;
+const CHANGED_ONE_IN = 50;
 const SAMPLE_MS = 100;
 /** The sha256sum of Debian 12 does not use the CPU's SHA instructions, and would flatter Picket. */
 const CHECKSUM = 'openssl dgst -sha256';
@@ -69,6 +80,7 @@ export async function createBackupHosts(smallMiB: number, runs: number): Promise
   }
   return {
     round: (guest, run) => round(hosts, guest, sizeOf(guest), run),
+    increment: (run) => increment(hosts, sizeOf('large'), run),
     [Symbol.asyncDispose]: () => hosts.lab.destroy(),
   };
 }
@@ -139,6 +151,38 @@ async function round(hosts: SystemdHosts, guest: string, size: number, run: numb
     `rm -r ${to}; ${noise(size)} | cmp - ${shared}/${clone}.raw; blkdiscard --force /dev/luns/${clone}`,
   );
   return { backup, restore };
+}
+
+async function increment(hosts: SystemdHosts, size: number, run: number): Promise<Increment> {
+  const { shared } = hosts.lab;
+  const to = `${shared}/chain`;
+  const shell = (lines: string): Promise<string> => hosts.shell('n1', lines, SLOW);
+  const sectorsRead = async (): Promise<number> =>
+    Number(await shell(`awk '{print $3}' /sys/class/block/$(basename $(readlink -f /dev/luns/large))/stat`));
+
+  async function backUp(): Promise<{ readonly ms: number; readonly bytes: number; readonly source: string }> {
+    await shell(`mkdir -p ${to}; sync -f ${to}`);
+    const [before, begin] = [await sectorsRead(), performance.now()];
+    const { guests } = JSON.parse(await shell(`picket guest backup large --to ${to} --incremental 6 --json`));
+    const ms = Math.round(performance.now() - begin);
+    return { ms, bytes: 512 * ((await sectorsRead()) - before), source: guests[0].source };
+  }
+
+  const full = await backUp();
+  const writes = Array.from({ length: Math.ceil(size / CLUSTER / CHANGED_ONE_IN) }, (_, index) => {
+    const write = `write -q -P ${1 + ((run + index) % 255)} ${index * CHANGED_ONE_IN * CLUSTER} ${CLUSTER}`;
+    return `qemu-monitor-command large --hmp 'qemu-io -d /machine/peripheral/virtio-disk0/virtio-backend "${write}"'\n`;
+  });
+  await writeFile(`${shared}/writes`, writes.join(''));
+  await shell(`virsh <${shared}/writes >/dev/null`);
+  const second = await backUp();
+  await shell(`qemu-img compare -U -F raw ${second.source}/vda.qcow2 ${shared}/large.raw; rm -r ${to}`);
+  return {
+    fullMs: full.ms,
+    incrementalMs: second.ms,
+    speedup: full.ms / second.ms,
+    readPercent: (100 * second.bytes) / size,
+  };
 }
 
 /** Returns 0 if the command is not running, or if one of its processes exits during the sample. */

@@ -20,12 +20,14 @@ export interface BackupPaths {
   readonly record: string;
   /** picketd writes the cause to this file to cancel the backup. */
   readonly cancel: string;
+  /** Describes the dirty bitmaps of incremental backups. Without this file, the next backup is a full one. */
+  readonly tracking: string;
 }
 
 export function backupPaths(runDirectory: string, guest: string): BackupPaths {
   const directory = `${runDirectory}/backup-jobs`;
   const prefix = `${directory}/${encodeURIComponent(guest)}`;
-  return { directory, record: `${prefix}.json`, cancel: `${prefix}.cancel` };
+  return { directory, record: `${prefix}.json`, cancel: `${prefix}.cancel`, tracking: `${prefix}.tracking` };
 }
 
 /** Never rejects. */

@@ -34,8 +34,8 @@ test('format 1 is read completely, also after an editor or a later release has c
 });
 
 test('a newer format is refused with advice, whatever its other fields are', () => {
-  expect(() => parse('{"format": 2, "disks": 7}')).toThrow(
-    '/backup/manifest.json has format 2, but this version of Picket reads only format 1. Upgrade Picket',
+  expect(() => parse('{"format": 3, "disks": 7}')).toThrow(
+    '/backup/manifest.json has format 3, but this version of Picket reads only formats up to 2. Upgrade Picket',
   );
 });
 
@@ -44,7 +44,10 @@ test.each([
   [TEXT.slice(0, 200), 'it is not valid JSON'],
   ['null', 'the content must be an object, but is null'],
   ['[]', '"format" is missing'],
-  [changed('format', '1'), '"format" must be 1, but is "1"'],
+  [changed('format', '1'), '"format" must be 1 or 2, but is "1"'],
+  [changed('format', 2), '"parent" is missing'],
+  [changed('parent', { name: 'a', id: 'a' }), '"parent" requires format 2'],
+  [changed('parent', { name: '..', id: 'a' }), '"parent.name" must be a file name without a directory'],
   [changed('uuid', undefined), '"uuid" is missing'],
   [changed('guest', '../x'), '"guest" must not contain a slash'],
   [changed('time', '2026-02-30T02:00:00.000Z'), '"time" must be a time such as'],

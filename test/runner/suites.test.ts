@@ -5,6 +5,7 @@ import { filesOf, LAB_FILES, SUITES } from './suites.ts';
 
 /** The tests with real components for each class of data loss. CI must run at least a part of each file. */
 const DATA_LOSS_TESTS: Readonly<Record<string, string>> = {
+  'backup/incremental': 'an incremental backup lacks a write, or the retention removes its parent',
   'backup/interruptions': 'the disks in a backup are from different points in time',
   'backup/restore': 'a rollback or a repeated recovery loses writes, a newer disk, or the UEFI and TPM state',
   'migration/commands': 'a migration leaves a guest running on two hosts',

@@ -35,6 +35,13 @@ export async function cancelBackup(operation: Operation, cause: string): Promise
   return true;
 }
 
+/** The bitmaps survive a failed migration, but would lack any write of its target. Never rejects. */
+export async function distrustBitmaps({ ports, runDirectory, resource, log }: Operation): Promise<void> {
+  await ports.files
+    .remove(backupPaths(runDirectory, resource.name).tracking)
+    .catch((error: unknown) => log.warn({ error }, 'cannot end the chain of incremental backups'));
+}
+
 /** Cancels the backup and waits. Returns false if its job remains, or if the guest may still be frozen. */
 export async function endBackup(guest: Guest, cause: string): Promise<boolean> {
   const { operation, name } = guest;

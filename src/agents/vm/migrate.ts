@@ -14,7 +14,7 @@ import { isAbsent } from '#src/libvirt/refusal.ts';
 import { callVirsh, QUERY_MS } from '#src/libvirt/virsh.ts';
 import { isUnreached, migrationText } from '#src/libvirt/virsh-errors.ts';
 import type { MigrationTarget, Operation, OperationResult } from '../agent.ts';
-import { endBackup } from './backup.ts';
+import { distrustBitmaps, endBackup } from './backup.ts';
 import { busyWith } from './busy.ts';
 import { cpuObjection } from './cpu-check.ts';
 import { kindOf, stateText } from './domain-state.ts';
@@ -58,6 +58,7 @@ export async function migrateGuest(
   // The note prevents a new backup. A guest that migrated while frozen would never be thawed.
   if (!(await endBackup(guest, `the guest is migrating to ${target.nodeName}`)))
     return failed('the guest is still frozen for a backup, or the backup job has not ended. Try again later');
+  await distrustBitmaps(operation);
   const endWatch = state === 'running' ? await watchSwitchover(guest) : undefined;
   const result = await transfer(guest, target, state === 'running', context).finally(endWatch);
   if (!result.ok) {

@@ -1,6 +1,6 @@
 /**
  * manifest.json describes one backup of one guest. Every later release must read it, so only add optional fields, which
- * earlier releases ignore. Increase FORMAT only if earlier releases must refuse the backup.
+ * earlier releases ignore. Add a format only if earlier releases must refuse the backup.
  */
 import { hash } from 'node:crypto';
 import * as v from 'valibot';
@@ -9,6 +9,8 @@ import { errorMessage } from '#src/host/ports.ts';
 import { fail } from '../storage/node.ts';
 
 export const FORMAT = 1;
+/** Only a backup with a parent has this format, so version 0.2.0 still restores every full backup. */
+export const INCREMENTAL_FORMAT = 2;
 export const MANIFEST_FILE = 'manifest.json';
 export const DEFINITION_FILE = 'domain.xml';
 export const CONFIG_FILE = 'cluster.xml';
@@ -40,6 +42,15 @@ export interface StoredDisk extends StoredFile {
   readonly format: 'qcow2' | 'raw';
   /** The size that the guest sees. `size` and `sha256` describe the file. */
   readonly virtualSize: number;
+  /** The modification time of an image that can become a backing file. */
+  readonly modified?: string;
+}
+
+export interface ParentReference {
+  /** The original name of its directory. */
+  readonly name: string;
+  /** Its `tracking.id`. */
+  readonly id: string;
 }
 
 export interface ServiceSettings {
@@ -58,10 +69,13 @@ export interface Description {
   readonly time: string;
   readonly consistency: Consistency;
   readonly service: ServiceSettings;
+  /** Present if QEMU has recorded the changes since this backup, so that it can be a parent. `sequence` counts such backups. */
+  readonly tracking?: { readonly id: string; readonly sequence: number };
 }
 
 export interface Manifest extends Description {
-  readonly format: typeof FORMAT;
+  readonly format: typeof FORMAT | typeof INCREMENTAL_FORMAT;
+  readonly parent?: ParentReference;
   readonly guest: string;
   readonly files: readonly StateFile[];
   readonly disks: readonly StoredDisk[];
@@ -88,7 +102,9 @@ const fileName = matching(PLAIN_NAME, 'must be a file name without a directory')
 const sha256 = matching(/^[\da-f]{64}$/, 'must be 64 hexadecimal digits in lowercase');
 
 const schema: v.GenericSchema<unknown, Manifest> = object({
-  format: v.literal(FORMAT, `must be ${FORMAT}`),
+  format: v.picklist([FORMAT, INCREMENTAL_FORMAT], `must be ${FORMAT} or ${INCREMENTAL_FORMAT}`),
+  parent: v.exactOptional(object({ name: fileName, id: label })),
+  tracking: v.exactOptional(object({ id: label, sequence: bytes(0, Number.MAX_SAFE_INTEGER) })),
   cluster: label,
   clusterId: v.exactOptional(label),
   guest: v.pipe(label, v.excludes('/', 'must not contain a slash')),
@@ -117,6 +133,7 @@ const schema: v.GenericSchema<unknown, Manifest> = object({
       name: fileName,
       size: bytes(1, Number.MAX_SAFE_INTEGER),
       sha256,
+      modified: v.exactOptional(label),
     }),
   ),
 });
@@ -174,9 +191,9 @@ export function parseManifest(text: string, location: string): Manifest {
   } catch (error) {
     refuse(`it is not valid JSON (${shortened(oneLine(errorMessage(error)), 200)})`);
   }
-  if (v.is(v.object({ format: v.pipe(v.number(), v.safeInteger(), v.gtValue(FORMAT)) }), value))
+  if (v.is(v.object({ format: v.pipe(v.number(), v.safeInteger(), v.gtValue(INCREMENTAL_FORMAT)) }), value))
     fail(
-      `${location} has format ${value.format}, but this version of Picket reads only format ${FORMAT}. Upgrade Picket to the version that made the backup`,
+      `${location} has format ${value.format}, but this version of Picket reads only formats up to ${INCREMENTAL_FORMAT}. Upgrade Picket to the version that made the backup`,
     );
   return validate(value, refuse);
 }
@@ -184,7 +201,11 @@ export function parseManifest(text: string, location: string): Manifest {
 function validate(value: unknown, refuse: (problem: string) => never): Manifest {
   const result = v.safeParse(schema, value, { abortEarly: true });
   if (!result.success) return refuse(describe(result.issues[0]));
-  const { files, disks } = result.output;
+  const { format, parent, files, disks } = result.output;
+  if ((format === INCREMENTAL_FORMAT) !== (parent !== undefined))
+    refuse(parent === undefined ? '"parent" is missing' : `"parent" requires format ${INCREMENTAL_FORMAT}`);
+  if (parent !== undefined && disks.some((disk) => disk.format !== 'qcow2'))
+    refuse('the disks of an incremental backup must have the format qcow2');
   const names = [...smallFiles(result.output), ...disks].map((file) => file.name);
   const clash = names.find(isReserved) ?? repeated(names);
   if (clash !== undefined) refuse(`the file name ${clash} is used twice`);

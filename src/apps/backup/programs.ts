@@ -22,8 +22,8 @@ export interface Program {
 }
 
 export interface ProgramOptions {
-  /** An open file, which the program receives as descriptor 3. */
-  readonly descriptor?: number;
+  /** Open files, which the program receives as the descriptors from 3 upward. */
+  readonly descriptors?: readonly number[];
   /** Receives each line of the standard output. A carriage return also ends a line. */
   readonly onLine?: (line: string) => void;
   readonly signal?: AbortSignal | undefined;
@@ -77,10 +77,10 @@ export function onAbort(signal: AbortSignal | undefined, stop: () => Promise<voi
 /** If the signal is aborted, this rejects with its reason once the program has exited. */
 export async function runProgram(
   argv: readonly string[],
-  { descriptor, onLine = () => {}, signal }: ProgramOptions = {},
+  { descriptors = [], onLine = () => {}, signal }: ProgramOptions = {},
 ): Promise<Outcome> {
   signal?.throwIfAborted();
-  const stdio: StdioOptions = ['ignore', 'pipe', 'pipe', descriptor ?? 'ignore'];
+  const stdio: StdioOptions = ['ignore', 'pipe', 'pipe', ...descriptors];
   const { child, exited, kill } = startProgram(argv, stdio, { PATH: USUAL_PATH, LC_ALL: 'C' });
   using _ = onAbort(signal, kill);
   if (child.stdout) createInterface({ input: child.stdout }).on('line', onLine);

@@ -15,6 +15,8 @@ export interface Transfer {
 export interface NbdDisk extends Pick<StoredDisk, 'target' | 'virtualSize'> {
   readonly socket: string;
   readonly exportName: string;
+  /** The name of a dirty bitmap that the export provides. */
+  readonly bitmap?: string;
 }
 
 export interface BackupStore {
@@ -26,7 +28,14 @@ export interface BackupStore {
   begin(guest: string, cluster: string, clusterId?: string): Promise<BackupWriter>;
   /** Lists the backups that any cluster has made of guests with these names, or of all guests. Each guest's oldest is first. */
   list(guests?: readonly string[]): Promise<readonly ListedBackup[]>;
-  remove(backups: readonly ListedBackup[], signal: AbortSignal): Promise<void>;
+  /** Omits the backups that the remaining ones depend on, and orders the rest for `remove`. Absent if all are independent. */
+  removable?(backups: readonly ListedBackup[]): Promise<readonly ListedBackup[]>;
+  /** `onKept` receives each backup that stays, because it was pinned or may have become a parent in the meantime. */
+  remove(
+    backups: readonly ListedBackup[],
+    signal: AbortSignal,
+    onKept?: (backup: ListedBackup) => void,
+  ): Promise<void>;
 }
 
 export interface ListedBackup {
@@ -41,6 +50,8 @@ export interface ListedBackup {
   readonly problem?: string | undefined;
   /** What is known about the origin, even of a damaged backup. */
   readonly label: Partial<Origin>;
+  /** The source of the backup that an incremental backup is based on. */
+  readonly parent?: string | undefined;
   /** An operator has excluded it from the retention. */
   readonly isPinned: boolean;
   /** The bytes of its files, before any deduplication. */
@@ -48,7 +59,7 @@ export interface ListedBackup {
   open(): Promise<Backup>;
 }
 
-export interface Origin extends Pick<Description, 'cluster' | 'time'> {
+export interface Origin extends Pick<Description, 'cluster' | 'time' | 'tracking'> {
   readonly clusterId?: string | undefined;
   readonly uuid?: string | undefined;
 }
@@ -59,6 +70,19 @@ export interface BackupSummary {
   readonly manifest: Manifest;
 }
 
+/** The sequence number of the next backup, and either its possible parent or the reason for a full backup. */
+export type Basis = { readonly sequence: number } & (
+  | { readonly parent: BackupSummary }
+  | { readonly parent?: undefined; readonly reason: string }
+);
+
+interface IncrementWriter {
+  /** `count` is the largest number of incremental backups after a full one. */
+  findBasis(origin: Pick<Description, 'cluster' | 'clusterId'>, count: number): Promise<Basis>;
+  /** Replaces `addDisk` for all disks of the backup. Returns the number of bytes that were read. */
+  addChanges(disk: Required<NbdDisk>, parent: BackupSummary, transfer?: Transfer): Promise<number>;
+}
+
 /** Only one call may be in progress at a time. */
 export interface BackupWriter {
   /** `name` has only letters, digits, dots, hyphens and underscores. The definition is named DEFINITION_FILE. */
@@ -66,6 +90,8 @@ export interface BackupWriter {
   /** Saves CONFIG_FILE. */
   addConfig(data: Uint8Array): Promise<void>;
   addDisk(disk: NbdDisk, transfer?: Transfer): Promise<void>;
+  /** Absent if the store has only full backups. */
+  readonly increments?: IncrementWriter;
   /**
    * Writes the manifest. The backup is complete and durable when this resolves. A store may first read all disks back
    * for their checksums, so end the guest's backup job before this call. The progress is that of all disks together.
@@ -87,7 +113,8 @@ export interface Backup extends BackupSummary {
   /** The saved cluster.xml is checked only here and by `verify`, because the guest can be restored without it. */
   readFile(file: StoredFile): Promise<Uint8Array>;
   /**
-   * Reads all files and compares their checksums, without writing. The progress is that of all disks together.
+   * Reads all files and compares their checksums, including the images of its parents.
+   * The progress is that of all disks together.
    * A store may record intact files in `verified`, and skip them for other backups that share them.
    */
   verify(transfer?: Transfer, verified?: Set<string>): Promise<void>;

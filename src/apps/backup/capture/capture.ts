@@ -13,10 +13,17 @@ import { startOrder } from '#src/config/resources/order.ts';
 import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
 import { resourcesBefore } from '#src/preflight/provided.ts';
 import { mountPointsOf } from '#src/preflight/resource-requirements.ts';
-import type { Export, StoppedGuest } from '../source/protocol.ts';
+import {
+  CHANGES_BITMAP,
+  changesExport,
+  type Export,
+  type StoppedGuest,
+  type TrackingRequest,
+} from '../source/protocol.ts';
 import { UNKNOWN_MS, WATCH_MS } from '../source/storage-watch.ts';
 import type { BackupStore, BackupWriter } from '../store.ts';
 import type { Connection } from './connection.ts';
+import { type Decision, planIncrement } from './increment.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
 import { withoutSecrets } from './saved-config.ts';
 import { settingsOf } from './settings.ts';
@@ -43,6 +50,12 @@ export interface Captured extends Pick<Export, 'uuid' | 'consistency' | 'disks' 
   /** The argument for a restore, and the point in time. A dry run has neither. */
   readonly source?: string;
   readonly time?: string;
+  /** The source of the backup that an incremental backup is based on. */
+  readonly parent?: string;
+  /** Why the backup is a full one, although an incremental one was allowed. */
+  readonly fullReason?: string;
+  /** For a full backup, this is the size of the disks, including any holes. */
+  readonly bytesRead?: number;
 }
 
 /** The time for a start, stop or failover. A migration may take longer. */
@@ -68,24 +81,26 @@ export async function captureGuest(
   const writer = await store.begin(name, config.name, clusterId);
   try {
     await writer.addConfig(Buffer.from(withoutSecrets(text)));
-    const { node, uuid, time, consistency, disks, warnings } = await withExport(
-      deps,
-      name,
-      false,
-      (...exported) => copy(deps, writer, progress, ...exported),
+    const origin = { cluster: config.name, ...(clusterId !== undefined && { clusterId }) };
+    const { request, decide } = planIncrement(
+      deps.incremental > 0 ? await writer.increments?.findBasis(origin, deps.incremental) : undefined,
     );
+    let bytesRead = 0;
+    async function work(exported: Export, socket: string, signal: AbortSignal): Promise<void> {
+      bytesRead = await copy(deps, writer, progress, decide(exported), exported, socket, signal);
+    }
+    const exported = await withExport(deps, name, false, work, request);
+    const { node, uuid, time, consistency, disks, warnings } = exported;
+    const { tracking, parent, fullReason } = decide(exported);
     const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
     const onProgress = progressMeter(deps.clock, (line) => deps.report(`checksums: ${line}`), total);
-    const description = {
-      cluster: config.name,
-      ...(clusterId !== undefined && { clusterId }),
-      uuid,
-      time,
-      consistency,
-      service,
-    };
+    const description = { ...origin, uuid, time, consistency, service, ...(tracking && { tracking }) };
     const { source } = await writer.commit(description, { onProgress, signal: deps.interrupted });
-    return { node, uuid, source, time, consistency, disks, warnings };
+    const kind = {
+      ...(parent && { parent: parent.source }),
+      ...(fullReason !== undefined && { fullReason }),
+    };
+    return { node, uuid, source, time, consistency, disks, warnings, ...kind, bytesRead };
   } finally {
     await writer.discard();
   }
@@ -95,27 +110,39 @@ function guestIn(config: ClusterConfig, name: string): KeptGuest {
   return guestsOf(config).get(name) ?? fail('the guest was removed from cluster.xml');
 }
 
+/** Returns the number of bytes that were read. */
 async function copy(
   { clock, report }: CaptureDeps,
   writer: BackupWriter,
   progress: (fraction: number) => void,
+  { parent, fullReason }: Decision,
   { files, disks }: Export,
   socket: string,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<number> {
+  if (fullReason !== undefined) report(`making a full backup, because ${fullReason}`);
   for (const { role, name, base64 } of files) await writer.addFile(role, name, Buffer.from(base64, 'base64'));
   const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
   let later = total;
+  let bytesRead = 0;
   for (const { target, virtualSize } of disks) {
     later -= virtualSize;
-    report(`copying ${target} (${sizeText(virtualSize)})`);
+    report(`copying ${parent ? 'the changes of ' : ''}${target} (${sizeText(virtualSize)})`);
     const meter = progressMeter(clock, report, virtualSize, later);
     const onProgress = (remaining: number): void => {
       meter(remaining);
       progress(1 - (remaining + later) / total);
     };
-    await writer.addDisk({ target, virtualSize, socket, exportName: target }, { onProgress, signal });
+    const disk = { target, virtualSize, socket, exportName: target };
+    if (parent && writer.increments) {
+      const changes = { ...disk, exportName: changesExport(target), bitmap: CHANGES_BITMAP };
+      bytesRead += await writer.increments.addChanges(changes, parent, { onProgress, signal });
+    } else {
+      await writer.addDisk(disk, { onProgress, signal });
+      bytesRead += virtualSize;
+    }
   }
+  return bytesRead;
 }
 
 /** Resolves only if `work` has read one point in time. The guest is released in any case. */
@@ -124,6 +151,7 @@ export async function withExport(
   name: string,
   dryRun: boolean,
   work: (exported: Export, socket: string, signal: AbortSignal) => Promise<void>,
+  tracking?: TrackingRequest,
 ): Promise<Export & { readonly node: string }> {
   const { config, status, placement, stopped } = await settle(deps, name);
   const node =
@@ -140,7 +168,15 @@ export async function withExport(
     signal.throwIfAborted();
     const { scratch = DEFAULT_SCRATCH, rate } = deps;
     const preferPool = deps.scratch === undefined;
-    const exported = await connection.export({ guest: name, scratch, preferPool, rate, ...source, dryRun });
+    const exported = await connection.export({
+      guest: name,
+      scratch,
+      preferPool,
+      rate,
+      tracking,
+      ...source,
+      dryRun,
+    });
     try {
       await work(exported, connection.socket, signal);
     } finally {

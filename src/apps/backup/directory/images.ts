@@ -6,8 +6,9 @@ import { type Outcome, type ProgramOptions, runProgram } from '../programs.ts';
 import type { Transfer } from '../store.ts';
 
 const CHUNK_BYTES = 2 << 20;
-const QCOW2_MAGIC = 0x514649fb;
+export const QCOW2_MAGIC = 0x514649fb;
 const EXTERNAL_DATA_FILE = 0x04;
+const LARGEST_HEADER = 1 << 16;
 
 /** One buffer is hashed while the other is read. The progress is in bytes of the file. */
 export async function sha256OfFile(file: FileHandle, { onProgress, signal }: Transfer): Promise<string> {
@@ -26,21 +27,33 @@ export async function sha256OfFile(file: FileHandle, { onProgress, signal }: Tra
 }
 
 /**
- * Returns why the file is not a self-contained qcow2 image of that size. qemu-img cannot be asked, because some versions
- * open an external data file even for `qemu-img info`.
+ * Returns why the file is not a qcow2 image of that size that refers to no file but `backing`. qemu-img cannot be asked,
+ * because some versions open an external data file even for `qemu-img info`.
  */
-export async function qcow2Problem(file: FileHandle, virtualSize: number): Promise<string | undefined> {
+export async function qcow2Problem(
+  file: FileHandle,
+  virtualSize: number,
+  backing?: string,
+): Promise<string | undefined> {
   const { buffer: header } = await file.read(Buffer.alloc(80), 0, 80, 0);
   if (header.readUInt32BE(0) !== QCOW2_MAGIC) return 'is not a qcow2 image';
   if (header.readUInt32BE(4) !== 3) return 'is not a qcow2 image of version 3';
-  if (header.readBigUInt64BE(8) !== 0n) return 'refers to a backing file';
+  if (backing === undefined && header.readBigUInt64BE(8) !== 0n) return 'refers to a backing file';
+  if (backing !== undefined && (await backingName(file, header)) !== backing)
+    return `does not have the backing file ${backing}`;
   if ((header.readUInt8(79) & EXTERNAL_DATA_FILE) !== 0) return 'refers to an external data file';
   if (header.readUInt32BE(32) !== 0) return 'is encrypted';
   const size = header.readBigUInt64BE(24);
   return size === BigInt(virtualSize) ? undefined : `holds a disk of ${size} bytes instead of ${virtualSize}`;
 }
 
-export interface Copy extends Transfer, Pick<ProgramOptions, 'descriptor'> {
+async function backingName(file: FileHandle, header: Buffer): Promise<string | undefined> {
+  const [position, length] = [Number(header.readBigUInt64BE(8)), header.readUInt32BE(16)];
+  if (position + length > LARGEST_HEADER) return undefined;
+  return (await file.read(Buffer.alloc(length), 0, length, position)).buffer.toString();
+}
+
+export interface Copy extends Transfer, Pick<ProgramOptions, 'descriptors'> {
   /** The options of `qemu-img convert`, followed by the source. */
   readonly args: readonly string[];
   /** An absolute path that exists. */

@@ -6,7 +6,11 @@ import { errorCode, hostError } from '#src/host/host-error.ts';
 
 export const INCOMPLETE = 'incomplete-';
 export const LOCK_FILE = '.lock';
-const BACKUP_NAME = /^\d{4}-\d\d-\d\dT\d{6}Z(?:-\d+)?$/;
+/** An operator creates this file in a backup to pin it. */
+export const KEEP_FILE = 'keep';
+/** A failed verification creates this file in a member of a chain. */
+export const DAMAGED_FILE = 'damaged';
+export const BACKUP_NAME: RegExp = /^\d{4}-\d\d-\d\dT\d{6}Z(?:-\d+)?$/;
 
 interface NamedBackup {
   readonly path: string;
@@ -21,6 +25,11 @@ export function guestDirectory(directory: string, guest: string): string {
 /** The name has no colons, which SMB forbids and rsync reads as a host name. `count` separates backups of the same second. */
 export function backupName(time: string, count: number): string {
   return `${time.slice(0, 19).replaceAll(':', '')}Z${count > 1 ? `-${count}` : ''}`;
+}
+
+/** The path is relative, so that the guest's directory can be moved. */
+export function backingPath(parentName: string, image: string): string {
+  return `../${parentName}/${image}`;
 }
 
 /** Returns the paths of the backups in a guest's directory, oldest first. Their contents are not checked. */

@@ -2,7 +2,6 @@
  * Writes backups to a directory. A backup gets its final name by an atomic rename once it is durable, so an interruption
  * leaves only an `incomplete-*` directory, which the guest's next backup removes.
  */
-import { constants } from 'node:fs';
 import { type FileHandle, mkdir, mkdtemp, open, rename, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { createClock } from '#src/host/clock.ts';
@@ -14,19 +13,23 @@ import {
   closingFiles,
   configFile,
   FORMAT,
+  INCREMENTAL_FORMAT,
   type Manifest,
+  type ParentReference,
   type StateFile,
   type StoredDisk,
   stateFile,
 } from '../manifest.ts';
-import { runProgram } from '../programs.ts';
-import type { BackupStore, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import type { BackupStore, BackupSummary, BackupWriter, NbdDisk, Transfer } from '../store.ts';
+import { openChain, referenceTo } from './chain.ts';
+import { copyChanges } from './changes.ts';
 import { convert, qcow2Problem, sha256OfFile, syncPath } from './images.ts';
-import { backupName, guestDirectory, INCOMPLETE, LOCK_FILE, namesIn } from './layout.ts';
+import { backingPath, backupName, guestDirectory, INCOMPLETE, namesIn } from './layout.ts';
+import { tryLock } from './lock.ts';
+import { findBasis } from './parent.ts';
 import { listDirectory } from './reader.ts';
+import { removable, remove, removeBackups } from './removal.ts';
 import { keepingReserve, requirePrivate, requireReserve, requireTarget, targetFull } from './target.ts';
-
-const BUSY = 75;
 
 export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupStore {
   // An unset shell variable must not select the working directory.
@@ -45,13 +48,9 @@ export function openDirectoryStore(path: string, fstab = '/etc/fstab'): BackupSt
         return begin(directory, guest);
       }),
     list: (guests) => listDirectory(directory, guests),
-    remove: (backups, signal) =>
-      explaining(directory, signal, async () => {
-        for (const path of backups.flatMap(({ parts }) => parts)) {
-          signal.throwIfAborted();
-          await remove(path);
-        }
-      }),
+    removable,
+    remove: (backups, signal, onKept) =>
+      explaining(directory, signal, () => removeBackups(backups, signal, onKept)),
   };
 }
 
@@ -93,35 +92,14 @@ async function begin(directory: string, guest: string): Promise<BackupWriter> {
   }
 }
 
-/** The lock belongs to the open file, so it lasts until the file is closed or this process dies. */
 async function takeLock(parent: string, guest: string): Promise<FileHandle> {
-  const { O_RDWR, O_CREAT, O_NOFOLLOW } = constants;
-  const file = await open(join(parent, LOCK_FILE), O_RDWR | O_CREAT | O_NOFOLLOW, 0o600);
-  try {
-    const argv = ['flock', '--nonblock', '--conflict-exit-code', String(BUSY), '3'];
-    const { code, reason } = await runProgram(argv, { descriptor: file.fd });
-    if (code === BUSY)
-      fail(`another backup of ${guest} is writing to ${parent}. Try again when it has finished`);
-    if (code !== 0) fail(`cannot lock ${parent}: ${reason}. Use a file system that supports locks`);
-    return file;
-  } catch (error) {
-    await file.close();
-    throw error;
-  }
+  return (
+    (await tryLock(parent)) ??
+    fail(`another backup of ${guest} is writing to ${parent}. Try again when it has finished`)
+  );
 }
 
-/**
- * The rename ensures that a partly removed directory never has the name of a backup, even if its writer is still running
- * on another node because the file system does not share locks.
- */
-async function remove(path: string): Promise<void> {
-  const doomed = join(dirname(path), `${INCOMPLETE}removed`);
-  await rm(doomed, { recursive: true, force: true });
-  await rename(path, doomed).catch((error: unknown) => {
-    if (errorCode(error) !== 'ENOENT') throw error;
-  });
-  await rm(doomed, { recursive: true, force: true });
-}
+const imageName = (target: string): string => `${encodeURIComponent(target)}.qcow2`;
 
 function createWriter(
   directory: string,
@@ -130,6 +108,7 @@ function createWriter(
   discard: () => Promise<void>,
 ): BackupWriter {
   const files: StateFile[] = [];
+  let basedOn: ParentReference | undefined;
   let config: Manifest['config'];
   const disks: Omit<StoredDisk, 'sha256'>[] = [];
 
@@ -141,7 +120,7 @@ function createWriter(
 
   async function addDisk(disk: NbdDisk, transfer: Transfer): Promise<void> {
     const { target, virtualSize, socket, exportName } = disk;
-    const name = `${encodeURIComponent(target)}.qcow2`;
+    const name = imageName(target);
     const path = join(partial, name);
     // qemu-img would create the file with the mode 0644.
     await write(name, new Uint8Array());
@@ -163,14 +142,38 @@ function createWriter(
     disks.push({ target, format: 'qcow2', virtualSize, name, size: (await file.stat()).size });
   }
 
-  async function hashDisks(transfer: Transfer): Promise<readonly StoredDisk[]> {
+  async function addChanges(
+    disk: Required<NbdDisk>,
+    parent: BackupSummary,
+    transfer: Transfer,
+  ): Promise<number> {
+    const { target, virtualSize } = disk;
+    const name = imageName(target);
+    basedOn = referenceTo(parent);
+    const backing = backingPath(basedOn.name, name);
+    await using file = await open(join(partial, name), 'wx', 0o600);
+    const bytesRead = await keepingReserve(createClock(), directory, transfer.signal, (signal) =>
+      copyChanges(disk, file, backing, { ...transfer, signal }),
+    );
+    await file.sync();
+    await requireReserve(directory);
+    disks.push({ target, format: 'qcow2', virtualSize, name, size: (await file.stat()).size });
+    return bytesRead;
+  }
+
+  async function hashDisks(transfer: Transfer, mayBeParent: boolean): Promise<readonly StoredDisk[]> {
     const hashed: StoredDisk[] = [];
     for (const [index, disk] of disks.entries()) {
       const later = disks.slice(index + 1).reduce((sum, { virtualSize }) => sum + virtualSize, 0);
       const onProgress = (left: number): void =>
         transfer.onProgress?.(later + (disk.virtualSize * left) / disk.size);
       await using file = await open(join(partial, disk.name), 'r');
-      hashed.push({ ...disk, sha256: await sha256OfFile(file, { ...transfer, onProgress }) });
+      const sha256 = await sha256OfFile(file, { ...transfer, onProgress });
+      hashed.push({
+        ...disk,
+        sha256,
+        ...(mayBeParent && { modified: (await file.stat()).mtime.toISOString() }),
+      });
     }
     return hashed;
   }
@@ -178,6 +181,13 @@ function createWriter(
   async function publish(manifest: Manifest): Promise<string> {
     for (const [name, data] of closingFiles(manifest)) await write(name, data);
     await syncPath(partial);
+    // An operator's script does not take the lock, and may have deleted the parent.
+    if (manifest.parent !== undefined)
+      await openChain({ source: partial, manifest }).catch(() =>
+        fail(
+          `an earlier backup of ${guest} was removed or changed during this incremental backup. Run the backup again`,
+        ),
+      );
     const parent = dirname(partial);
     const taken = await namesIn(parent);
     let count = 1;
@@ -202,12 +212,18 @@ function createWriter(
         config = configFile(data);
       }),
     addDisk: (disk, transfer = {}) => explaining(directory, transfer.signal, () => addDisk(disk, transfer)),
+    increments: {
+      findBasis: (origin, count) => findBasis(dirname(partial), origin, count),
+      addChanges: (disk, parent, transfer = {}) =>
+        explaining(directory, transfer.signal, () => addChanges(disk, parent, transfer)),
+    },
     commit: (description, transfer = {}) =>
       explaining(directory, transfer.signal, async () => {
-        const hashed = await hashDisks(transfer);
+        const hashed = await hashDisks(transfer, description.tracking !== undefined);
         const manifest: Manifest = {
           ...description,
-          format: FORMAT,
+          format: basedOn === undefined ? FORMAT : INCREMENTAL_FORMAT,
+          ...(basedOn && { parent: basedOn }),
           guest,
           files,
           disks: hashed,

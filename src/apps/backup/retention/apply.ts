@@ -69,6 +69,7 @@ export async function applyRetention(
     const kept = policy([until, ...new Set(older.map(timeOf))]);
     return older.filter((one) => !kept.includes(timeOf(one))).reverse();
   });
-  if (expired.length > 0 && !dryRun) await store.remove(expired, signal);
-  return expired.map(({ source }) => source);
+  const removed = new Set((await store.removable?.(expired)) ?? expired);
+  if (removed.size > 0 && !dryRun) await store.remove([...removed], signal, (kept) => removed.delete(kept));
+  return expired.filter((one) => removed.has(one)).map(({ source }) => source);
 }

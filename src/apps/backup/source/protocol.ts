@@ -23,6 +23,26 @@ export interface ExportRequest {
   /** The services that provide shared storage to a stopped guest on this node. */
   readonly storage?: readonly string[];
   readonly dryRun: boolean;
+  /** Without this, the helper does not touch the guest's bitmaps. */
+  readonly tracking?: TrackingRequest | undefined;
+}
+
+/** Requests a record of the changes after the backup `id`, and an export of those after the backup `since`. */
+export interface TrackingRequest {
+  readonly id: string;
+  readonly since?: string | undefined;
+}
+
+/** `started` means that later changes are recorded. `continued` means that each disk also has a `changesExport`. */
+export type Tracking =
+  | { readonly state: 'continued' }
+  | { readonly state: 'started' | 'off'; readonly reason: string };
+
+export const CHANGES_BITMAP = 'picket-changes';
+
+/** The name of the NBD export that has the disk together with CHANGES_BITMAP. */
+export function changesExport(target: string): string {
+  return `picket-changes-${target}`;
 }
 
 export interface StoppedGuest extends Pick<StoredState, 'definition' | 'firmware'> {
@@ -44,6 +64,8 @@ export interface Export {
   readonly files: readonly ExportedFile[];
   readonly disks: readonly { readonly target: string; readonly virtualSize: number }[];
   readonly warnings: readonly string[];
+  /** Absent for a stopped guest, and in the reply of version 0.2.0. */
+  readonly tracking?: Tracking;
 }
 
 /** `finish` ends the export. The data that was read is valid only if the reply is `finished`. */

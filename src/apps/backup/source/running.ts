@@ -9,6 +9,7 @@ import { type BackupRecord, bootTime, JOB_SOCKET } from '#src/libvirt/backup-rec
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { isXenHost } from '#src/libvirt/host-uri.ts';
 import { parseJobInfo } from '#src/libvirt/readings.ts';
+import { startTracking } from './bitmaps.ts';
 import { definitionFile, firmwareFiles, omittedDisks, writableDisks } from './contents.ts';
 import { type Context, capacityOf, reasonOf, run, type Source, virsh } from './context.ts';
 import { type Export, type ExportRequest, RUN_DIRECTORY, runFile } from './protocol.ts';
@@ -67,13 +68,15 @@ export async function exportRunning(context: Context, request: ExportRequest): P
       : ['the guest agent does not respond, so the file systems are not frozen']),
   ];
 
-  async function begin(): Promise<Pick<Export, 'time' | 'consistency' | 'files'>> {
+  async function begin(): Promise<Pick<Export, 'time' | 'consistency' | 'files' | 'tracking'>> {
     const scratchFiles = disks.map(
       ({ target }) => `${scratch.directory}/picket-backup-${uuid}-${target}.scratch`,
     );
     // A host crash during an earlier start may have left these files.
     for (const file of [...scratchFiles, socket]) await files.rm(file, { force: true });
     await files.writeFile(runFile(guest, 'xml'), jobXml(live, disks, scratchFiles, socket));
+    // Both steps of the tracking are outside the freeze.
+    const exportChanges = request.tracking && (await startTracking(context, request.tracking));
     const excused = (time: Millis): Millis => bootTime(clock) + time;
     const record: BackupRecord = {
       phase: 'starting',
@@ -117,6 +120,7 @@ export async function exportRunning(context: Context, request: ExportRequest): P
       time,
       consistency: isFrozen ? 'frozen' : 'crash-consistent',
       files: [definitionFile(definition), ...firmware],
+      ...(exportChanges && { tracking: await exportChanges() }),
     };
   }
 

@@ -1,0 +1,213 @@
+/** Chains of incremental backups in a real directory. qemu-nbd provides the bitmaps, and qemu-img checks the overlays. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { expect, test } from 'vitest';
+import { DEFINITION_FILE } from '#src/apps/backup/manifest.ts';
+import { openBackup, openStore } from '#src/apps/backup/open.ts';
+import type { Basis } from '#src/apps/backup/store.ts';
+import { MIB } from '#src/apps/storage/values.ts';
+import { must } from '#test/lab/run.ts';
+import { installReleased } from '#test/released/install.ts';
+import {
+  backUp,
+  DEFINITION,
+  DESCRIPTION,
+  expire,
+  exportDisk,
+  OWN,
+  scratchDirectory,
+  writeDisk,
+} from './fixtures.ts';
+
+const ORIGIN = { ...DESCRIPTION, ...OWN };
+const SIZE = 16 * MIB + 512;
+
+async function setUp(virtualSize = SIZE) {
+  const [home, directory] = [scratchDirectory(), scratchDirectory()];
+  const store = openStore(directory);
+  const shell = (script: string): Promise<string> => must(['sh', '-ec', script], { cwd: home });
+  await shell(`qemu-img create -f qcow2 disk ${virtualSize}; qemu-img bitmap --add disk changes`);
+  let day = 10;
+  const nextTime = (): string => `2026-01-${day++}T02:00:00.000Z`;
+
+  async function begin(count = 100, origin = ORIGIN) {
+    const writer = await store.begin('web0', origin.cluster);
+    const increments = writer.increments ?? expect.unreachable();
+    const basis = await increments.findBasis(origin, count);
+    return { writer, increments, basis, [Symbol.asyncDispose]: writer.discard };
+  }
+
+  /** Applies the commands of qemu-io, and backs the disk up. */
+  async function save(
+    commands = [`write -P ${day} ${day}k 100k`],
+    beforeCommit = async (): Promise<void> => {},
+  ): Promise<string> {
+    await shell(
+      `rm -f pid; qemu-img bitmap --clear disk changes; qemu-io -d unmap ${commands.map((one) => `-c '${one}'`).join(' ')} disk`,
+    );
+    const disk = { target: 'vda', virtualSize, socket: `${home}/socket`, exportName: '', bitmap: 'changes' };
+    const server = spawn('qemu-nbd', ['-rt', '-B', 'changes', '-k', disk.socket, '--pid-file=pid', 'disk'], {
+      cwd: home,
+    });
+    const exited = once(server, 'exit');
+    try {
+      await expect.poll(() => existsSync(`${home}/pid`), { interval: 5 }).toBe(true);
+      await using begun = await begin();
+      const { writer, increments, basis } = begun;
+      await writer.addFile('definition', DEFINITION_FILE, DEFINITION);
+      await (basis.parent ? increments.addChanges(disk, basis.parent) : writer.addDisk(disk));
+      await beforeCommit();
+      const time = nextTime();
+      return (await writer.commit({ ...ORIGIN, time, tracking: { id: time, sequence: basis.sequence } }))
+        .source;
+    } finally {
+      server.kill('SIGKILL');
+      await exited;
+    }
+  }
+
+  return {
+    directory,
+    store,
+    shell,
+    save,
+    chain: async () => [await save(), await save(), await save()] as const,
+    independent: async () => (await backUp(store, [], { ...OWN, time: nextTime() })).source,
+    async basis(count?: number, origin?: typeof ORIGIN): Promise<Basis> {
+      await using begun = await begin(count, origin);
+      return begun.basis;
+    },
+    /** Rejects unless the backup has the present content of the disk. */
+    async restore(source: string, open = openBackup): Promise<void> {
+      const backup = await open(source);
+      for (const disk of backup.manifest.disks)
+        await backup.copyDisk(disk, writeDisk(`${home}/restored`, virtualSize));
+      await shell('qemu-img compare -F raw disk restored');
+    },
+  };
+}
+
+test.each([SIZE, 2 ** 42])(
+  'an overlay of %d bytes hides zeroed ranges, and can be moved with its parent',
+  async (size) => {
+    const { directory, store, shell, save, restore } = await setUp(size);
+    const full = await save(['write -P 1 0 4M']);
+    const changes = [
+      'discard 1M 1M',
+      'write -z 3M 100k',
+      'write -P 2 5M 10M',
+      `write -P 3 ${size - 512} 512`,
+    ];
+    const name = basename(await save(changes));
+    expect(await store.list()).toMatchObject([{ parent: undefined }, { parent: full }]);
+    const unchanged = basename(await save(['flush']));
+    renameSync(`${directory}/web0`, `${directory}/moved`);
+    for (const path of [name, unchanged].map((one) => `${directory}/moved/${one}/vda.qcow2`))
+      expect(
+        await shell(`qemu-img check ${path}; qemu-img compare disk ${path}; qemu-img info ${path}`),
+      ).toContain('backing file format: qcow2');
+    await restore(`${directory}/moved`);
+  },
+);
+
+test('version 0.2.0 restores the full backup of a chain and refuses the rest, and its own backups are restored', async () => {
+  const { save, restore } = await setUp();
+  const home = scratchDirectory();
+  installReleased(home, '9313c084');
+  const released = await import(`${home}/dist/chunks/chunk-YUDXD6VB.mjs`);
+  const disk = await exportDisk(writeDisk(`${home}/vda`, MIB, MIB));
+  const old = await openBackup((await backUp(released.openStore(home), [disk])).source);
+  await old.copyDisk(old.manifest.disks[0] ?? expect.unreachable(), writeDisk(`${home}/copy`, MIB));
+  await must(['cmp', `${home}/vda`, `${home}/copy`]);
+  await restore(await save(), released.openBackup);
+  await expect(released.openBackup(await save())).rejects.toThrow(/has format 2.*Upgrade Picket/);
+});
+
+test.each([
+  ['rm -r $1', 'is missing or was replaced'],
+  ['mv $1 outside; ln -s $PWD/outside $1', 'is missing or was replaced'],
+  ['rm $1/SHA256SUMS; sed -i \'s/"id": "/&x/\' $1/manifest.json', 'is missing or was replaced'],
+  ['truncate -s -1 $1/vda.qcow2', 'bytes instead of'],
+  ['qemu-img rebase -u -F qcow2 -b $PWD/disk $1/vda.qcow2', 'refers to a backing file'],
+  ['qemu-img rebase -u -F qcow2 -b $PWD/disk $2/vda.qcow2', 'does not have the backing file'],
+])('after %s, the chain is neither restored nor extended', async (script, problem) => {
+  const { shell, chain, basis, restore } = await setUp();
+  const [first, second, third] = await chain();
+  await shell(`set ${first} ${second}; ${script}`);
+  await expect(restore(third)).rejects.toThrow(problem);
+  expect(await basis()).toMatchObject({ reason: expect.stringContaining(problem) });
+});
+
+test('a modified image ends the chain, and so does silent damage once it is verified', async () => {
+  const { store, shell, chain, basis, restore } = await setUp();
+  const [first, , third] = await chain();
+  const image = `${first}/vda.qcow2`;
+  await shell(`cp -p ${image} good; echo x | dd of=${image} bs=1 seek=340000 conv=notrunc`);
+  expect(await basis()).toMatchObject({ reason: expect.stringContaining('modification time') });
+  await shell(`touch -r good ${image}`);
+  const { verify } = await openBackup(third);
+  await expect(verify()).rejects.toThrow(`${first} is damaged`);
+  expect(await basis()).toMatchObject({ reason: expect.stringContaining('failed a verification') });
+  expect((await store.list()).filter(({ origin }) => origin)).toEqual([]);
+  await expect(restore(third)).rejects.toThrow(`${first} is damaged`);
+  await shell(`cp -p good ${image}`);
+  await verify();
+  expect((await basis()).parent?.source).toBe(third);
+});
+
+test('the parent is neither independent, nor from another cluster, nor at the limit', async () => {
+  const { chain, basis, independent } = await setUp();
+  const [, , third] = await chain();
+  await independent();
+  expect((await basis()).parent?.source).toBe(third);
+  expect((await basis(2)).parent).toBeUndefined();
+  expect((await basis(100, { ...ORIGIN, cluster: 'other' })).parent).toBeUndefined();
+});
+
+test('a chain stays until its last backup expires, and an interrupted removal leaves it intact', async () => {
+  const { store, chain, independent } = await setUp();
+  const [first, second, third] = await chain();
+  const source = await independent();
+  expect((await expire(store, '2', { source })).removed).toEqual([]);
+  expect((await expire(store, '3', {}, {}, true)).removed).toEqual([]);
+  const expired = (await store.removable?.((await store.list()).slice(0, 3))) ?? [];
+  expect(expired.map((one) => one.source)).toEqual([third, second, first]);
+  // In the wrong order, only the end of the chain can be removed.
+  await store.remove(expired.toReversed(), new AbortController().signal);
+  expect((await expire(store, '1', { source })).removed).toEqual([first, second]);
+});
+
+test.each(['touch $1/keep', 'mv $1 $1.keep', 'mv $1 $(dirname $1)/before-upgrade'])(
+  '%s protects a backup and its parent',
+  async (script) => {
+    const { store, shell, chain, basis, independent, restore } = await setUp();
+    const [, second, third] = await chain();
+    await shell(`set ${second}; ${script}`);
+    await restore(third);
+    expect((await basis()).parent !== undefined).toBe(existsSync(second));
+    expect((await expire(store, '1', { source: await independent() })).removed).toEqual([third]);
+  },
+);
+
+test('an unreadable manifest protects the backups before it', async () => {
+  const { store, chain, independent, restore } = await setUp();
+  const [, , third] = await chain();
+  const manifest = readFileSync(`${third}/manifest.json`);
+  rmSync(`${third}/manifest.json`);
+  expect((await expire(store, '1', { source: await independent() })).removed).toEqual([]);
+  writeFileSync(`${third}/manifest.json`, manifest);
+  await restore(third);
+});
+
+test('the retention keeps the parent of a backup in progress, which fails if a script deletes it', async () => {
+  const { store, save, independent, restore } = await setUp();
+  const [first, source] = [await save(), await independent()];
+  await restore(
+    await save(undefined, async () => expect((await expire(store, '1', { source })).removed).toEqual([])),
+  );
+  await expect(save(undefined, async () => rmSync(first, { recursive: true }))).rejects.toThrow(
+    'was removed or changed',
+  );
+});

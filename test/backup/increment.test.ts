@@ -1,0 +1,68 @@
+/** The decisions for a full backup that the tests with real QEMU do not reach. */
+import { readFileSync } from 'node:fs';
+import { expect, test } from 'vitest';
+import { planIncrement } from '#src/apps/backup/capture/increment.ts';
+import { isFullDue } from '#src/apps/backup/directory/parent.ts';
+import { parseManifest } from '#src/apps/backup/manifest.ts';
+import type { Export } from '#src/apps/backup/source/protocol.ts';
+import { exportRunning } from '#src/apps/backup/source/running.ts';
+import { disk, failed, Host, ok, REQUEST } from './source/host.ts';
+
+const manifest = parseManifest(readFileSync(`${import.meta.dirname}/format-1/manifest.json`, 'utf8'), '');
+const { uuid, disks } = manifest;
+const EXPORT: Export = {
+  uuid,
+  disks,
+  time: '2099-01-01T00:00:00.000Z',
+  consistency: 'frozen',
+  files: [],
+  warnings: [],
+};
+const CONTINUED = { tracking: { state: 'continued' } } as const;
+
+test.each<[Partial<Export>, string, boolean]>([
+  [{}, 'earlier version', false],
+  [{ consistency: 'stopped' }, 'stopped', false],
+  [{ tracking: { state: 'off', reason: 'refused' } }, 'refused', false],
+  [{ ...CONTINUED, uuid: 'other' }, 'other disks', true],
+  [{ ...CONTINUED, disks: [] }, 'other disks', true],
+  [{ ...CONTINUED, time: manifest.time }, 'future', true],
+])('an export with %j gets a full backup', (changes, reason, mayBeParent) => {
+  const { decide } = planIncrement({ sequence: 1, parent: { source: '', manifest } });
+  const { parent, fullReason, tracking } = decide({ ...EXPORT, ...changes });
+  expect([parent, fullReason, tracking !== undefined]).toEqual([
+    undefined,
+    expect.stringContaining(reason),
+    mayBeParent,
+  ]);
+});
+
+test.each([
+  ['access denied', failed('access denied'), 'disk'],
+  ['not found', ok('{"error":{"desc":"not found"}}'), 'disk'],
+  ['no block node', ok('{"return":[]}'), 'disk'],
+  ['is a LUN', ok('{"return":[]}'), 'lun'],
+])('the guest is exported without tracking after "%s"', async (reason, reply, device) => {
+  const devices = disk('vda').replace("'disk'", `'${device}'`);
+  const { context } = new Host({ devices, replies: { 'qemu-monitor-command': reply } });
+  const source = await exportRunning(context, { ...REQUEST, tracking: { id: 'b', since: 'a' } });
+  expect(source.export.tracking).toEqual({ state: 'off', reason: expect.stringContaining(reason) });
+});
+
+test('an independent backup does not taint the guest', async () => {
+  const { context, commands } = new Host();
+  await exportRunning(context, REQUEST);
+  expect(commands.join()).not.toContain('qemu-monitor-command');
+});
+
+test('thirty guests have one full backup a week, on different nights', () => {
+  const guests = Array.from({ length: 30 }, (_, index) => ({ name: `web${index}`, increments: 0 }));
+  const nights = Array.from({ length: 21 }, (_, night) => {
+    for (const guest of guests)
+      guest.increments = isFullDue(guest.name, night + 1, guest.increments, 6) ? 0 : guest.increments + 1;
+    return guests.filter(({ increments }) => increments === 0).map(({ name }) => name);
+  });
+  expect(nights[0]).toEqual([]);
+  expect(nights.slice(-7).flat().sort()).toEqual(guests.map(({ name }) => name).sort());
+  expect(Math.max(...nights.map(({ length }) => length))).toBeLessThanOrEqual(12);
+});
