@@ -1,7 +1,7 @@
 /** The parts of a definition that must differ between a clone and its original. */
 import { expect, test } from 'vitest';
-import { cloned, withNewGeneration } from '#src/apps/backup/restore/identity.ts';
-import { find, parseTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { cloned, withNewGeneration, withoutSharedDevices } from '#src/apps/backup/restore/identity.ts';
+import { find, parseTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 
 const domain = (content: string): XmlNode =>
   parseTree(`<domain><name>db</name><uuid>old</uuid>${content}</domain>`) ?? expect.unreachable();
@@ -64,4 +64,56 @@ test('each restore has its own generation ID, if the guest has one', () => {
   const ids = [1, 2].map((seed) => textAt(withNewGeneration(domain('<genid>old</genid>'), [seed]), 'genid'));
   expect(new Set(['old', ...ids]).size).toBe(3);
   expect(withNewGeneration(domain(''), [1])).toEqual(domain(''));
+});
+
+function separate(content: string) {
+  const warnings: string[] = [];
+  const result = withoutSharedDevices(clone(content), (text) => warnings.push(text));
+  return { xml: find(result, 'devices').map(renderTree).join(), warnings };
+}
+
+test.each([
+  '<serial type="pty"><log file="/x/used"/></serial>',
+  '<console type="file"><source path="/x/used"/></console>',
+  '<channel type="unix"><source mode="bind" path="/x/used"/></channel>',
+  '<graphics type="vnc" socket="/x/used"><listen type="socket" socket="/x/used"/></graphics>',
+  '<audio type="file" path="/x/used"/>',
+  '<interface type="user"><backend type="passt" logFile="/x/used"/></interface>',
+  '<shmem name="used"/>',
+])('a clone gets its own path in %s', (device) => {
+  const { xml, warnings } = separate(devices(device));
+  expect(xml).toMatch(/'(\/x\/)?copy-\w{6}-used'/);
+  expect(xml).not.toMatch(/['/]used/);
+  expect(warnings).toEqual([]);
+});
+
+test.each([
+  '<serial type="tcp"><source mode="bind" service="used"/></serial>',
+  '<serial type="file"><source path="/dev/used"/></serial>',
+  '<parallel type="dev"><source path="/dev/used"/></parallel>',
+  '<channel type="unix"><source mode="connect" path="/used"/></channel>',
+  '<redirdev type="tcp"><source service="used"/></redirdev>',
+  '<rng><backend type="udp"><source mode="bind" service="used"/></backend></rng>',
+  '<filesystem><source dir="/used"/></filesystem>',
+  '<memory model="nvdimm"><source><path>/used</path></source></memory>',
+  '<shmem name="a"><server path="/used"/></shmem>',
+  '<hostdev><source><address bus="used"/></source></hostdev>',
+  '<lease><target path="/used"/></lease>',
+  '<tpm><backend type="passthrough"><device path="/used"/></backend></tpm>',
+  '<interface type="vhostuser"><source path="/used" mode="server"/></interface>',
+  '<interface type="direct"><source dev="used" mode="passthrough"/></interface>',
+  '<interface type="user"><portForward><range start="used"/></portForward></interface>',
+])('a clone does not share %s, and the plan reports that', (device) => {
+  expect(separate(devices(device))).toEqual({
+    xml: expect.not.stringContaining('used'),
+    warnings: [expect.stringContaining('picket guest edit copy')],
+  });
+});
+
+test('a clone keeps the devices that are safe to share, and refuses writable firmware', () => {
+  const safe =
+    devices(`<filesystem><source dir="/x"/><readonly/></filesystem><channel type="unix"/><input type="tablet"/>
+    <serial type="file"><source path="/dev/null"/></serial><rng><backend model="random">/dev/urandom</backend></rng>`);
+  expect(separate(safe)).toEqual({ xml: find(domain(safe), 'devices').map(renderTree).join(), warnings: [] });
+  expect(() => separate('<os><loader type="pflash">/x.fd</loader></os>')).toThrow('firmware of its original');
 });

@@ -6,6 +6,7 @@ import { emptyDrive, rewritten, withoutChildren } from '#src/apps/storage/copies
 import { filesAt, type Node, namesOf } from '#src/apps/storage/node.ts';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, isShareable } from '#src/libvirt/domain-xml.ts';
+import { withoutSharedDevices } from './identity.ts';
 
 const PATH_ATTRIBUTES = ['path', 'file', 'dir', 'socket', 'protocol'];
 /** libvirt does not interpret the texts in these elements. */
@@ -76,7 +77,7 @@ export function sharedSources(domain: XmlNode | undefined): readonly string[] {
 
 /**
  * Removes each drive that is not in the backup, unless it is a read-only file that all nodes have, or a shareable disk
- * whose source is in `shared`.
+ * whose source is in `shared`. A clone also loses the other devices that it would share with its original.
  */
 export async function withoutForeignDrives(
   nodes: readonly Node[],
@@ -120,5 +121,6 @@ export async function withoutForeignDrives(
   }
   const change = (drive: XmlNode): XmlNode | undefined =>
     replacements.has(drive) ? replacements.get(drive) : drive;
-  return { domain: rewritten(domain, ['devices', 'disk'], change), warnings };
+  const result = rewritten(domain, ['devices', 'disk'], change);
+  return { domain: isClone ? withoutSharedDevices(result, (text) => warnings.push(text)) : result, warnings };
 }

@@ -7,7 +7,24 @@ import {
   withoutAttributes,
   withoutChildren,
 } from '#src/apps/storage/copies/definition.ts';
-import { find, type XmlNode } from '#src/config/xml/tree.ts';
+import { fail } from '#src/apps/storage/node.ts';
+import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+
+type Change = readonly [path: string, change: (found: XmlNode) => XmlNode | undefined];
+
+const PORTS = ['serial', 'parallel', 'console', 'channel'];
+const CHARACTER_DEVICES = [...PORTS, 'smartcard', 'redirdev', 'rng/backend'];
+/** The attributes that name a file, socket or memory region which is created when the guest starts. */
+const CREATED: readonly (readonly [path: string, attribute: string])[] = [
+  ...CHARACTER_DEVICES.map((device) => [`${device}/log`, 'file'] as const),
+  ['graphics', 'socket'],
+  ['graphics/listen', 'socket'],
+  ['audio', 'path'],
+  ['interface/backend', 'logFile'],
+  ['shmem', 'name'],
+];
+/** A socket's path has at most 107 bytes. */
+const NAME_IN_PATHS = 16;
 
 /** Windows detects from this ID that its disks have gone back in time. `seed` identifies the restore. */
 export function withNewGeneration(domain: XmlNode, seed: readonly unknown[]): XmlNode {
@@ -22,7 +39,13 @@ export function cloned(
 ): XmlNode {
   const uuid = derivedUuid([seed, 'uuid']);
   const interfaces = find(domain, 'devices', 'interface');
-  const changes: readonly (readonly [string, (found: XmlNode) => XmlNode | undefined])[] = [
+  // The name alone could result in the path of a third guest.
+  const prefix = `${name.slice(0, NAME_IN_PATHS)}-${uuid.slice(0, 6)}-`;
+  const withOwnSource = (device: XmlNode): XmlNode =>
+    createsSource(device)
+      ? rewritten(device, ['source'], (source) => prefixed(source, 'path', prefix))
+      : device;
+  const changes: readonly Change[] = [
     ['hwuuid', () => undefined],
     // libvirt requires the UUID in the SMBIOS data to be that of the domain.
     [
@@ -37,9 +60,99 @@ export function cloned(
     ],
     ['devices/graphics', withAutomaticPorts],
     ['devices/vsock/cid', () => element('cid', { auto: 'yes' })],
+    ...CREATED.map(([path, key]): Change => [`devices/${path}`, (found) => prefixed(found, key, prefix)]),
+    ...CHARACTER_DEVICES.map((device): Change => [`devices/${device}`, withOwnSource]),
   ];
   const renamed = withChild(withChild(domain, element('name', {}, name)), element('uuid', {}, uuid));
   return changes.reduce((result, [path, change]) => rewritten(result, path.split('/'), change), renamed);
+}
+
+function prefixed(node: XmlNode, key: string, prefix: string): XmlNode {
+  const path = node.attributes[key];
+  if (path === undefined || path === '/dev/null') return node;
+  return {
+    ...node,
+    attributes: { ...node.attributes, [key]: path.replace(/[^/]*$/, (file) => prefix + file) },
+  };
+}
+
+function createsSource(device: XmlNode): boolean {
+  const { mode, path } = find(device, 'source')[0]?.attributes ?? {};
+  if (device.attributes['type'] === 'file') return !/^\/dev\/(?!null$|shm\/)/.test(path ?? '');
+  return device.attributes['type'] === 'unix' && (mode === 'bind' || path === undefined);
+}
+
+/** Removes the devices of a clone that Picket cannot duplicate. Sharing one would damage data, or keep the original from starting. */
+export function withoutSharedDevices(clone: XmlNode, warn: (text: string) => void): XmlNode {
+  const name = textAt(clone, 'name');
+  for (const { attributes, text } of find(clone, 'os', 'loader'))
+    if (attributes['type'] === 'pflash' && attributes['readonly'] !== 'yes' && text !== '')
+      fail(
+        `${name} would write to the firmware of its original, ${text}. Set readonly='yes' for <loader> in a copy of the backup's domain.xml, and specify it with --definition`,
+      );
+  for (const { name: tag } of clone.children.filter((child) => child.name.includes(':')))
+    warn(`<${tag}> is copied unchanged. Verify that it names no file or port that the original uses.`);
+  function separated(device: XmlNode): readonly XmlNode[] {
+    const { type } = device.attributes;
+    const report = (effect: string): void =>
+      warn(
+        `<${device.name}${type === undefined ? '' : ` type='${type}'`}> ${effect}, because ${name} would share a path, port or host device with its original. To assign another one, run: picket guest edit ${name}`,
+      );
+    if (!isShared(device)) {
+      if (find(device, 'portForward').length > 0) report('forwards no ports');
+      return [withoutChildren(device, ['portForward'])];
+    }
+    const isPort = PORTS.includes(device.name);
+    report(isPort ? 'becomes a pseudo-terminal' : 'is omitted');
+    return isPort
+      ? [{ ...withoutChildren(device, ['source', 'protocol']), attributes: { type: 'pty' } }]
+      : [];
+  }
+  return rewritten(clone, ['devices'], (devices) => ({
+    ...devices,
+    children: devices.children.flatMap(separated),
+  }));
+}
+
+function isShared(device: XmlNode): boolean {
+  const { type = '' } = device.attributes;
+  const has = (...path: readonly string[]): boolean => find(device, ...path).length > 0;
+  const { mode, path } = find(device, 'source')[0]?.attributes ?? {};
+  const [backend = element('backend')] = find(device, 'backend');
+  switch (device.name) {
+    case 'hostdev':
+    case 'lease':
+    case 'pstore':
+      return true;
+    case 'filesystem':
+      return type !== 'ram' && !has('readonly');
+    case 'memory':
+      return has('source', 'path');
+    case 'shmem':
+      return has('server');
+    case 'input':
+      return has('source');
+    case 'graphics':
+      return type === 'dbus' && 'address' in device.attributes;
+    case 'tpm':
+      // withOwnFirmware moves the state of an emulated TPM.
+      return backend.attributes['type'] !== 'emulator';
+    case 'interface':
+      return (
+        ['hostdev', 'vdpa', 'server', 'udp'].includes(type) || mode === 'passthrough' || path !== undefined
+      );
+    case 'rng':
+      return hasSharedSource(backend);
+    default:
+      return CHARACTER_DEVICES.includes(device.name) && hasSharedSource(device);
+  }
+}
+
+function hasSharedSource(device: XmlNode): boolean {
+  return (
+    ['dev', 'pipe', 'tcp', 'udp', 'unix', 'file'].includes(device.attributes['type'] ?? '') &&
+    !createsSource(device)
+  );
 }
 
 /** The name of the tap device and the ID of a switch port must be unique too. */
@@ -53,8 +166,8 @@ function clonedCard(card: XmlNode, digits: string, isConnected: boolean): XmlNod
 }
 
 function withAutomaticPorts(graphics: XmlNode): XmlNode {
-  if (graphics.attributes['port'] === undefined && graphics.attributes['tlsPort'] === undefined)
-    return graphics;
-  const { attributes } = withoutAttributes(graphics, (key) => ['port', 'tlsPort', 'websocket'].includes(key));
+  const ports = ['port', 'tlsPort', 'websocket'];
+  if (!ports.some((key) => key in graphics.attributes)) return graphics;
+  const { attributes } = withoutAttributes(graphics, (key) => ports.includes(key));
   return { ...graphics, attributes: { ...attributes, autoport: 'yes' } };
 }
