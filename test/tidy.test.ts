@@ -169,6 +169,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'config/',
     'libvirt/',
     'apps/storage/',
+    'agents/registry.ts',
     'agents/drbd/status-text.ts',
     'agents/vm/',
     'agents/mapped/mount-table.ts',

@@ -1,5 +1,5 @@
 /** Checking, listing and verifying both stores, with the real qemu-img and restic. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { openBackup, openStore } from '#src/apps/backup/open.ts';
@@ -59,4 +59,42 @@ test('a lost cluster.xml fails only the verification, and a lost disk is listed 
   expect(await store.list()).toMatchObject([
     { origin: undefined, label: OWN, problem: expect.stringContaining('vda.qcow2 is missing') },
   ]);
+});
+
+test('the commands work without a daemon, and succeed only if they have verified what was requested', async () => {
+  const { target, store, disk } = await setUp('directory');
+  function picket(...args: readonly string[]) {
+    const argv = [
+      'src/apps/cli/picket.ts',
+      'guest',
+      ...args,
+      '--from',
+      target,
+      '--json',
+      '--socket',
+      `${target}/none`,
+    ];
+    const { status, stdout } = spawnSync(process.execPath, argv, { encoding: 'utf8' });
+    return { status, ...JSON.parse(stdout) };
+  }
+  expect(picket('verify-backups')).toMatchObject({
+    status: 1,
+    error: expect.stringContaining('nothing was verified'),
+  });
+  const older = await backUp(store, [disk], { time: '2026-01-30T02:00:00.000Z' });
+  damage(target);
+  const { source } = await backUp(store, [disk], OWN);
+  expect(picket('list-backups')).toMatchObject({
+    status: 0,
+    backups: [{ source: older.source }, { source, ...OWN }],
+  });
+  expect(picket('verify-backups')).toMatchObject({ status: 0, backups: [{ source, ok: true }] });
+  expect(picket('verify-backups', '--all')).toMatchObject({
+    status: 1,
+    backups: [{ ok: false }, { ok: true }],
+  });
+  expect(picket('verify-backups', 'web0/2026-01-30', source, 'wbe0')).toMatchObject({
+    status: 1,
+    backups: [{ source: older.source, ok: false }, { ok: true }, { source: 'wbe0', ok: false }],
+  });
 });

@@ -61,7 +61,7 @@ export interface Contents {
   readonly skipped?: string;
 }
 
-function backupOf(local: Node, contents: Contents): Backup {
+export function backupOf(local: Node, contents: Contents): Backup {
   const { guest = 'web', targets = ['vda'], size = GIB, devices = '', edit = (text) => text } = contents;
   const disks = targets.map((target, index) => diskElement(target, `/dev/drbd${index + 1}`));
   const { day = 31, place = '/backup', isLatest = false } = contents;

@@ -4,6 +4,7 @@ import { type ControlClient, createControlClient, DEFAULT_SOCKET } from '#src/ap
 import { ControlError } from '#src/api/client-error.ts';
 import { SERVICE_COMMANDS } from '#src/api/types/service-verbs.ts';
 import { declareBackup } from './backup/declare-backup.ts';
+import { declareCatalog } from './backup/declare-catalog.ts';
 import { declareConfig } from './config/commands.ts';
 import { declareDrbd } from './drbd/commands.ts';
 import { declareGuest } from './guest/commands.ts';
@@ -123,6 +124,7 @@ function build(): Command {
   declareDrbd(program, end);
   declareStorage(program, end);
   declareBackup(program, end);
+  declareCatalog(program, end);
   declareMetrics(program, end);
   declareForPackages(program, end);
   declareReport(program, setExitCode);

@@ -1,10 +1,14 @@
 /** Adapts the service settings in a backup to this cluster. */
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { fail } from '#src/apps/storage/node.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
+import { MASK } from '#src/config/secrets/secret-parts.ts';
 import type { ServiceSettings } from '../manifest.ts';
 
+/** These name other services. */
+export const RELATIONS: readonly string[] = ['depend', 'yields_to'];
 /** A definition file would start the guest from its old disks. */
 const NEVER = ['name', 'domain', 'ref', 'xmlfile', 'path'];
 /** These would probe the original, or constrain its placement. */
@@ -35,8 +39,19 @@ export function restoredSettings(
   const inherited = Object.entries(stored.attributes).filter(([key]) => !Object.hasOwn(overrides, key));
   const isDropped = ([key, value]: readonly [string, string]): boolean =>
     NEVER.includes(key) ||
+    // A backup has no secrets.
+    value.includes(MASK) ||
     (isClone && NOT_IN_CLONES.includes(key) && !(key === 'alive' && value === 'agent'));
-  const kept = inherited.filter((entry) => !isDropped(entry));
+  const ids = config.services.flatMap(({ id, instanceOf }) => [id, instanceOf]);
+  // A restored guest is vm:NAME or service:NAME, depending on its new storage.
+  const currentId = (id: string): string =>
+    ids.includes(id) ? id : (guestsOf(config).get(id.replace(/^(vm|service):/, ''))?.service ?? id);
+  const kept = inherited
+    .filter((entry) => !isDropped(entry))
+    .map(
+      ([key, value]) =>
+        [key, RELATIONS.includes(key) ? splitWords(value).map(currentId).join(' ') : value] as const,
+    );
   const attributes = Object.fromEntries(
     [...kept, ...Object.entries(overrides)].filter(([, value]) => value !== ''),
   );
@@ -45,7 +60,6 @@ export function restoredSettings(
     fail(
       `cluster.xml has no failover domain ${domain}. Add it with picket config edit, select another with --domain, or specify --set domain= for none`,
     );
-  const ids = config.services.flatMap(({ id, instanceOf }) => [id, instanceOf]);
   const [present, missing] = split(attributes['depend'], (id) => ids.includes(id));
   if (missing !== '')
     fail(

@@ -1,22 +1,68 @@
 /** Declares `picket guest restore` and `picket guest import`. */
 import { type Command, InvalidArgumentError } from 'commander';
+import type { RecoveryRequest } from '#src/apps/backup/recovery/plan.ts';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
 import type { Backup } from '#src/apps/backup/store.ts';
 import type { ImportRequest } from '#src/apps/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
-import { each, file, newName, planned, type Run, withPlacement } from '../storage/options.ts';
+import { each, file, newName, planned, type Run, repeated, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 
 const FORCE = 'continue even if a node lacks the memory or fails another check';
 
-function destination(text: string): { readonly target: string; readonly path: string } {
-  const [, target, path] = /^(\w+)=(\/\P{Cc}*)$/u.exec(text) ?? [];
+type Options = RecoveryRequest & Omit<RestoreRequest, 'disk'> & GuestAddOptions & { readonly all?: boolean };
+
+function destination(text: string): NonNullable<Options['disk']>[number] {
+  const [, guest, target, path] = /^(?:([^=/]+):)?(\w+)=(\/\P{Cc}*)$/u.exec(text) ?? [];
   if (target === undefined || path === undefined || path.endsWith('/'))
     throw new InvalidArgumentError(
       'Specify a disk and the absolute path of a file or device, such as vda=/srv/nfs/web0.raw.',
     );
-  return { target, path: file(path) };
+  return { target, path: file(path), ...(guest !== undefined && { guest }) };
+}
+
+function requireConsistent(source: string | undefined, options: Options): void {
+  const { all = false, disk = [] } = options;
+  if (!all && source === undefined)
+    throw new CliError('specify a guest, a backup or --all; see picket guest list-backups', 2);
+  if (!all && (options.except ?? options.cluster) !== undefined)
+    throw new CliError('--except and --cluster require --all', 2);
+  if (all && (options.as ?? options.rollback ?? options.definition) !== undefined)
+    throw new CliError('--all cannot be combined with --as, --rollback or --definition', 2);
+  if (disk.some(({ guest }) => (guest !== undefined) !== all))
+    throw new CliError('specify --disk GUEST:vda=PATH with --all, and --disk vda=PATH without it', 2);
+  if (options.connect === true && options.as === undefined) throw new CliError('--connect requires --as', 2);
+  if (options.rollback === true && options.as !== undefined)
+    throw new CliError('specify either --rollback or --as', 2);
+  if (options.overwrite === true && options.disk === undefined)
+    throw new CliError('--overwrite requires --disk', 2);
+  if (!all && options.disk !== undefined && (options.pool ?? options.link) !== undefined)
+    throw new CliError('--disk cannot be combined with --pool or --link', 2);
+}
+
+async function plannerOf(source: string | undefined, request: Options): Promise<Planner> {
+  const { configuredTarget } = await import('#src/apps/backup/settings.ts');
+  if (request.all === true) {
+    const { openStore } = await import('#src/apps/backup/open.ts');
+    const { recoveryPlanner } = await import('#src/apps/backup/recovery/plan.ts');
+    let planner: Planner | undefined;
+    return async (cluster) => {
+      planner ??= recoveryPlanner(openStore(source ?? configuredTarget()), request);
+      return planner(cluster);
+    };
+  }
+  const { openSource } = await import('#src/apps/backup/catalog.ts');
+  const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');
+  // A backup that finishes while the prompt is open must not replace the one that was shown.
+  let backup: Backup | undefined;
+  return async (cluster) => {
+    backup ??= await openSource(source ?? '', configuredTarget, {
+      cluster: cluster.config.name,
+      clusterId: (await cluster.client.status()).clusterId,
+    });
+    return planGuestRestore(cluster, backup, request);
+  };
 }
 
 export function declareRestore(guest: Command, run: Run): void {
@@ -26,13 +72,19 @@ export function declareRestore(guest: Command, run: Run): void {
     'restore a guest from a backup to new disks, and start it',
     'guest restore /mnt/backup/web0',
   )
-    .argument('<source>', "directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST")
+    .argument(
+      '[source]',
+      "GUEST[/TIME], the directory of a backup or of a guest's backups, or restic:REPOSITORY#GUEST",
+    )
+    .option('--all', "restore all guests of a lost cluster; the source is then the backups' target")
+    .option('--except <guest>', 'with --all, omit this guest; repeatable', repeated)
+    .option('--cluster <id>', 'with --all, use the backups of the cluster with this ID or name')
     .option('--as <name>', 'create a clone with this name, a new UUID and new MAC addresses', newName)
     .option('--rollback', 'with --yes, roll a guest back although the command repeats its recovery')
     .option('--connect', 'connect the network interfaces of the clone')
     .option(
       '--disk <target=path>',
-      'write a disk to this new file or shared device instead of a pool; repeat for each disk',
+      'write a disk to this new file or shared device instead of a pool; repeat for each disk, as GUEST:vda=PATH with --all',
       each(destination),
     )
     .option('--overwrite', 'with --disk, erase an unused device that holds data')
@@ -44,27 +96,9 @@ export function declareRestore(guest: Command, run: Run): void {
   withPlacement(restore)
     .option('--set <name=value...>', 'override attributes in cluster.xml; an empty value removes one')
     .option('--force', FORCE)
-    .action(async (source: string, options: RestoreRequest & GuestAddOptions, command: Command) => {
-      if (options.connect === true && options.as === undefined)
-        throw new CliError('--connect requires --as', 2);
-      if (options.rollback === true && options.as !== undefined)
-        throw new CliError('specify either --rollback or --as', 2);
-      if (options.overwrite === true && options.disk === undefined)
-        throw new CliError('--overwrite requires --disk', 2);
-      if (options.disk !== undefined && (options.pool ?? options.link) !== undefined)
-        throw new CliError('--disk cannot be combined with --pool or --link', 2);
-      const request = { ...options, attributes: guestAttributes(options) };
-      const { openBackup } = await import('#src/apps/backup/open.ts');
-      const { planGuestRestore } = await import('#src/apps/backup/restore/guest-restore.ts');
-      // A backup that finishes while the prompt is open must not replace the one that was shown.
-      let backup: Backup | undefined;
-      const planner: Planner = async (cluster) => {
-        backup ??= await openBackup(source, {
-          cluster: cluster.config.name,
-          clusterId: (await cluster.client.status()).clusterId,
-        });
-        return planGuestRestore(cluster, backup, request);
-      };
+    .action(async (source: string | undefined, options: Options, command: Command) => {
+      requireConsistent(source, options);
+      const planner = await plannerOf(source, { ...options, attributes: guestAttributes(options) });
       // The URL of a repository may contain a password.
       await run(command, planner, 'change-degraded', options.as ?? '');
     });

@@ -1,0 +1,142 @@
+/** `picket guest list-backups` and `verify-backups`. They only read the target, and do not contact picketd. */
+import { basename } from 'node:path';
+import { byCluster, isShortSource, newestOfEach, openSource } from '#src/apps/backup/catalog.ts';
+import { openStore } from '#src/apps/backup/open.ts';
+import { refuseSecret } from '#src/apps/backup/restic/location.ts';
+import { configuredTarget } from '#src/apps/backup/settings.ts';
+import type { Backup, ListedBackup } from '#src/apps/backup/store.ts';
+import { progressMeter } from '#src/apps/storage/progress.ts';
+import { sizeText } from '#src/apps/storage/values.ts';
+import { oneLine } from '#src/config/safe-text.ts';
+import { createClock } from '#src/host/clock.ts';
+import { errorMessage } from '#src/host/ports.ts';
+import { CliError } from '../shared/run.ts';
+import { print, printError } from '../shared/terminal.ts';
+import { table } from '../storage/list-command.ts';
+
+export interface CatalogOptions {
+  readonly from?: string;
+  readonly all?: boolean;
+  readonly json?: boolean;
+}
+
+type Candidate = Pick<ListedBackup, 'source' | 'open'>;
+
+interface Verdict {
+  readonly source: string;
+  readonly ok: boolean;
+  readonly error?: string;
+}
+
+/** No names select all guests. `missing` has a message for each name without a backup. */
+async function readCatalog(names: readonly string[], { from = configuredTarget() }: CatalogOptions) {
+  const store = openStore(from);
+  const backups = (await store.list())
+    .filter(({ guest }) => names.length === 0 || guest === '' || names.includes(guest))
+    .toSorted((a, b) => a.guest.localeCompare(b.guest));
+  const missing = names
+    .filter((name) => !backups.some(({ guest }) => guest === name))
+    .map((name) => ({ name, error: `${store.location} contains no backup of ${name}` }));
+  return { target: store.location, backups, missing };
+}
+
+export async function listBackups(names: readonly string[], options: CatalogOptions): Promise<number> {
+  if (names.some((name) => name.includes('/') || name.startsWith('restic:')))
+    throw new CliError('the arguments must be names of guests. Specify the target with --from', 2);
+  const { target, backups, missing } = await readCatalog(names, options);
+  const ok = missing.length === 0;
+  if (options.json === true) print(JSON.stringify({ ok, target, backups: backups.map(documentOf) }));
+  else if (backups.length > 0) print(tableOf(backups));
+  else if (ok) print(`${target} contains no backups`);
+  for (const { error } of missing) printError(oneLine(error));
+  return ok ? 0 : 1;
+}
+
+function documentOf({ guest, source, label, size, parent, isPinned, problem }: ListedBackup): object {
+  const { time, cluster, clusterId, uuid } = label;
+  return { guest, source, time, cluster, clusterId, uuid, size, parent, pinned: isPinned, problem };
+}
+
+function tableOf(backups: readonly ListedBackup[]): string {
+  const isShared = byCluster(backups).length > 1;
+  const rows = backups.map(({ guest, source, label, size, parent, isPinned, problem }) => [
+    guest,
+    ...(isShared ? [[label.cluster, label.clusterId].filter(Boolean).join(' ')] : []),
+    size === undefined ? '' : sizeText(size),
+    [parent && `incremental on ${basename(parent)}`, isPinned && 'pinned', problem && 'damaged']
+      .filter(Boolean)
+      .join(', '),
+    source,
+  ]);
+  return [
+    table(['GUEST', ...(isShared ? ['CLUSTER'] : []), 'SIZE', 'NOTES', 'SOURCE'], rows),
+    ...backups.flatMap(({ problem }) => (problem === undefined ? [] : `Warning: ${oneLine(problem)}`)),
+  ].join('\n');
+}
+
+export async function verifyBackups(args: readonly string[], options: CatalogOptions): Promise<number> {
+  const verified = new Set<string>();
+  const backups: Verdict[] = [];
+  for (const candidate of await candidatesOf(args, options)) {
+    const verdict = await verify(candidate, verified);
+    backups.push(verdict);
+    if (options.json !== true)
+      print(oneLine(verdict.ok ? `OK      ${verdict.source}` : `FAILED  ${verdict.error}`));
+  }
+  const intact = backups.filter(({ ok }) => ok).length;
+  const ok = intact === backups.length;
+  print(
+    options.json === true
+      ? JSON.stringify({ ok, backups })
+      : `${intact} intact, ${backups.length - intact} failed`,
+  );
+  return ok ? 0 : 1;
+}
+
+/** The result is never empty. */
+async function candidatesOf(args: readonly string[], options: CatalogOptions): Promise<readonly Candidate[]> {
+  const names: string[] = [];
+  const given: Candidate[] = [];
+  for (const source of new Set(args)) {
+    refuseSecret(source);
+    if (
+      !source.includes('/') &&
+      !source.startsWith('restic:') &&
+      (options.from !== undefined || (await isShortSource(source)))
+    )
+      names.push(source);
+    else given.push({ source, open: () => openSource(source, () => options.from ?? configuredTarget()) });
+  }
+  if (given.length > 0 && options.all === true)
+    throw new CliError('--all accepts only names of guests. Specify the target with --from', 2);
+  if (given.length > 0 && names.length === 0) return given;
+  const { target, backups, missing } = await readCatalog(names, options);
+  if (backups.length === 0 && names.length === 0)
+    throw new CliError(
+      `nothing was verified, because ${target} contains no backups. Check the target, and mount its file system`,
+    );
+  const newest = [
+    backups,
+    ...byCluster(backups).map((one) => one.backups.filter(({ label }) => label.cluster !== undefined)),
+  ].flatMap(newestOfEach);
+  return [
+    ...given,
+    ...backups.filter((one) => options.all === true || newest.includes(one)),
+    ...missing.map(({ name, error }) => ({ source: name, open: () => Promise.reject(new CliError(error)) })),
+  ];
+}
+
+async function verify(candidate: Candidate, verified: Set<string>): Promise<Verdict> {
+  let backup: Backup | undefined;
+  try {
+    backup = await candidate.open();
+    const { guest, disks } = backup.manifest;
+    const total = disks.reduce((sum, { virtualSize }) => sum + virtualSize, 0);
+    const onProgress = progressMeter(createClock(), (line) => printError(`${guest}: ${line}`), total);
+    await backup.verify({ onProgress }, verified);
+    return { source: backup.source, ok: true };
+  } catch (thrown) {
+    const [{ source }, error] = [backup ?? candidate, errorMessage(thrown)];
+    return { source, ok: false, error: error.includes(source) ? error : `${source}: ${error}` };
+  }
+}
