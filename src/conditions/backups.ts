@@ -57,14 +57,24 @@ export function interruptedRollback({
   resource,
   args,
 }: Named<'resource' | 'service'> & { readonly args: readonly string[] }): Wording {
-  const finish = picket('guest', 'restore', ...args);
+  const finish = picket('guest', ...finishingArguments(args));
   const edit = whenRepaired(`you no longer need ${resource}`, picket('config', 'edit'));
   return {
     remedies: [
-      advise`to finish the rollback, run on a node that can read the backup: ${finish}`,
+      args[0] === REVERT
+        ? advise`to finish the rollback, run: ${finish}`
+        : advise`to finish the rollback, run on a node that can read the backup: ${finish}`,
       advise`if you no longer need ${resource}, delete the comment with its <vm> element: ${edit}`,
     ],
   };
+}
+
+/** Takes the place of the backup in the arguments of a `picket guest revert`. */
+export const REVERT = 'revert';
+
+/** Returns the arguments of `picket guest` for those of a `Hold`. */
+export function finishingArguments(args: readonly string[]): readonly string[] {
+  return args[0] === REVERT ? args : ['restore', ...args];
 }
 
 function retry(node: string): Step {

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
+import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
 import {
   CDROMS,
   diskAttach,
@@ -32,6 +33,7 @@ import { reboot, reconcile } from './model/daemon.ts';
 import { replicate } from './model/replication.ts';
 import { run } from './model/run.ts';
 import { GIB, type World } from './model/state.ts';
+import { COPY, expectOneSet, guestRevert, guestSnapshot, snapshotDelete, withSnapshot } from './snapshots.ts';
 import {
   bareWorld,
   contentsOf,
@@ -104,6 +106,29 @@ function casesOf(design: DesignName): readonly Case[] {
       contents: { web, 'web-r2': copies('copy of vda.qcow2') },
       invariant: expectUnmixed,
       isFinished: hasFinishedRestore,
+    },
+    {
+      name: 'guest snapshot',
+      design,
+      command: guestSnapshot(),
+      contents: { web, 'web-s1': copies(COPY) },
+      refusal: /already has a snapshot/,
+    },
+    {
+      name: 'guest revert',
+      design,
+      prepare: withSnapshot,
+      command: guestRevert(),
+      contents: { web, 'web-s1': copies(COPY) },
+      invariant: expectOneSet,
+    },
+    {
+      name: 'guest snapshot --delete after a revert',
+      design,
+      prepare: (world) => withSnapshot(world).then(() => succeed(world, guestRevert())),
+      command: snapshotDelete(),
+      destroys: 'web',
+      contents: { web: [], 'web-s1': copies(COPY) },
     },
     {
       name: 'disk create --attach',
@@ -252,7 +277,7 @@ const CASES: readonly Case[] = [
 
 /** Collects the disks that were removed, replaced, shrunk or written, and any exposed old data, at each call to `observe`. */
 function watchData(world: World, except: string | undefined, invariant: Case['invariant']) {
-  const watched = ['root', 'backup', 'storage', 'db', 'web', 'spare']
+  const watched = ['root', 'backup', 'storage', 'db', 'web', 'web-s1', 'spare']
     .filter((name) => name !== except)
     .flatMap((name) => copiesOf(world, name).map((medium) => ({ name, medium, ...medium })));
   const damaged = new Set<string>();
@@ -273,6 +298,12 @@ function finalState(world: World, reboots: boolean): World {
   if (reboots) reboot(world);
   // Each attempt to resolve a split brain deliberately takes its own snapshot.
   world.hosts[1].groups.get('vg0')?.volumes.delete('web.split2');
+  // Each attempt writes further revisions of a snapshot's record.
+  for (const { files } of world.hosts)
+    for (const [path, file] of [...files].filter(([one]) => /snapshot-\d+\.json$/.test(one)))
+      files
+        .set(path.replace(/-\d+\.json$/, ''), { ...file, content: JSON.stringify(parseRecord(file.content)) })
+        .delete(path);
   return world;
 }
 

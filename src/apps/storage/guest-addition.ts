@@ -33,7 +33,7 @@ const UNDEFINE = ['--snapshots-metadata', '--checkpoints-metadata', '--keep-nvra
 export function planAddition(
   cluster: Cluster,
   name: string,
-  disks: GuestDisks,
+  disks: Pick<GuestDisks, 'service' | 'drives'>,
   { attributes: given, domain, force = false }: GuestSettings,
   service?: string,
 ): Addition {

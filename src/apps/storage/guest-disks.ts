@@ -1,7 +1,14 @@
 /** Plans the disks of a new guest. Each new disk has a tag that reserves it for a repetition of the same command. */
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { checksum } from '#src/wire/checksum.ts';
-import { hasTag, isIncomplete, type NewDisk, RESERVED, type SurveyedNode } from './designs/design.ts';
+import {
+  type DiskHandle,
+  hasTag,
+  isIncomplete,
+  type NewDisk,
+  RESERVED,
+  type SurveyedNode,
+} from './designs/design.ts';
 import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { type DiskDrive, serialOf } from './guest-drives.ts';
 import { imageCopy } from './guest-media.ts';
@@ -122,17 +129,11 @@ export async function planDisks(
     return { text: `Create the disk ${one.name} (${sizeText(one.size ?? 0)}) in the same way`, run, undo };
   }
 
-  const services = disks.map(({ service }) => service);
-  const volumes = services.flatMap((service) => service.volumes ?? []);
   return {
     steps: wanted.flatMap((one, index) =>
       created.indexOf(one) > 0 ? [later(one, index)] : (disks[index]?.steps ?? []),
     ),
-    service: {
-      drbd: services.flatMap(({ drbd = [] }) => drbd),
-      ...(volumes.length > 0 && { volumes }),
-      depend: [...new Set(services.flatMap(({ attributes }) => attributes?.['depend'] ?? []))],
-    },
+    service: serviceOf(disks),
     drives: () =>
       wanted.map(({ name }, index) => ({
         path: disks[index]?.path ?? '',
@@ -148,6 +149,16 @@ export async function planDisks(
         for (const tag of tags) await disks[index]?.setTag(tag, false);
       }
     },
+  };
+}
+
+export function serviceOf(disks: readonly DiskHandle[]): GuestDisks['service'] {
+  const services = disks.map(({ service }) => service);
+  const volumes = services.flatMap((service) => service.volumes ?? []);
+  return {
+    drbd: services.flatMap(({ drbd = [] }) => drbd),
+    ...(volumes.length > 0 && { volumes }),
+    depend: [...new Set(services.flatMap(({ attributes }) => attributes?.['depend'] ?? []))],
   };
 }
 

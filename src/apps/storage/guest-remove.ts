@@ -17,6 +17,7 @@ import {
 import { type Cluster, fail, filesAt, namesOf } from './node.ts';
 import { onEach, type Plan, runAll, type Step, success } from './plan.ts';
 import { applyEdit, checkEdit, shutdownStep } from './services.ts';
+import { deletionAdvice } from './snapshot-record.ts';
 
 export async function planGuestRemove(
   cluster: Cluster,
@@ -27,6 +28,8 @@ export async function planGuestRemove(
   const { config, guests, nodes } = inventory;
   const service = guestsOf(config).get(name)?.service;
   requireDefined(inventory, name);
+  if (inventory.snapshots.some(({ guest }) => guest === name))
+    fail(`${name} has a snapshot, which must be deleted first. ${deletionAdvice(name)}`);
   const defined = guests.filter((guest) => guest.name === name);
   const exists = service !== undefined || defined.length > 0;
   const directory = mediaDirectory(name);

@@ -17,6 +17,7 @@ import { drbdStorage } from './designs/drbd.ts';
 import { gfs2Storage } from './designs/gfs2.ts';
 import { type Cluster, fail, namesOf } from './node.ts';
 import { settled } from './plan.ts';
+import { deletionAdvice, readSnapshots, type StoredSnapshot, snapshotWith } from './snapshot-record.ts';
 import { readDrbd } from './tools/drbd.ts';
 import { type Guest, readGuests } from './tools/libvirt.ts';
 import { readLvm } from './tools/lvm.ts';
@@ -24,6 +25,7 @@ import { readLvm } from './tools/lvm.ts';
 export interface Inventory extends Survey, Storage {
   /** The local device for each `device` attribute in cluster.xml, such as `UUID=...`. */
   readonly devices: ReadonlyMap<string, string>;
+  readonly snapshots: readonly StoredSnapshot[];
 }
 
 export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]> {
@@ -33,10 +35,11 @@ export function surveyNodes({ nodes }: Cluster): Promise<readonly SurveyedNode[]
 }
 
 export async function takeInventory(cluster: Cluster): Promise<Inventory> {
-  const [nodes, lists, devices] = await Promise.all([
+  const [nodes, lists, devices, snapshots] = await Promise.all([
     surveyNodes(cluster),
     settled(cluster.nodes.map((node) => readGuests(node, cluster.config))),
     resolveDevices(cluster),
+    readSnapshots(cluster.nodes),
   ]);
   const local = nodes.find(({ id }) => id === cluster.local.id) ?? fail('this node is not a member');
   const survey = { ...cluster, nodes, local, guests: lists.flat() };
@@ -44,6 +47,7 @@ export async function takeInventory(cluster: Cluster): Promise<Inventory> {
   return {
     ...survey,
     devices,
+    snapshots,
     pools: all.flatMap(({ pools }) => pools),
     disks: all.flatMap(({ disks }) => disks),
   };
@@ -112,6 +116,10 @@ export function requireUnused(
   const shared = sharedResources(inventory).find(disk.isUsedBy);
   if (shared !== undefined)
     fail(`${disk.name} holds the shared storage of ${shared.depend}, and is not a guest's disk`);
+  const snapshot = snapshotWith(inventory.snapshots, disk);
+  // An incomplete disk has no data, and a repeated snapshot creates it again.
+  if (snapshot !== undefined && !isIncomplete(disk))
+    fail(`disk ${disk.name} belongs to the snapshot of ${snapshot.guest}. ${deletionAdvice(snapshot.guest)}`);
   // Only a guest's definition refers to a file, and picketd may have its only copy.
   if (disk.design === 'gfs2' && !isIncomplete(disk))
     for (const name of guestsOf(inventory.config).keys()) requireDefined(inventory, name);

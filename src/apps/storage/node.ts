@@ -157,3 +157,13 @@ export async function fileSystemAt(
     .slice(-2);
   return { type, free: Number(free) };
 }
+
+export async function readAll(node: Node, path: string): Promise<Buffer | undefined> {
+  const chunks: Uint8Array[] = [];
+  for (;;) {
+    const chunk = await node.read(path, chunks.length * CHUNK_BYTES);
+    if (chunk === undefined) return undefined;
+    chunks.push(chunk);
+    if (chunk.length < CHUNK_BYTES) return Buffer.concat(chunks);
+  }
+}

@@ -7,12 +7,15 @@ const HELD = new RegExp(`<!-- ${LABEL} (.*?) -->`, 'gs');
 /** A comment cannot contain two hyphens in a row. */
 const HYPHENS = '-&#45;';
 
+/** The prefix of the disabled service that has the inactive DRBD resources of a guest's snapshot. */
+export const SNAPSHOT_SERVICE = 'service:snapshot-of-';
+
 export interface Hold {
   /** The service that lacks the guest, or its placeholder. */
   readonly service: string;
   /** The process that performs the rollback. */
   readonly pid: number;
-  /** The arguments of `picket guest restore` that finish the rollback, beginning with the backup. All users can read them. */
+  /** The arguments of `picket guest restore` that finish the rollback, beginning with the backup or `REVERT`. All users can read them. */
   readonly args: readonly string[];
 }
 

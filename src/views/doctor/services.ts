@@ -3,6 +3,7 @@
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { FORGOTTEN } from '#src/conditions/derived/errors.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import type { Finding, HealthyArea } from './finding.ts';
 
 export function disabledFindings({ services, at }: StatusDocument): readonly Finding[] {
@@ -12,8 +13,9 @@ export function disabledFindings({ services, at }: StatusDocument): readonly Fin
     .map(({ id, since, why }) => ({
       ...about,
       since,
-      text: `${id} is disabled: ${why}`,
-      steps: [picket('enable', id)],
+      ...(id.startsWith(SNAPSHOT_SERVICE)
+        ? { text: `${id} still holds the disks of a snapshot`, steps: [picket('disk', 'list')] }
+        : { text: `${id} is disabled: ${why}`, steps: [picket('enable', id)] }),
     }));
 }
 

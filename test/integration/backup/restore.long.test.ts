@@ -68,6 +68,7 @@ beforeAll(async () => {
       'db-r3-disk3',
       'win',
       'win-r2',
+      'win-s1',
       'copy',
     ])
       await addDisk(lab, name, Buffer.alloc(0), 4 << 20);
@@ -186,6 +187,19 @@ test('the restored UEFI variables and TPM state replace those that the cluster h
   const uuid = await shell('virsh domuuid copy', node);
   expect(uuid).not.toBe(guestUuid('win'));
   expect(await marks(node, NVRAM.replace('win', 'copy'), TPM.replace(guestUuid('win'), uuid))).toBe('oldold');
+});
+
+test('the snapshot of a stopped guest and the disks that its revert leaves each keep their own TPM state', async () => {
+  const onOwner = async (command: string): Promise<string> => shell(command, await ownerOf('vm:win'));
+  await shell('picket disable win');
+  await picket('guest snapshot win --yes');
+  await shell('picket enable win n2');
+  await onOwner(`printf new >${TPM}/marker`);
+  const state = `cat ${TPM}/marker; virsh dumpxml --security-info win`;
+  await picket('guest revert win --yes');
+  expect(await onOwner(state)).toMatch(/^old.*win-s1.*passwd='secret'/s);
+  await picket('guest revert win --undo --yes');
+  expect(await onOwner(state)).toMatch(/^new.*win-r2.*passwd='secret'/s);
 });
 
 test("the peer's retention removes this cluster's backups, and a repeated recovery discards nothing", async () => {

@@ -1,8 +1,9 @@
 /**
  * A pool for the storage commands on namespace hosts, which have no LVM, DRBD or GFS2. It creates nothing. Each disk is the
- * empty shared disk of the same name that `addDisk` has prepared. Its tags are on the node that runs the commands.
+ * empty shared disk of the same name that `addDisk` has prepared. Its tags are on the node that runs the commands,
+ * unless a test links their directory to a shared one.
  */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Disk, DiskHandle, Pool, Storage } from '#src/apps/storage/designs/design.ts';
 
 const TAGS = '/run/lun-tags';
@@ -49,7 +50,7 @@ function diskOf(name: string): Disk {
     isUsedBy: () => false,
     currentSize: async () => 0,
     growth: async () => [],
-    removal: async () => [],
+    removal: async () => [{ text: `Forget ${name}`, run: async () => rmSync(`${TAGS}/${name}`) }],
   };
 }
 

@@ -4,6 +4,7 @@ import type { GuestAddCommand, GuestEditCommand } from '#src/api/types/guest-com
 import { good } from '#src/apps/cli/setup/change.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
+import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig, ResourceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -61,7 +62,7 @@ function setActive(
 export function reconcile(world: World): void {
   for (const service of configOf(world.clusterXml).services) {
     const host = world.hosts[service.only === 2 ? 1 : 0];
-    const isEnabled = !world.disabled.includes(service.id);
+    const isEnabled = !service.id.startsWith(SNAPSHOT_SERVICE) && !world.disabled.includes(service.id);
     if (host.name === world.away || (isEnabled && world.owners.has(service.id))) continue;
     attempt(() => {
       for (const resource of isEnabled ? startOrder(service) : startOrder(service).toReversed())
@@ -147,6 +148,11 @@ export function createClient(world: World, beforeChange: (text: string) => Promi
           return { ok: false, message: `there is no guest ${name} in cluster.xml` };
         return { ...OK, definition: world.hosts[0].definitions.get(name), digest: '' };
       },
+      storedState: async (name: string) => ({
+        ...OK,
+        definition: world.hosts[0].definitions.get(name),
+        firmware: '',
+      }),
       async edit({ name, text, dryRun }: GuestEditCommand) {
         if (dryRun) return { ...OK, definition: text };
         if (world.isMigrating) return { ...OK, ok: false, code: 'AGAIN', message: 'the guest is migrating' };

@@ -156,6 +156,7 @@ export const LVM_CHANGES: Programs = {
     volume.tags = [...new Set([...volume.tags, ...values('--addtag')])]
       .filter((tag) => !values('--deltag').includes(tag))
       .sort();
+    if (value('--activate') === 'ey') volume.activeOn = [host.name];
     if (value('--activate') !== 'n') return;
     if (isOpen(host, `/dev/${last}`)) refuse(`Logical volume ${last} in use`);
     volume.activeOn = volume.activeOn.filter((name) => name !== host.name);

@@ -55,7 +55,8 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
   const shutdown = new AbortController();
 
   async function admit(node: string, change?: string): Promise<void> {
-    if (change !== undefined && node === faults.slow) await setImmediate();
+    // A request to picketd is never part of a concurrent step, and virtual time would race ahead while it waits.
+    if (change?.startsWith('picket ') === false && node === faults.slow) await setImmediate();
     if (changes.length === faults.crashAfter) fail('injected crash');
     if (change === undefined) return;
     faults.observe?.();

@@ -10,7 +10,7 @@ import type { PresentDisk } from './present-disks.ts';
 
 export function rollbackChanges(
   { disks, guests }: Inventory,
-  layout: Layout,
+  layout: { readonly disks: readonly Omit<Layout['disks'][number], 'tag'>[] },
   present: readonly PresentDisk[],
   previous: XmlNode | undefined,
   restored: XmlNode,

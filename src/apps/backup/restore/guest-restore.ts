@@ -1,6 +1,5 @@
 /** `picket guest restore`: a rollback if the guest exists, a clone with `--as`, and otherwise a recovery. */
 import { parseDefinition, readDefinition, withoutDisks } from '#src/apps/storage/copies/definition.ts';
-import type { FirmwareFiles } from '#src/apps/storage/copies/firmware-files.ts';
 import { planGuestCopy, savedDefinition } from '#src/apps/storage/copies/guest-copy.ts';
 import { layoutOf, type SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { sharedResources } from '#src/apps/storage/designs/design.ts';
@@ -32,7 +31,15 @@ import {
   requireSameBackup,
   restoreCommand,
 } from './repetition.ts';
-import { diskAt, findPresent, planRollback, presentDefinition, replacedDefinition } from './rollback.ts';
+import {
+  diskAt,
+  findPresent,
+  planRollback,
+  poolOf,
+  presentDefinition,
+  replacedDefinition,
+} from './rollback.ts';
+import { savedFirmware } from './saved-firmware.ts';
 import { type RestoredSettings, restoredSettings } from './settings.ts';
 
 export interface RestoreRequest extends GuestSettings, Placement, PathRequest {
@@ -208,7 +215,7 @@ export async function planGuestRestore(
     domain,
     layout,
     disks,
-    firmware: await firmwareOf(backup),
+    firmware: await savedFirmware(manifest.files, (file) => backup.readFile(file), backup.source),
     settings: {
       ...settings,
       force,
@@ -363,21 +370,6 @@ function sourcesOf({ clock }: Cluster, backup: Backup): readonly SourceDisk[] {
   }));
 }
 
-/** The name of a TPM file is `tpm-` and its relative path, with an underscore for the slash. */
-async function firmwareOf(backup: Backup): Promise<FirmwareFiles> {
-  let nvram: Uint8Array | undefined;
-  const tpm = new Map<string, Uint8Array>();
-  for (const file of backup.manifest.files) {
-    if (file.role === 'nvram') nvram = await backup.readFile(file);
-    if (file.role !== 'tpm') continue;
-    const path = file.name.replace(/^tpm-/, '').replace(/^(tpm2|tpm1\.2)_/, '$1/');
-    if (!/^(tpm[\d.]+\/)?\w[\w.-]*$/.test(path))
-      fail(`${backup.source} has an invalid TPM file, ${file.name}`);
-    tpm.set(path, await backup.readFile(file));
-  }
-  return { nvram, tpm };
-}
-
 function requireReplaceable(
   domain: XmlNode,
   definitions: readonly (string | undefined)[],
@@ -396,9 +388,4 @@ function requireReplaceable(
   if (uuids.some((uuid) => uuid !== textAt(domain, 'uuid')))
     fail(`the present guest ${name} is not the one in the backup, because it has another UUID. ${remedy}`);
   if (!isManaged) fail(`guest ${name} is defined in libvirt, but is not in cluster.xml. ${remedy}`);
-}
-
-/** A rollback stays in the pool of the present disks. */
-function poolOf({ disks, pools }: Inventory, [first]: readonly string[]): string | undefined {
-  return pools.find((pool) => disks.some((disk) => disk.name === first && disk.pool === pool.name))?.name;
 }

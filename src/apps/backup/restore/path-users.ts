@@ -3,6 +3,7 @@ import { blockDevice } from '#src/agents/mapped/block-device.ts';
 import type { SurveyedNode } from '#src/apps/storage/designs/design.ts';
 import { type Inventory, requireDefined } from '#src/apps/storage/inventory.ts';
 import { fail, type Node } from '#src/apps/storage/node.ts';
+import { heldSets } from '#src/apps/storage/snapshot-record.ts';
 import { hostOf } from '#src/apps/storage/tools/drbd.ts';
 import { lvmReport } from '#src/apps/storage/tools/lvm.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
@@ -78,6 +79,9 @@ async function configuredUses(inventory: Inventory): Promise<readonly Use[]> {
   }
   for (const { name } of heldGuests((await client.config.show()).text))
     for (const node of nodes) add(name, await node.text(replacedDefinition(name)));
+  for (const { guest, record } of inventory.snapshots)
+    for (const { source } of heldSets(record).flatMap(({ definition }) => guestDiskUses(definition)))
+      uses.push({ source, user: `the snapshot of ${guest}` });
   for (const service of config.services)
     for (const { attributes } of startOrder(service)) {
       const { device = '', vg_name: group, lv_name: volume = '' } = attributes;

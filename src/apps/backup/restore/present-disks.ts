@@ -46,7 +46,7 @@ export function matchDisks(
     serial(disk) !== '' && (disk.source !== saved.source || serial(disk) === serialOf(nameOf(disk.source)));
   const isOwn = (disk: Drive): boolean => !disk.readonly && !isShareable(disk.element);
   const isRestored = (disk: Drive, saved: Drive): boolean =>
-    [nameOf(disk.source), nameOf(disk.source).replace(/-r\d+(?=(-disk\d+)?$)/, '')].includes(
+    [nameOf(disk.source), nameOf(disk.source).replace(/-[rs]\d+(?=(-disk\d+)?$)/, '')].includes(
       diskName(stemOf(textAt(backup, 'name')), targets.indexOf(saved.target)),
     );
   const rules: readonly ((disk: Drive, saved: Drive) => boolean)[] = [

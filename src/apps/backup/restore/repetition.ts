@@ -3,6 +3,7 @@ import type { Layout } from '#src/apps/storage/copies/layout.ts';
 import type { Disk } from '#src/apps/storage/designs/design.ts';
 import { digestOf } from '#src/apps/storage/guest-disks.ts';
 import { fail } from '#src/apps/storage/node.ts';
+import { finishingArguments, REVERT } from '#src/conditions/backups.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
 import { commandLine } from '#src/conditions/step.ts';
@@ -15,7 +16,7 @@ import type { Backup } from '../store.ts';
 const REPEAT_DAYS = 7;
 
 export function restoreCommand(args: readonly string[]): string {
-  return commandLine(picket('guest', 'restore', ...args));
+  return commandLine(picket('guest', ...finishingArguments(args)));
 }
 
 /** The label of the backup's new disks. The exact SOURCE of a backup ends with it. */
@@ -38,6 +39,10 @@ export function requireSameBackup(
   { interrupted }: Layout,
   held: string | undefined,
 ): void {
+  if (held === REVERT)
+    fail(
+      `a revert of ${guest} was interrupted. Finish it first with picket guest revert ${guest}, with or without --undo`,
+    );
   if (backup.latestOf === undefined) return;
   const others = interrupted.filter(({ label }) => label !== labelOf(backup));
   const sources = others.map(({ label }) => backup.source.replace(/[^/]*$/, label));

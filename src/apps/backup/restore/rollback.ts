@@ -63,7 +63,7 @@ export async function findPresent(
   }
   if (guest?.resource.attributes['xmlfile'] || guest?.resource.attributes['path'])
     fail(
-      `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or specify --as`,
+      `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or restore a clone with --as`,
     );
   const { ok, definition } = await client.guests.definition(name);
   return { name, service, isHeld: false, stored: ok ? definition : undefined };
@@ -101,6 +101,13 @@ async function metadataOf(
   return found;
 }
 
+export function requirePlaceFor({ id, kind }: GuestService, { drbd, volumes }: GuestDisks['service']): void {
+  if (kind === 'vm' && diskElements(drbd, volumes).length > 0)
+    fail(
+      `${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or put the guest into a <service> with: picket config edit`,
+    );
+}
+
 /** `kept` has the names of the replaced disks, and `retained` the sources of the others. `args` are those of the `Hold`. */
 export async function planRollback(
   inventory: Inventory,
@@ -112,12 +119,20 @@ export async function planRollback(
     kept,
     retained,
     args,
+    shutdown = shutdownStep(inventory, service.id),
+    afterShutdown = [],
+    whileHeld,
   }: {
     readonly force: boolean;
     readonly remedy: string;
     readonly kept: readonly string[];
     readonly retained: readonly string[];
     readonly args: readonly string[];
+    readonly shutdown?: Step;
+    /** The cluster still has the guest's state during these steps. */
+    readonly afterShutdown?: readonly Step[];
+    /** The caller makes this change between the hold and the release, so it is checked with them. */
+    readonly whileHeld?: Edit;
   },
 ): Promise<{
   readonly beforeCopy: readonly Step[];
@@ -155,12 +170,10 @@ export async function planRollback(
   const holder = { pid: process.pid, args };
   const hold: Edit = (text) => holdGuest(text, name, replaced, holder);
 
-  function release({ service: { drbd, volumes, depend: storage } }: GuestDisks): Edit {
+  function release(disks: Pick<GuestDisks, 'service'>): Edit {
+    requirePlaceFor(service, disks.service);
+    const { drbd, volumes, depend: storage } = disks.service;
     const elements = [...diskElements(drbd, volumes), ...missing];
-    if (elements.length > 0 && service.kind === 'vm')
-      fail(
-        `${id} is a standalone <vm>, so its disks must be on GFS2. Select that with --pool, or specify --as`,
-      );
     const depend = storage.find(
       (one) => !service.depend.some((had) => had === one || had.startsWith(`${one}@`)),
     );
@@ -170,12 +183,13 @@ export async function planRollback(
     };
   }
 
-  async function check(definition: string, disks: GuestDisks): Promise<readonly string[]> {
+  async function check(definition: string, disks: Pick<GuestDisks, 'service'>): Promise<readonly string[]> {
     const edit = release(disks);
     if (!isHeld) await checkEdit(inventory, hold);
     await checkEdit(inventory, (text) => {
       const held = isHeld ? { text } : hold(text);
-      return 'problem' in held ? held : edit(held.text);
+      const next = 'problem' in held ? held : (whileHeld?.(held.text) ?? held);
+      return 'problem' in next ? next : edit(next.text);
     });
     if (stored === undefined) return [];
     const command = { name, who, text: definition, skipValidate: true, dryRun: true };
@@ -216,7 +230,6 @@ export async function planRollback(
       }
     },
   };
-  const shutdown = shutdownStep(inventory, id);
   const steps: readonly Step[] = [
     {
       ...shutdown,
@@ -225,6 +238,7 @@ export async function planRollback(
         await shutdown.run(report);
       },
     },
+    ...afterShutdown,
     {
       text: `Take ${listed([name, ...replaced.map((one) => one.id)])} out of cluster.xml`,
       async run() {
@@ -260,4 +274,9 @@ export async function planRollback(
           ]),
     ],
   };
+}
+
+/** A rollback stays in the pool of the present disks. */
+export function poolOf({ disks, pools }: Inventory, [first]: readonly string[]): string | undefined {
+  return pools.find((pool) => disks.some((disk) => disk.name === first && disk.pool === pool.name))?.name;
 }

@@ -7,6 +7,7 @@ import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
 import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
+import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
 import { type End, subcommand } from '../shared/subcommand.ts';
@@ -43,6 +44,7 @@ export function declareStorage(program: Command, end: End): void {
     end,
   );
   declareGuest(parent('guest'), run);
+  declareSnapshot(parent('guest'), run);
   declareRestore(parent('guest'), run);
 
   planned(

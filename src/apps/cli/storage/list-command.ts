@@ -1,7 +1,8 @@
 /** `picket disk list`. */
-import { hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts';
-import { takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
+import { type Disk, hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts';
+import { type Inventory, takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
+import { type SnapshotRecord, snapshotWith } from '#src/apps/storage/snapshot-record.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { columns } from '#src/views/columns.ts';
@@ -25,17 +26,18 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         problem,
         createdByPicket: hasTag(disk, OWNED),
         ...usersOf(inventory, disk),
+        snapshot: snapshotOf(inventory, disk),
       };
     });
   if (json) print(JSON.stringify({ disks, pools }));
   else {
     const rows = disks.map(
-      ({ name, bytes, pool, path, state, problem, guests, services, createdByPicket }) => [
+      ({ name, bytes, pool, path, state, problem, guests, services, createdByPicket, snapshot }) => [
         name,
         sizeText(bytes),
         pool,
         path,
-        (guests.length > 0 ? guests : services).join(', '),
+        guests.join(', ') || (snapshot === null ? services.join(', ') : `snapshot of ${snapshot.guest}`),
         `${state === 'degraded' ? problem : state}${createdByPicket ? '' : ' (created manually)'}`,
       ],
     );
@@ -44,6 +46,13 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         ? 'There are no disks.'
         : table(['Disk', 'Size', 'Pool', 'Path', 'Used by', 'State'], rows),
     );
+    const snapshots = inventory.snapshots.map(({ guest, record }) => [
+      guest,
+      record?.time.replace(/\.\d+Z$/, 'Z') ?? '',
+      sizeText(disks.reduce((sum, { snapshot, bytes }) => sum + (snapshot?.guest === guest ? bytes : 0), 0)),
+      stateOf(record),
+    ]);
+    if (snapshots.length > 0) print(`\n${table(['Snapshot of', 'Time', 'Size', 'State'], snapshots)}`);
     if (pools.length > 0)
       print(
         `\n${table(
@@ -53,6 +62,22 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
       );
   }
   return cluster.nodes.length === cluster.config.nodes.length ? 0 : 1;
+}
+
+function stateOf(record: SnapshotRecord | undefined): string {
+  if (record === undefined) return 'damaged';
+  if (record.state !== 'ready') return 'incomplete';
+  if (record.leaving !== undefined) return 'switching';
+  if (record.isReverted) return 'reverted';
+  return record.inactive.wasUsed ? 'undone' : 'ready';
+}
+
+function snapshotOf(
+  { snapshots }: Inventory,
+  disk: Disk,
+): { readonly guest: string; readonly time: string | null; readonly state: string } | null {
+  const { guest, record } = snapshotWith(snapshots, disk) ?? {};
+  return guest === undefined ? null : { guest, time: record?.time || null, state: stateOf(record) };
 }
 
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {

@@ -1,9 +1,9 @@
 /** The state of a copied guest apart from its disks: the UEFI variables, the TPM state, and any saved memory. */
 import { basename, dirname, join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
-import { CHUNK_BYTES } from '#src/host/remote/port.ts';
 import { digestOf } from '../guest-disks.ts';
-import { filesAt, type Node } from '../node.ts';
+import { filesAt, type Node, readAll } from '../node.ts';
 import { element, rewritten, withChild, withoutAttributes, withoutChildren } from './definition.ts';
 
 export interface FirmwareFiles {
@@ -73,28 +73,27 @@ export function withOwnFirmware(domain: XmlNode, mayKeep: (path: string) => bool
   });
 }
 
-export async function readFirmwareFiles(node: Node, domain: XmlNode): Promise<FirmwareFiles> {
+/** As in a start, the cluster's copies in `recorded` take precedence over the node's files. */
+export async function readFirmwareFiles(node: Node, domain: XmlNode, recorded = ''): Promise<FirmwareFiles> {
   const { nvram, tpm: directory } = firmwarePathsOf(domain);
+  const copies = new Map(
+    [...recorded.matchAll(/^(.+)\t(.*)$/gm)].map(([, path = '', data = '']) => [
+      path,
+      gunzipSync(Buffer.from(data, 'base64')),
+    ]),
+  );
+  const read = async (path: string): Promise<Buffer | undefined> => copies.get(path) ?? readAll(node, path);
+  const paths = [...copies.keys()].filter((path) => `${path}/`.startsWith(`${directory}/`));
   const tpm = new Map<string, Uint8Array>();
-  for (const path of await stateFilesAt(node, directory))
-    tpm.set(path.slice(`${directory}/`.length) || basename(path), (await readAll(node, path)) ?? Buffer.of());
-  return { nvram: nvram === undefined ? undefined : await readAll(node, nvram), tpm };
+  for (const path of paths.length > 0 ? paths : await stateFilesAt(node, directory))
+    tpm.set(path.slice(`${directory}/`.length) || basename(path), (await read(path)) ?? Buffer.of());
+  return { nvram: nvram === undefined ? undefined : await read(nvram), tpm };
 }
 
 /** Dot files are locks, and swtpm has not finished writing its TMP files. */
 async function stateFilesAt(node: Node, path: string | undefined): Promise<readonly string[]> {
   const files = path === undefined ? [] : await filesAt(node, path);
   return files.map((file) => file.path).filter((found) => !/^(\.|TMP)/.test(basename(found)));
-}
-
-async function readAll(node: Node, path: string): Promise<Buffer | undefined> {
-  const chunks: Uint8Array[] = [];
-  for (;;) {
-    const chunk = await node.read(path, chunks.length * CHUNK_BYTES);
-    if (chunk === undefined) return undefined;
-    chunks.push(chunk);
-    if (chunk.length < CHUNK_BYTES) return Buffer.concat(chunks);
-  }
 }
 
 /** Returns the content of each path. `domain` is a result of `withOwnFirmware`. */

@@ -17,7 +17,7 @@ import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '..
 import { type GuestDisks, planDisks } from '../guest-disks.ts';
 import { type Inventory, nodesOfDomain } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
-import { onEach, type Plan, type Step, settled } from '../plan.ts';
+import { onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
   type FirmwareFiles,
@@ -58,8 +58,8 @@ export interface GuestCopy {
 /** Replaces the checks and the addition of a new guest. */
 export interface ExistingService {
   readonly id: string;
-  check(definition: string, disks: GuestDisks): Promise<readonly string[]>;
-  add(disks: GuestDisks): Promise<void>;
+  check(definition: string, disks: Pick<GuestDisks, 'service'>): Promise<readonly string[]>;
+  add(disks: Pick<GuestDisks, 'service'>): Promise<void>;
 }
 
 export function savedDefinition(archive: string): string {
@@ -103,46 +103,14 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
     ),
   );
   const findings = await (service?.check(checked, disks) ?? addition.check(checked, verb, copy.remedy));
-  const files = placedFiles(domain, copy.firmware);
-  const hasFirmware = Object.values(firmwarePathsOf(domain)).some((path) => path !== undefined);
   const steps: Step[] = [
     ...(copy.beforeCopy ?? []),
     ...disks.steps,
     ...(copy.afterCopy ?? []),
-    {
-      text: `Verify that ${name} is stopped, and remove any previous definition`,
-      commits: true,
-      async run() {
-        await requireStillAbsent(inventory);
-        const outdated = inventory.nodes.filter(
-          ({ id }) => !layout.finished.some(({ node }) => node.id === id),
-        );
-        await withdrawGuest(inventory.nodes, name, outdated);
-        await moveSavedMemory(nodes, name, settings.attributes);
-      },
-    },
-    ...onEach(hasFirmware ? inventory.nodes : [], 'Install the UEFI variables and the TPM state', (node) =>
-      installFirmware(node, domain, files, copy.archive),
-    ),
-    {
-      text: `Define the guest ${name} with the new disks`,
-      async run(report) {
-        const { local } = inventory;
-        const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
-        const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
-        const hasSharedDrbd = sharedResources(inventory).some(({ type }) => type === 'drbd');
-        const moved = withDisks(withoutDiscard(domain, paths, hasSharedDrbd, report), paths);
-        const text = withPasswordsOf(saved, renderTree(moved));
-        await defineGuest(local, text);
-        // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
-        if (service === undefined && !text.includes(' passwd=')) return;
-        const completed = await definitionWithPasswords(local, name);
-        for (const node of nodes.filter(({ id }) => id !== local.id))
-          await defineGuest(node, completed).catch((error: unknown) =>
-            (settings.force === true ? report : fail)(errorMessage(error)),
-          );
-      },
-    },
+    ...replacementSteps(inventory, { ...copy, domain }, layout.finished, (report) => {
+      const paths = new Map(disks.drives().map(({ path }, index) => [targets[index] ?? '', path]));
+      return onNewDisks(inventory, domain, paths, report);
+    }),
     {
       text: `Add ${name} to cluster.xml as ${addition.id}`,
       async run() {
@@ -162,8 +130,69 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   });
 }
 
+/**
+ * Replaces the definition and the firmware state of a guest that is not in cluster.xml. The definitions in `finished` stay
+ * until then. `finalDomain` adds the paths that are known only after the earlier steps.
+ */
+export function replacementSteps(
+  inventory: Inventory,
+  copy: Pick<GuestCopy, 'domain' | 'firmware' | 'archive' | 'settings' | 'service'>,
+  finished: Layout['finished'] = [],
+  finalDomain: (report: Report) => XmlNode = () => copy.domain,
+): readonly Step[] {
+  const { domain, settings, service } = copy;
+  const name = textAt(domain, 'name');
+  const nodes = nodesOfDomain(inventory, settings.domain);
+  const files = placedFiles(domain, copy.firmware);
+  const hasFirmware = Object.values(firmwarePathsOf(domain)).some((path) => path !== undefined);
+  return [
+    {
+      text: `Verify that ${name} is stopped, and remove any previous definition`,
+      commits: true,
+      async run() {
+        await requireStillAbsent(inventory);
+        const outdated = inventory.nodes.filter(({ id }) => !finished.some(({ node }) => node.id === id));
+        await withdrawGuest(inventory.nodes, name, outdated);
+        await moveSavedMemory(nodes, name, settings.attributes);
+      },
+    },
+    ...onEach(hasFirmware ? inventory.nodes : [], 'Install the UEFI variables and the TPM state', (node) =>
+      installFirmware(node, domain, files, copy.archive),
+    ),
+    {
+      text: `Define the guest ${name} with the new disks`,
+      async run(report) {
+        const { local } = inventory;
+        const saved = (await local.text(savedDefinition(copy.archive))) ?? '';
+        const text = withPasswordsOf(saved, renderTree(finalDomain(report)));
+        await defineGuest(local, text);
+        // picketd copies a definition without its passwords. For an existing service, it uses that of the last owner.
+        if (service === undefined && !text.includes(' passwd=')) return;
+        const completed = await definitionWithPasswords(local, name);
+        for (const node of nodes.filter(({ id }) => id !== local.id))
+          await defineGuest(node, completed).catch((error: unknown) =>
+            (settings.force === true ? report : fail)(errorMessage(error)),
+          );
+      },
+    },
+  ];
+}
+
+export function onNewDisks(
+  cluster: Cluster,
+  domain: XmlNode,
+  paths: ReadonlyMap<string, string>,
+  report: Report,
+): XmlNode {
+  const hasSharedDrbd = sharedResources(cluster).some(({ type }) => type === 'drbd');
+  return withDisks(withoutDiscard(domain, paths, hasSharedDrbd, report), paths);
+}
+
 /** A guest that has been renamed keeps its UUID and its NVRAM file. */
-function withoutConflicts({ guests }: Inventory, { verb, domain: given }: GuestCopy): XmlNode {
+export function withoutConflicts(
+  { guests }: Inventory,
+  { verb, domain: given }: Pick<GuestCopy, 'verb' | 'domain'>,
+): XmlNode {
   const [name, uuid] = [textAt(given, 'name'), textAt(given, 'uuid')];
   const others = guests.flatMap((guest) => (guest.name === name ? [] : (readTree(guest.xml) ?? [])));
   const twin = others.find((other) => textAt(other, 'uuid') === uuid);

@@ -134,6 +134,7 @@ function diskOf(survey: Survey, group: SharedGroup, volume: Volume): Disk {
       groupOf(resource) === group.name &&
       resource.attributes['lv_name'] === name,
     currentSize: async (node) => Number(await node.run(['blockdev', '--getsize64', `/dev/${id}`])),
+    setWritable: (isWritable) => local.run(['lvm', 'lvchange', '--activate', isWritable ? 'ey' : 'n', id]),
     async growth(wanted) {
       requireNoSnapshots(local, volume);
       return [

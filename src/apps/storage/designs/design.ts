@@ -3,7 +3,7 @@ import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
 import type { Cluster, Node } from '../node.ts';
-import type { Step } from '../plan.ts';
+import type { Report, Step } from '../plan.ts';
 import type { DrbdState } from '../tools/drbd.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import type { LvmState } from '../tools/lvm.ts';
@@ -57,6 +57,8 @@ export interface Disk extends DiskHandle {
   isUsedBy(resource: ResourceConfig): boolean;
   /** The size as a guest on that node would see it now. */
   currentSize(node: Node): Promise<number>;
+  /** Opens or closes a disk that is not in cluster.xml for writes on the local node. A file needs neither. */
+  setWritable?(isWritable: boolean, report: Report): Promise<unknown>;
   /** These methods throw if the operation is unsafe or impossible. */
   growth(size: number): Promise<readonly Step[]>;
   removal(): Promise<readonly Step[]>;

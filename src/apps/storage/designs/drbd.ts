@@ -92,6 +92,17 @@ async function diskOf(survey: Survey, resource: Resource): Promise<Disk> {
     isUsedBy: isDrbdResource(name),
     currentSize,
     setTag: (tag, isSet) => settled(volumes.map((copy) => tagVolume(copy, copy.volume.id, tag, isSet))),
+    async setWritable(isWritable, report) {
+      if (isWritable) return survey.local.run(['drbdadm', 'primary', name]);
+      await demote(survey, survey.local, name);
+      return waitUntilInSync(
+        survey,
+        copies,
+        name,
+        partsOn(survey.local).map(({ minor }) => minor),
+        report,
+      );
+    },
     growth: async (wanted) => (wanted <= size ? [] : planGrowth(survey, resource, wanted)),
     async removal() {
       const { absent = [] } = survey;

@@ -1,0 +1,44 @@
+/** Stops a guest for a revert. After a failed upgrade, it may ignore the request for its whole `shutdown_timeout`. */
+import type { Cluster } from '#src/apps/storage/node.ts';
+import type { Report, Step } from '#src/apps/storage/plan.ts';
+import { shutdownStep } from '#src/apps/storage/services.ts';
+import { formatDuration } from '#src/config/duration.ts';
+import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
+
+const POLL_MS: Millis = 500;
+
+export function boundedShutdown(cluster: Cluster, guest: string, service: string, timeout: Millis): Step {
+  const { client, clock, nodes } = cluster;
+  const shutdown = shutdownStep(cluster, service);
+
+  /** The time counts only once picketd is stopping the guest, because it would otherwise restart it. */
+  async function powerOffWhenDue(over: AbortSignal, report: Report): Promise<void> {
+    for (let due: Millis | undefined; !over.aborted; await pause(clock, POLL_MS, over)) {
+      const { state, owner } = (await client.status()).services.find(({ id }) => id === service) ?? {};
+      due = state === 'stopping' ? (due ?? clock.now() + timeout) : undefined;
+      if (due === undefined || clock.now() < due || over.aborted) continue;
+      const exit = await nodes
+        .find(({ name }) => name === owner)
+        ?.attempt(['virsh', 'destroy', '--domain', guest]);
+      if (exit?.code === 0)
+        report(`${guest} did not shut down within ${formatDuration(timeout)}, and was powered off`);
+      return;
+    }
+  }
+
+  return {
+    text: `${shutdown.text}, and power off ${guest} if that takes more than ${formatDuration(timeout)}`,
+    async run(report) {
+      const over = new AbortController();
+      const watching = powerOffWhenDue(over.signal, report).catch((error: unknown) =>
+        report(`Cannot limit the shutdown: ${errorMessage(error)}`),
+      );
+      try {
+        await shutdown.run(report);
+      } finally {
+        over.abort();
+        await watching;
+      }
+    },
+  };
+}

@@ -1,0 +1,66 @@
+/** Declares `picket guest snapshot` and `picket guest revert`. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import type { RevertRequest } from '#src/apps/backup/snapshot/revert.ts';
+import { durationHelp, parseDuration } from '#src/config/duration.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { CliError } from '../shared/run.ts';
+import { file, LINK, planned, type Run } from '../storage/options.ts';
+
+interface SnapshotOptions {
+  readonly delete?: boolean;
+  readonly keepDisks?: boolean;
+  readonly pool?: string;
+  readonly link?: string;
+  readonly scratch?: string;
+}
+
+function duration(text: string): Millis {
+  const time = parseDuration(text, 'plain');
+  if (time === undefined) throw new InvalidArgumentError(durationHelp(text, 'plain'));
+  return time;
+}
+
+export function declareSnapshot(guest: Command, run: Run): void {
+  planned(
+    guest,
+    'snapshot <name>',
+    'copy a guest to spare disks, so that a change can be undone',
+    'guest snapshot web0',
+  )
+    .option('--pool <name>', "volume group or GFS2 mount point for the copy (default: the guest's pool)")
+    .option('--link <name>', LINK)
+    .option(
+      '--scratch <directory>',
+      "directory on the guest's node for the blocks that it overwrites during the copy",
+      file,
+    )
+    .option('--delete', 'delete the snapshot, or the disks that the guest left in a revert')
+    .option('--keep-disks', 'with --delete, keep those disks as ordinary unused disks')
+    .action(async (name: string, options: SnapshotOptions, command: Command) => {
+      if (options.delete === true) {
+        if ((options.pool ?? options.link ?? options.scratch) !== undefined)
+          throw new CliError('--delete cannot be combined with --pool, --link or --scratch', 2);
+        const { planSnapshotDelete } = await import('#src/apps/backup/snapshot/delete.ts');
+        return run(command, (cluster) => planSnapshotDelete(cluster, name, options.keepDisks));
+      }
+      if (options.keepDisks === true) throw new CliError('--keep-disks requires --delete', 2);
+      const { planSnapshot } = await import('#src/apps/backup/snapshot/take.ts');
+      const { snapshotSource } = await import('./snapshot-source.ts');
+      await run(command, (cluster) =>
+        planSnapshot(cluster, name, snapshotSource(cluster, name, options.scratch), options),
+      );
+    });
+
+  planned(guest, 'revert <name>', 'restart a guest on the disks of its snapshot', 'guest revert web0')
+    .option('--undo', 'restart the guest on the disks that it left in the revert')
+    .addOption(
+      new Option('--shutdown-timeout <time>', 'power the guest off if it has not shut down after this time')
+        .argParser(duration)
+        .default(20_000, '20s'),
+    )
+    .option('--force', 'continue even if a node lacks the memory or fails another check')
+    .action(async (name: string, options: RevertRequest, command: Command) => {
+      const { planRevert } = await import('#src/apps/backup/snapshot/revert.ts');
+      await run(command, (cluster) => planRevert(cluster, name, options), 'change-degraded');
+    });
+}

@@ -1,0 +1,32 @@
+/** Reads a guest for its snapshot through the backup helper. */
+import { type CaptureDeps, withExport } from '#src/apps/backup/capture/capture.ts';
+import type { SnapshotSource } from '#src/apps/backup/snapshot/take.ts';
+import type { Cluster } from '#src/apps/storage/node.ts';
+import { good } from '../setup/change.ts';
+import { printError } from '../shared/terminal.ts';
+import { connectTo } from './helper-login.ts';
+
+export function snapshotSource(
+  { client, clock }: Cluster,
+  guest: string,
+  scratch: string | undefined,
+): SnapshotSource {
+  const deps: CaptureDeps = {
+    client,
+    clock,
+    scratch,
+    incremental: 0,
+    connect: connectTo,
+    report: (line) => printError(line),
+    interrupted: new AbortController().signal,
+    async readConfig() {
+      const { text } = await client.config.show();
+      return { text, config: good(text) };
+    },
+  };
+  return {
+    preview: () => withExport(deps, guest, true, async () => {}),
+    read: (work, report, interrupted = deps.interrupted) =>
+      withExport({ ...deps, report, interrupted }, guest, false, work),
+  };
+}

@@ -1,0 +1,134 @@
+/**
+ * The record of a guest's snapshot, which every node has. Each revision is a new file, and the highest one on any node
+ * applies. `picket node rebuild` copies missing files, and thereby updates a node that was offline or reinstalled.
+ */
+import * as v from 'valibot';
+import { parseJson } from '#src/host/json.ts';
+import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
+import type { Disk } from './designs/design.ts';
+import { mediaDirectory } from './guest-media.ts';
+import { filesAt, type Node, readAll } from './node.ts';
+import { settled } from './plan.ts';
+
+/** Everything that a guest needs to start on one set of disks. */
+export type DiskSet = v.InferOutput<typeof DiskSet>;
+const DiskSet = v.object({
+  definition: v.string(),
+  /** The contents are in base64. */
+  nvram: v.optional(v.string()),
+  tpm: v.record(v.pipe(v.string(), v.regex(/^(\w[\w.-]*\/)?\w[^/]*$/)), v.string()),
+  disks: v.array(
+    v.object({
+      target: v.string(),
+      /** `POOL/NAME`, or the source of a disk that is not in `picket disk list`. */
+      id: v.string(),
+      /** The source of the corresponding disk in the other set. */
+      counterpart: v.string(),
+    }),
+  ),
+  /** Whether the guest has run on these disks. */
+  wasUsed: v.boolean(),
+});
+
+export type SnapshotRecord = v.InferOutput<typeof SnapshotRecord>;
+const SnapshotRecord = v.object({
+  format: v.literal(1),
+  state: v.picklist(['copying', 'ready', 'deleting']),
+  time: v.string(),
+  consistency: v.string(),
+  /** If so, the guest uses the snapshot's disks, and `inactive` has those that it left. */
+  isReverted: v.boolean(),
+  inactive: DiskSet,
+  /** The set that an unfinished switch is replacing with `inactive`. */
+  leaving: v.optional(DiskSet),
+});
+
+export interface StoredSnapshot {
+  readonly guest: string;
+  /** The path and the node of the newest revision. */
+  readonly location: string;
+  /** Undefined if the file is damaged, or is from a later version. */
+  readonly record: SnapshotRecord | undefined;
+  /** Whether every online node has this revision and no other. */
+  readonly isEverywhere: boolean;
+}
+
+interface Revision {
+  readonly node: Node;
+  readonly path: string;
+  readonly guest: string;
+  readonly number: number;
+}
+
+export function parseRecord(text: string): SnapshotRecord | undefined {
+  const { success, output } = v.safeParse(SnapshotRecord, parseJson(text));
+  return success ? output : undefined;
+}
+
+/** The newest comes last. */
+async function revisionsIn(nodes: readonly Node[], directory: string): Promise<readonly Revision[]> {
+  const lists = await settled(
+    nodes.map(async (node) =>
+      (await filesAt(node, directory)).flatMap(({ path }) => {
+        const [, guest, number] = /\/([^/]+)\/snapshot-(\d+)\.json$/.exec(path) ?? [];
+        return guest === undefined
+          ? []
+          : { node, path, guest: decodeURIComponent(guest), number: Number(number) };
+      }),
+    ),
+  );
+  return lists.flat().sort((a, b) => a.number - b.number);
+}
+
+export async function readSnapshots(nodes: readonly Node[]): Promise<readonly StoredSnapshot[]> {
+  const all = await revisionsIn(nodes, MEDIA_DIRECTORY);
+  const newest = new Map(all.map((one) => [one.guest, one]));
+  return settled(
+    [...newest.values()].map(async ({ guest, node, path }) => {
+      const own = all.filter((one) => one.guest === guest);
+      return {
+        guest,
+        location: `${path} on ${node.name}`,
+        record: parseRecord(String(await readAll(node, path))),
+        isEverywhere: own.length === nodes.length && own.every((one) => one.path === path),
+      };
+    }),
+  );
+}
+
+/** Removes the record if it is undefined. */
+export async function storeSnapshot(
+  nodes: readonly Node[],
+  guest: string,
+  record: SnapshotRecord | undefined,
+): Promise<void> {
+  const directory = mediaDirectory(guest);
+  const earlier = await revisionsIn(nodes, directory);
+  const next = `${directory}/snapshot-${(earlier.at(-1)?.number ?? 0) + 1}.json`;
+  if (record !== undefined)
+    await settled(nodes.map((node) => node.write(next, JSON.stringify(record), 0o600)));
+  for (const { node, path } of earlier) {
+    await node.run(['rm', '-f', path]);
+    // The numbers begin again, so a power loss must not bring back a higher one.
+    if (record === undefined) await node.run(['sync', directory]);
+  }
+}
+
+export function diskId({ pool, name }: Pick<Disk, 'pool' | 'name'>): string {
+  return `${pool}/${name}`;
+}
+
+/** The sets that only the record refers to. */
+export function heldSets(record: SnapshotRecord | undefined): readonly DiskSet[] {
+  return [record?.inactive, record?.leaving].filter((set) => set !== undefined);
+}
+
+export function snapshotWith(snapshots: readonly StoredSnapshot[], disk: Disk): StoredSnapshot | undefined {
+  return snapshots.find(({ record }) =>
+    heldSets(record).some(({ disks }) => disks.some(({ id }) => id === diskId(disk))),
+  );
+}
+
+export function deletionAdvice(guest: string): string {
+  return `To delete its inactive disks, run: picket guest snapshot ${guest} --delete. To keep them as ordinary disks, add --keep-disks`;
+}

@@ -1,0 +1,183 @@
+/** `picket guest snapshot` and `picket guest revert`. crashes.simulation.test.ts repeats them after each interruption. */
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { dataDisks } from '#src/apps/backup/restore/present-disks.ts';
+import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
+import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
+import { heldGuests } from '#src/config/edit/held-guests.ts';
+import { diskAttach, diskGrow, diskRemove, guestRemove, nodeRebuild, pendingRebuild } from './commands.ts';
+import { guestRestore } from './copies.ts';
+import { run } from './model/run.ts';
+import { type Host, putFile, type World } from './model/state.ts';
+import {
+  COPY,
+  editGuest,
+  expectOneSet,
+  guestRevert,
+  guestSnapshot,
+  snapshotDelete,
+  withSnapshot,
+} from './snapshots.ts';
+import {
+  contentsOf,
+  DESIGNS,
+  peerAway,
+  peerReturns,
+  populatedWorld,
+  replaceServer,
+  stateOf,
+  succeed,
+} from './worlds.ts';
+
+const prepared = async (design = DESIGNS[0]): Promise<World> => withSnapshot(await populatedWorld(design));
+const sourcesOf = ({ hosts }: World) =>
+  dataDisks(hosts[0].definitions.get('web') ?? '').map(({ source }) => source);
+const recordOn = ({ files }: Host) =>
+  [...files].findLast(([path]) => /snapshot-\d+\.json/.test(path)) ?? expect.fail('no record');
+
+test.each(DESIGNS)(
+  'a revert and its undo copy nothing, and their repetition changes nothing (%s)',
+  async (design) => {
+    const world = await prepared(design);
+    for (const undo of [false, true, false]) {
+      expect((await succeed(world, guestRevert(undo))).changes.join()).not.toMatch(/qemu-img|blkdiscard/);
+      expect(expectOneSet(world)).toBe(!undo);
+      expect(world.hosts[0].running.has('web')).toBe(true);
+      expect((await succeed(world, guestRevert(undo))).changes).toEqual([]);
+      const inactive = undo ? 'web-s1' : 'web';
+      for (const command of [
+        guestSnapshot(),
+        diskRemove(inactive),
+        diskAttach(inactive, 'db'),
+        guestRemove('web'),
+      ])
+        expect(await run(world, command)).toMatchObject({
+          ok: false,
+          changes: [],
+          message: expect.stringContaining('snapshot web --delete'),
+        });
+    }
+    const { warnings, destroys } = await succeed(world, snapshotDelete());
+    expect([warnings?.join(), destroys]).toEqual([expect.stringContaining('web has the only copy'), 'web']);
+    await succeed(world, guestSnapshot());
+    expect(['web', 'web-s1', 'web-s2'].map((name) => contentsOf(world, name)[0])).toEqual([
+      undefined,
+      COPY,
+      COPY,
+    ]);
+  },
+);
+
+test('a failed copy is deleted', async () => {
+  const world = await populatedWorld();
+  const before = stateOf(world);
+  expect((await run(world, guestSnapshot('the guest has migrated'))).message).toContain('has migrated');
+  expect(stateOf(world)).toEqual(before);
+});
+
+test('an interrupted copy of two disks cannot be reverted to, and is taken again', async () => {
+  const initial = await populatedWorld('clvm');
+  await succeed(initial, diskAttach('spare', 'web'));
+  const { changes } = await succeed(structuredClone(initial), guestSnapshot());
+  for (let crashAfter = 1; !changes[crashAfter - 1]?.includes('snapshot-2.json'); crashAfter++) {
+    const world = structuredClone(initial);
+    await run(world, guestSnapshot(), { crashAfter });
+    expect((await run(world, guestRevert())).message).toContain('is incomplete');
+    await succeed(world, guestSnapshot());
+    expect(contentsOf(world, 'web-s1-disk2')).toEqual([COPY.replace('vda', 'vdc')]);
+  }
+});
+
+test.each([false, true])(
+  'an interrupted switch can be ended in the other direction (undo: %s)',
+  async (undo) => {
+    const initial = await prepared();
+    await succeed(initial, guestRevert(!undo));
+    const { changes } = await succeed(structuredClone(initial), guestRevert(undo));
+    for (let crashAfter = 1; crashAfter < changes.length; crashAfter++) {
+      const world = structuredClone(initial);
+      await run(world, guestRevert(undo), { crashAfter });
+      for (const { args } of heldGuests(world.clusterXml)) {
+        expect(restoreCommand(args)).toBe(`picket guest revert web${undo ? ' --undo' : ''}`);
+        for (const other of [snapshotDelete(), guestRestore()])
+          expect((await run(world, other)).message).toContain('was interrupted');
+      }
+      for (const next of [!undo, undo]) {
+        await succeed(world, guestRevert(next));
+        expect([expectOneSet(world), world.hosts[0].running.has('web')]).toEqual([!next, true]);
+      }
+    }
+  },
+);
+
+test('a newer disk stays attached in both directions, and is never deleted with a set', async () => {
+  const world = await prepared();
+  await succeed(world, diskAttach('spare', 'web'));
+  await succeed(world, diskGrow('web', '3G'));
+  const { warnings } = await succeed(world, guestRevert());
+  expect(warnings?.join()).toMatch(/from web \(3 GiB\) to web-s1 \(2 GiB\).*spare is not in the snapshot/);
+  expect(sourcesOf(world)).toEqual(['/dev/drbd3', '/dev/drbd2']);
+  await succeed(world, guestRevert(true));
+  expect(sourcesOf(world)).toEqual(['/dev/drbd1', '/dev/drbd2']);
+  expect((await succeed(world, guestRevert())).message).toContain(
+    'including the writes after its earlier revert',
+  );
+  await succeed(world, snapshotDelete());
+  expect(contentsOf(world, 'spare')).toEqual(['data of spare', 'data of spare']);
+});
+
+test('an original that Picket did not create keeps its format and its resource, and is not deleted', async () => {
+  const world = await populatedWorld();
+  for (const { groups } of world.hosts) groups.get('vg0')?.volumes.get('web')?.tags.splice(0);
+  editGuest(world, /type=.raw./, 'type="vmdk"');
+  for (const command of [guestSnapshot(), guestRevert(), guestRevert(true)]) await succeed(world, command);
+  expect(world.hosts[0].definitions.get('web')).toContain('vmdk');
+  await succeed(world, guestRevert());
+  expect((await succeed(world, snapshotDelete())).message).toContain('remain: vg0/web');
+});
+
+test('--keep-disks makes the inactive disks available', async () => {
+  const world = await prepared();
+  for (const command of [guestRevert(), snapshotDelete(true), diskAttach('web', 'db')])
+    await succeed(world, command);
+  expect(contentsOf(world, 'web')).toEqual(['data of web', 'data of web']);
+});
+
+test('a survivor reverts only to a current copy, and a returning or reinstalled peer gets the record', async () => {
+  const world = await prepared();
+  peerAway(world);
+  expect(await run({ ...world, stale: ['node1'] }, guestRevert())).toMatchObject({ ok: false, changes: [] });
+  await succeed(world, guestRevert());
+  expect(expectOneSet(world)).toBe(true);
+  peerReturns(world);
+  await succeed(world, pendingRebuild());
+  expect(recordOn(world.hosts[1])).toEqual(recordOn(world.hosts[0]));
+  replaceServer(world);
+  await succeed(world, nodeRebuild());
+  world.hosts[0].files.delete(recordOn(world.hosts[0])[0]);
+  await succeed(world, guestRevert(true));
+  expect(expectOneSet(world)).toBe(false);
+});
+
+test('an outdated record neither switches nor deletes the disks in use', async () => {
+  const world = await prepared();
+  const [path, { content }] = recordOn(world.hosts[0]);
+  await succeed(world, guestRevert());
+  putFile(world.hosts[0].files, path.replace('-2.', '-99.'), content);
+  for (const command of [guestRevert(), guestRevert(true), snapshotDelete()])
+    expect(await run(world, command)).toMatchObject({ ok: false, changes: [] });
+});
+
+test('a damaged record is reported with its location', async () => {
+  const world = await prepared();
+  const [path, { content }] = recordOn(world.hosts[1]);
+  const damaged = fc.oneof(
+    fc.json(),
+    fc.nat(content.length - 1).map((end) => content.slice(0, end)),
+  );
+  fc.assert(fc.property(damaged, (text) => parseRecord(text) === undefined));
+  putFile(world.hosts[1].files, path, '{');
+  expect((await run(world, guestRevert())).message).toContain(`${path} on node2 is damaged`);
+  world.hosts[1].files.delete(path);
+  await succeed(world, guestRevert());
+});
