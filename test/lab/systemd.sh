@@ -43,6 +43,8 @@ if [ ! -e "$root/etc/systemd/system/default.target" ]; then
   tr -d - </proc/sys/kernel/random/uuid >"$root/etc/machine-id"
   echo "$node" >"$root/etc/hostname"
   cp "$lab/hosts" "$root/etc/hosts"
+  # The login script of this machine would run, and could block, in each SSH command.
+  rm -f "$root/root/.bashrc"
 fi
 mount -t proc proc "$root/proc"
 # A node must never change the real machine: its reset paths, its settings.
