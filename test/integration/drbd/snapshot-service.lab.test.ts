@@ -46,7 +46,7 @@ test('a survivor can promote the resources of the disabled service, and then the
     // The plan checks the result of all edits while the guest is still running.
     await checkEdit(cluster, (text) => ({
       version: 99,
-      diff: '',
+      diff: [],
       text: text
         .replace(/config_version="\d+"/, 'config_version="99"')
         .replaceAll(/<drbd name="(\w+)".*?>/g, (_, name) => diskElements([name === from ? to : from]).join()),
