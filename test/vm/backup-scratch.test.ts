@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Reply, type Request, runFile } from '#src/apps/backup/source/protocol.ts';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
+import { planDiskGrow } from '#src/apps/storage/disk-grow.ts';
 import { takeInventory } from '#src/apps/storage/inventory.ts';
 import { execute } from '#src/apps/storage/plan.ts';
 import { domainXml } from '#test/lab/guest/guest.ts';
@@ -100,6 +101,13 @@ test('the volume of a killed helper is removed', async () => {
   await overwrite(3);
   await n1(`mountpoint ${MOUNTED}; kill -KILL $(cat /run/helper)`);
   await expectReleased();
+});
+
+test("a disk that grows onto the volume's extents gains only zeros", async () => {
+  await n1('drbdadm primary next');
+  await execute(await planDiskGrow(clusterOf(lab), 'next', { bytes: 32 * MIB, isRelative: true }), () => {});
+  for (const node of lab.nodes)
+    await shell(lab, node, 'dd if=/dev/vg-0/next bs=1M count=64 iflag=direct | cmp -n 64M - /dev/zero');
 });
 
 test('a full pool leaves the scratch space in the directory', async () => {

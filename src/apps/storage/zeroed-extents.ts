@@ -17,6 +17,7 @@ import {
   requireSpace,
   tagVolume,
   type Volume,
+  withExtentLock,
 } from './tools/lvm.ts';
 import { layoutOf, segmentsOf } from './volume-layout.ts';
 import { zeroVolume } from './zeroing.ts';
@@ -81,8 +82,15 @@ export async function planExtension(
       // Each node may have its own name for a shared disk.
       const ranges = (await segmentsOf(holder, id)).flatMap((segment) => segment.ranges);
       // The content of discarded extents is undefined.
-      await node.run(['lvm', 'lvremove', '--yes', '--config', 'devices/issue_discards=0', id]);
-      await holder.run([...lvextend, '--alloc', 'normal', ...ranges]);
+      const remove = ['lvm', 'lvremove', '--yes', '--config', 'devices/issue_discards=0', id];
+      const allocate = [...lvextend, '--alloc', 'normal', ...ranges];
+      if (group?.isShared === true) {
+        await node.run(remove);
+        await holder.run(allocate);
+      } else {
+        // A backup could otherwise write its scratch data to these extents while they are free.
+        await node.run(withExtentLock(remove, allocate));
+      }
     },
   };
 }

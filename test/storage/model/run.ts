@@ -68,6 +68,14 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
 
   const remote = (host: Host): RemoteHost => ({
     async run([file = '', ...args]) {
+      if (file === 'flock') {
+        // Each command of `withExtentLock` can fail or be interrupted separately.
+        for (const line of String(args.at(-1)).replace(' || exit 1', '').split(' && ')) {
+          const exit = await remote(host).run(line.split(' '), {});
+          if (exit.code !== 0) return exit;
+        }
+        return { code: 0, stdout: '', stderr: '' };
+      }
       const verb = args.find((one) => PROGRAMS.has(`${file} ${one}`));
       const key = verb === undefined ? file : `${file} ${verb}`;
       const text = [file, ...args].join(' ');
