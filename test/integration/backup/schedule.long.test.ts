@@ -1,6 +1,6 @@
 /** Scheduled backups on a pair that `picket init` has set up, with a guest on each host. The tests share the cluster. */
 import { readdir, readFile, writeFile } from 'node:fs/promises';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { MIB } from '#src/apps/storage/values.ts';
 import { createRepository, PASSWORD } from '#test/backup/restic-repository.ts';
 import { assembleGuest, domainXml, guestDisk } from '#test/lab/guest/guest.ts';
@@ -165,6 +165,8 @@ labTest(
   'a target that hangs on one node raises an alert, and blocks nothing else',
   { timeout: 600_000 },
   async () => {
+    const resume = async () => void (await shell('n2', 'systemctl kill --signal CONT nas'));
+    onTestFinished(resume);
     const seen = await observe(async () => {
       await startSlowRun();
       await shell('n2', 'systemctl kill --signal STOP nas');
@@ -172,7 +174,8 @@ labTest(
         .poll(warnings, { timeout: 420_000, interval: 2_000 })
         .toMatchObject([{ code: 'backup.failed', cause: expect.stringMatching(/^web: .*no progress/) }]);
       await expect.poll(() => hasJob('n2', 'web'), POLL).toBe('0');
-    }).finally(() => shell('n2', 'systemctl kill --signal CONT nas'));
+    });
+    await resume();
     expect(seen).toEqual({ ...LOCAL, web: 0 });
     expect(await observe(() => shell('n2', 'systemctl start picket-backup'))).toEqual({ ...LOCAL, db: 0 });
     expect(await warnings()).toEqual([]);

@@ -4,7 +4,7 @@ import { MIB, sizeText } from '#src/apps/storage/values.ts';
 import { errorMessage, type Millis } from '#src/host/ports.ts';
 import { writableDisks } from './contents.ts';
 import { type Context, capacityOf, run, virsh } from './context.ts';
-import type { SourceFiles } from './ports.ts';
+import type { SourceFiles, SourcePorts } from './ports.ts';
 import type { ExportRequest } from './protocol.ts';
 import { findGroup, type LocalGroup } from './scratch-group.ts';
 import { createScratchVolume, hasLvm, lvmHost, removeVolumes } from './scratch-volume.ts';
@@ -36,6 +36,11 @@ export async function openScratch(context: Context, request: ExportRequest): Pro
     const warning = `the scratch space is in ${directory} instead of the pool: ${errorMessage(error)}`;
     return { ...plain, warnings: [warning] };
   }
+}
+
+/** Removes the volumes of earlier backups, and returns a warning for each failure. */
+export async function removeOldScratch(ports: SourcePorts): Promise<readonly string[]> {
+  return hasLvm(ports.files) ? removeVolumes(ports.files, lvmHost(ports, SETUP_MS)) : [];
 }
 
 /** Returns undefined if the node has no pool. */

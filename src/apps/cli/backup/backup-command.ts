@@ -11,6 +11,8 @@ import type { Listener, Worker } from '#src/apps/backup/run/worker.ts';
 import { createWorkers } from '#src/apps/backup/run/workers.ts';
 import { currentPeriod, timerDelay } from '#src/apps/backup/schedule.ts';
 import { readSettings } from '#src/apps/backup/settings.ts';
+import { createSourcePorts } from '#src/apps/backup/source/ports.ts';
+import { removeOldScratch } from '#src/apps/backup/source/scratch.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -144,6 +146,8 @@ export async function backUpGuests(
       selectGuests(config, names);
     });
     if (turn === 'taken' && !json) print(`No backup is due: ${message}`);
+    // After a crash, this node may have no guest whose backup would remove its scratch volume.
+    (await removeOldScratch(createSourcePorts())).forEach(warn);
   }
   const ok = failed().length === 0;
   if (json) print(JSON.stringify({ ok, dryRun, target, guests: results, ...(keep !== '' && { removed }) }));
@@ -164,9 +168,13 @@ function interruption(): AbortSignal {
   return controller.signal;
 }
 
-function summary(guest: string, { source, node, consistency, disks }: Captured): string {
+function summary(
+  guest: string,
+  { source, node, consistency, disks, parent, bytesRead = 0 }: Captured,
+): string {
+  const changes = parent === undefined ? '' : `, incremental, ${sizeText(bytesRead)} changed`;
   const sizes = listed(disks.map(({ target, virtualSize }) => `${target} (${sizeText(virtualSize)})`));
   return source === undefined
     ? `Would back up ${guest} from ${node} (${consistency}): ${sizes}`
-    : `Backed up ${guest} (${consistency}) to ${source}`;
+    : `Backed up ${guest} (${consistency}${changes}) to ${source}`;
 }

@@ -185,9 +185,8 @@ async function test(node: Node, text: string): Promise<void> {
   await node.write(CANDIDATE, text, 0o600);
   const properties = [`EnvironmentFile=${CANDIDATE}`, 'User=root', 'RuntimeMaxSec=240', 'TimeoutStopSec=5'];
   const unit = ['--quiet', '--wait', '--pipe', '--collect', ...properties.map((one) => `--property=${one}`)];
-  const { code, stderr } = await node
-    .attempt(['systemd-run', ...unit, 'picket', 'backup-helper', '--test'])
-    .finally(() => node.run(['rm', '-f', CANDIDATE]));
+  const { code, stderr } = await node.attempt(['systemd-run', ...unit, 'picket', 'backup-helper', '--test']);
+  await node.run(['rm', '-f', CANDIDATE]);
   if (stderr.includes('unknown option'))
     fail(`${node.name} has an older version of Picket. Upgrade it first`);
   if (code !== 0)
