@@ -18,10 +18,16 @@ export async function runAfterCommand(
   if (results.length > 0 && !results.some(({ ok }) => ok)) return;
   signal.throwIfAborted();
   // The standard output is reserved for the result of the backup command.
-  const { exited, kill } = startProgram(['sh', '-c', command], ['ignore', STANDARD_ERROR, 'pipe']);
-  using _ = onAbort(signal, kill);
-  const { code, stderr } = await exited;
-  signal.throwIfAborted();
+  const { child, exited, kill } = startProgram(['sh', '-c', command], ['ignore', STANDARD_ERROR, 'pipe']);
+  const aborted = Promise.withResolvers<never>();
+  // On a hung target, the shell may not exit even when it is killed.
+  using _ = onAbort(signal, () => {
+    aborted.reject(signal.reason);
+    child.stderr?.destroy();
+    child.unref();
+    return kill();
+  });
+  const { code, stderr } = await Promise.race([aborted.promise, exited]);
   if (code !== 0)
     fail(`the command of --after failed: ${failureText('it', code, createRedactor().redact(stderr))}`);
 }

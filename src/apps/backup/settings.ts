@@ -31,6 +31,11 @@ export function configuredTarget(): string {
   );
 }
 
+/** Returns undefined for a restic repository on a server. */
+export function localPath(location: string): string | undefined {
+  return /^(?:restic:(?:local:)?)?(\/.*)/s.exec(location)?.[1];
+}
+
 export function configuredScratch(): string | undefined {
   return readSettings()['SCRATCH'] || undefined;
 }

@@ -2,6 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { distribute } from '#src/apps/backup/run/distribution.ts';
+import { manualClock } from '#test/host/manual-clock.ts';
 
 const NODES = ['n1', 'n2', 'n3'];
 const GUESTS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -24,7 +25,15 @@ function model(wait: (node?: string) => Promise<unknown>, passive: readonly stri
     return saved[saved.push({ guest, by: node, from: owner }) - 1];
   }
 
+  const clock = manualClock();
   const saveGuest = distribute({
+    clock: {
+      ...clock,
+      after(delay, action) {
+        void wait('timer').then(() => clock.advance(delay));
+        return clock.after(delay, action);
+      },
+    },
     status: status(),
     readStatus: () => wait().then(status),
     serviceOf: (guest) => guest,
@@ -66,4 +75,17 @@ test('a node that hangs or fails delays no other node, and a failure names its n
   const [, b, c, , e, f] = results;
   await Promise.all([c, f, ...[b, e].map((result) => expect(result).rejects.toThrow('on n2, no space'))]);
   expect(saved.map(({ guest }) => guest)).toEqual(['c', 'f']);
+});
+
+test('the guests of a node that shuts down are saved after they have moved', async () => {
+  let ticks = 0;
+  const { services, saved, results } = model(async (node) => {
+    if (node === 'n2') throw new Error('connection refused');
+    if (node !== 'timer') return;
+    // The last guest moves first, and each migration takes 100 s.
+    const next = services.findLast(({ owner }) => owner === 'n2') ?? {};
+    Object.assign(next, ++ticks % 20 === 0 ? { state: 'started', owner: 'n3' } : { state: 'migrating' });
+  });
+  await Promise.all(results);
+  expect(saved.flatMap(({ guest, by }) => (by === 'n3' ? guest : [])).sort()).toEqual(['b', 'c', 'e', 'f']);
 });

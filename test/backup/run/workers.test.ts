@@ -3,7 +3,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
+import { runAfterCommand } from '#src/apps/backup/after-command.ts';
 import { createActivityCheck } from '#src/apps/backup/run/activity.ts';
+import { pruneOn, whenTargetHangs } from '#src/apps/backup/run/conclusion.ts';
 import { TICK_MS } from '#src/apps/backup/run/protocol.ts';
 import { startWorker } from '#src/apps/backup/run/worker.ts';
 import { createWorkers } from '#src/apps/backup/run/workers.ts';
@@ -66,4 +68,15 @@ test("the writes of a worker's programs are activity, and waiting is not", async
   child.stdin.write('\n');
   await once(child.stdout, 'data');
   expect([isActive(), isActive()]).toEqual([true, false]);
+});
+
+test('old backups are removed if any node can do that', async () => {
+  const [broken, working] = [start('echo no route >&2'), start(WORKING.replace('"saved"', '["old"]'))];
+  expect(await pruneOn([broken, working], [], () => {})).toEqual(['old']);
+  await expect(pruneOn([broken], [], () => {})).rejects.toThrow('no route');
+});
+
+test('the --after command is abandoned if the target hangs', async () => {
+  const after = runAfterCommand('exec sleep infinity', [], whenTargetHangs(start(HUNG)));
+  await expect(ticking(after)).rejects.toThrow(STALL);
 });

@@ -1,6 +1,9 @@
 /** Detects whether a process and its programs transfer data. qemu-img reports only each percent, which can take an hour. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { MIB } from '#src/apps/storage/values.ts';
+import { type Clock, pause } from '#src/host/ports.ts';
+import { TICK_MS } from './protocol.ts';
 
 /** Polling takes far longer than any timeout to write this much. */
 const LEAST_BYTES = 4 * MIB;
@@ -17,6 +20,16 @@ export function createActivityCheck(pid: number): () => boolean {
     bytes = 0;
     return true;
   };
+}
+
+/** For work that transfers no data. Calls `onReply` repeatedly, unless the file system of that path hangs. */
+export async function probeFileSystem(
+  clock: Clock,
+  path: string,
+  onReply: () => void,
+  over: AbortSignal,
+): Promise<void> {
+  for (; !over.aborted; await pause(clock, TICK_MS, over)) await statfs(path).then(onReply, onReply);
 }
 
 /** The calls are synchronous, because a hung target can occupy the whole thread pool. */

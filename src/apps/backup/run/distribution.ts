@@ -4,10 +4,11 @@
  */
 import type { ServiceStatus, StatusDocument } from '#src/api/types/status.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { errorMessage } from '#src/host/ports.ts';
+import { errorCode } from '#src/host/host-error.ts';
+import { type Clock, errorMessage, HostError, type Millis, pause } from '#src/host/ports.ts';
 import type { Captured } from '../capture/capture.ts';
 import type { BackupReporter } from '../reporter.ts';
-import type { Saving } from './protocol.ts';
+import { type Saving, TICK_MS } from './protocol.ts';
 import { createTurns, type Turn } from './turns.ts';
 import type { Listener } from './worker.ts';
 import type { Workers } from './workers.ts';
@@ -15,6 +16,7 @@ import type { Workers } from './workers.ts';
 type Status = Pick<StatusDocument, 'node' | 'nodes' | 'services'>;
 
 export interface DistributionDeps {
+  readonly clock: Clock;
   readonly status: Status;
   readonly readStatus: () => Promise<Status>;
   readonly serviceOf: (guest: string) => string | undefined;
@@ -27,14 +29,18 @@ export type SaveGuest = (guest: string, line: (text: string) => void) => Promise
 
 /** A guest that keeps restarting must not occupy a node all night. */
 const MOST_ATTEMPTS = 5;
+const LEAVING = ['migrating', 'stopping'];
+/** The failures of another node are final once none of its guests has moved for this long. */
+const QUIET_MS: Millis = 30_000;
 
 /** Call the result for all guests concurrently. */
 export function distribute(deps: DistributionDeps): SaveGuest {
-  const { workers, reporter, interrupted } = deps;
+  const { clock, workers, reporter, interrupted } = deps;
   let { status } = deps;
   const self = status.node;
   /** The nodes that do not take part. This node reads their guests through SSH. */
   const passive = new Set<string>();
+  const quietSince = new Map<string, Millis>();
   const takeTurn = createTurns(refresh);
 
   async function refresh(): Promise<void> {
@@ -58,11 +64,23 @@ export function distribute(deps: DistributionDeps): SaveGuest {
     return [state, since, saverOf(guest)].join();
   }
 
+  /** A node that shuts down stops sshd before it has moved its guests, and a crash takes time to detect. */
+  async function awaitEvacuation(node: string, hasChanged: () => boolean): Promise<void> {
+    for (; !hasChanged() && !interrupted.aborted; await pause(clock, TICK_MS, interrupted).then(refresh)) {
+      const isEvacuating = status.services.some(
+        ({ owner, state }) => owner === node && LEAVING.includes(state),
+      );
+      if (isEvacuating || !quietSince.has(node)) quietSince.set(node, clock.now());
+      if (clock.now() - (quietSince.get(node) ?? 0) >= QUIET_MS) return;
+    }
+  }
+
   /** Returns undefined if the guest has moved, stopped or started, which may have aborted its backup. */
   async function attempt(guest: string, turn: Turn, listener: Listener): Promise<Saving | undefined> {
     using _ = turn;
     const { node } = turn;
     const before = stateOf(guest);
+    const hasChanged = (): boolean => stateOf(guest) !== before;
     try {
       const worker = await workers.on(node);
       const from = node === self ? [self, ...passive] : [node];
@@ -70,10 +88,15 @@ export function distribute(deps: DistributionDeps): SaveGuest {
       passive.add(node);
       return { movedTo: node };
     } catch (error) {
-      interrupted.throwIfAborted();
       await refresh();
+      if (node !== self) await awaitEvacuation(node, hasChanged);
+      interrupted.throwIfAborted();
       const cause = errorMessage(error);
-      if (stateOf(guest) === before) fail(cause.startsWith(`on ${node},`) ? cause : `on ${node}, ${cause}`);
+      if (!hasChanged())
+        throw new HostError(
+          errorCode(error),
+          cause.startsWith(`on ${node},`) ? cause : `on ${node}, ${cause}`,
+        );
       listener.line?.(`retrying after this error: ${cause}`);
       return undefined;
     }

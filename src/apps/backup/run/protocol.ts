@@ -28,6 +28,8 @@ export interface WorkerCalls {
   save(request: { readonly guest: string; readonly from?: readonly string[] }): Promise<Saving>;
   /** Returns the sources of the removed backups. */
   prune(saved: Parameters<typeof applyRetention>[2]): Promise<readonly string[]>;
+  /** Lasts until the worker is closed, and stalls if the file system of the target hangs. */
+  watch(request: null): Promise<void>;
 }
 
 export interface WorkerRequest {
@@ -39,5 +41,6 @@ export interface WorkerRequest {
 export type WorkerMessage =
   | { readonly type: 'active' }
   | { readonly type: 'progress'; readonly fraction: number }
-  | { readonly type: 'line' | 'failed'; readonly text: string }
+  | { readonly type: 'line'; readonly text: string }
+  | { readonly type: 'failed'; readonly code: string; readonly text: string }
   | { readonly type: 'result'; readonly value: unknown };

@@ -24,13 +24,14 @@ export interface Worker {
   close(): void;
 }
 
-export const STALLED = 'ETIMEDOUT';
+export const STALLED = 'STALLED';
 
-/** How long a call may transfer no data. A save outlasts the restart of a file server, and deleting files transfers nothing. */
+/** How long a call may transfer no data. A save outlasts the restart of a file server, and restic's deletions transfer little. */
 const STALL_MS: Readonly<Record<keyof WorkerCalls, Millis>> = {
   open: 120_000,
   check: 180_000,
   save: 300_000,
+  watch: 300_000,
   prune: 1_800_000,
 };
 /** Shorter than the stop timeout of picket-backup.service. */
@@ -83,7 +84,7 @@ export function startWorker(
     if (message.type === 'line') pending?.line?.(message.text);
     if (message.type === 'progress') pending?.progress?.(message.fraction);
     if (message.type === 'result') pending?.resolve(message.value);
-    if (message.type === 'failed') pending?.reject(new HostError('EIO', message.text));
+    if (message.type === 'failed') pending?.reject(new HostError(message.code, message.text));
   });
   void watch();
 

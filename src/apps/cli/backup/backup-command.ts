@@ -5,6 +5,7 @@ import { runAfterCommand } from '#src/apps/backup/after-command.ts';
 import type { Captured } from '#src/apps/backup/capture/capture.ts';
 import { createBackupReporter, reportMisconfigured } from '#src/apps/backup/reporter.ts';
 import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
+import { pruneOn, whenTargetHangs } from '#src/apps/backup/run/conclusion.ts';
 import { distribute, type SaveGuest } from '#src/apps/backup/run/distribution.ts';
 import { isPackagedUnit, markReporting } from '#src/apps/backup/run/unit-result.ts';
 import type { Listener, Worker } from '#src/apps/backup/run/worker.ts';
@@ -20,6 +21,7 @@ import { isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { createClock } from '#src/host/clock.ts';
+import { errorCode } from '#src/host/host-error.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
@@ -65,8 +67,10 @@ export async function backUpGuests(
   const { location: target, keep } = settings;
   const reporter = createBackupReporter(client, { target, warn });
   const interrupted = interruption();
-  const readStatus = () => retryTemporary(createClock(), () => client.status(), interrupted);
+  const clock = createClock();
+  const readStatus = () => retryTemporary(clock, () => client.status(), interrupted);
   const status = await readStatus();
+  const isUnit = isPackagedUnit(process.env);
   using workers = createWorkers(async (name) => {
     const node = config.nodes.find((one) => one.name === name);
     const socket = socketPath(options.socket);
@@ -74,7 +78,7 @@ export async function backUpGuests(
       node && (await openWorker(node, await readStatus(), settings, socket, config.replicationLink));
     if (worker === undefined)
       warn(
-        `${name} has an older version of Picket or lacks this schedule, so ${status.node} reads its guests over the network. To set up all nodes, run: picket guest schedule`,
+        `${name} has an older version of Picket or lacks this schedule, so ${status.node} reads its guests over the network${isUnit ? '. To set up all nodes, run: picket guest schedule' : ''}`,
       );
     return worker;
   }, interrupted);
@@ -87,6 +91,9 @@ export async function backUpGuests(
     return dryRun ? save({ line }) : reporter.guest(guest, (progress) => save({ line, progress }));
   };
 
+  /** A stricter policy must be able to free a full target. It keeps the newest good backup of these guests. */
+  const lackingSpace: string[] = [];
+
   async function backUp(guest: string, save: SaveGuest): Promise<Result> {
     const report = (line: string): void => printError(`${guest}: ${line}`);
     try {
@@ -96,6 +103,7 @@ export async function backUpGuests(
       if (!json) print(summary(guest, captured));
       return { guest, ok: true, ...captured };
     } catch (error) {
+      if (errorCode(error) === 'ENOSPC') lackingSpace.push(guest);
       report(`backup failed: ${errorMessage(error)}`);
       return { guest, ok: false, error: errorMessage(error) };
     }
@@ -105,21 +113,24 @@ export async function backUpGuests(
   const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
   const failures = (): string =>
     `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
-  const removed: string[] = [];
+  let removed: readonly string[] = [];
 
   async function finish(guests: readonly string[]): Promise<void> {
     // A run without results repeats a removal that has failed.
-    const saved = results.length === 0 ? guests.map((guest) => ({ guest })) : results.filter((one) => one.ok);
-    const warnings = new Set<string>();
+    const unsaved = (results.length === 0 ? guests : lackingSpace).map((guest) => ({ guest }));
+    const saved = [...results.filter((one) => one.ok), ...unsaved];
     try {
       if (keep === '' || saved.length === 0 || interrupted.aborted) return;
-      // The first worker removes everything, unless each node has its own directory.
-      for (const worker of workers.running().length > 0 ? workers.running() : [await localWorker()])
-        removed.push(...(await worker.call('prune', saved, { line: (text) => warnings.add(text) })));
-    } finally {
-      warnings.forEach(warn);
+      const running = workers.running();
+      removed = await pruneOn(running.length > 0 ? running : [await localWorker()], saved, warn);
       for (const source of json ? [] : removed) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
-      if (after && !dryRun) await runAfterCommand(after, results, interrupted);
+    } finally {
+      if (after && !dryRun)
+        await runAfterCommand(
+          after,
+          results,
+          AbortSignal.any([interrupted, whenTargetHangs(await localWorker())]),
+        );
     }
   }
 
@@ -134,8 +145,7 @@ export async function backUpGuests(
     const services = guestsOf(config);
     const guests = [...services.keys()].filter((guest) => names.length === 0 || names.includes(guest));
     const serviceOf = (guest: string) => services.get(guest)?.service;
-    const save = distribute({ status, readStatus, serviceOf, workers, reporter, interrupted });
-    const isUnit = isPackagedUnit(process.env);
+    const save = distribute({ clock, status, readStatus, serviceOf, workers, reporter, interrupted });
     const claim = { ...period, guests, ...(isUnit && { delay: timerDelay(period.next) }) };
     if (isUnit) markReporting();
     const { turn, message } = await reporter.scheduled(claim, async (due) => {

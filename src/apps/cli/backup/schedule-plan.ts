@@ -4,7 +4,7 @@ import { openStore } from '#src/apps/backup/open.ts';
 import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
-import { parseIncremental, parseRate, TIMER } from '#src/apps/backup/settings.ts';
+import { localPath, parseIncremental, parseRate, TIMER } from '#src/apps/backup/settings.ts';
 import { type Cluster, copyFile, fail, type Node } from '#src/apps/storage/node.ts';
 import { onEach, type Plan, type Step, settled } from '#src/apps/storage/plan.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
@@ -13,7 +13,7 @@ import { parseVariables, type Variables } from '#src/config/environment-file.ts'
 import { oneLine } from '#src/config/safe-text.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { selectGuests } from './run-settings.ts';
-import { type ScheduleOptions, SECRET_FILES, settingsText } from './schedule-settings.ts';
+import { DEFAULT_SCHEDULE, type ScheduleOptions, SECRET_FILES, settingsText } from './schedule-settings.ts';
 
 type Client = Pick<ControlClient, 'status' | 'backups'>;
 
@@ -39,7 +39,7 @@ export async function planSchedule(
   const text = await settingsText(present, names, options, process.env);
   const variables = parseVariables(text);
   const {
-    SCHEDULE: schedule = '02:00',
+    SCHEDULE: schedule = DEFAULT_SCHEDULE,
     KEEP: keep = '',
     RATE = '',
     INCREMENTAL = '',
@@ -53,6 +53,12 @@ export async function planSchedule(
 
   const secrets = target.startsWith(RESTIC_PREFIX) ? await copySecrets(nodes, variables) : [];
   const changes = [
+    // It would still remove backups according to the previous policy.
+    ...onEach(
+      nodes.filter(({ settings = text }) => settings !== text),
+      'Cancel any run with the previous settings',
+      (node) => node.run(['systemctl', 'stop', SERVICE]),
+    ),
     ...onEach(
       nodes.filter(({ settings }) => settings !== text),
       `Write ${BACKUP_SETTINGS}`,
@@ -70,7 +76,7 @@ export async function planSchedule(
     steps: [
       ...secrets,
       ...onEach(nodes, `Test ${target} and the SSH logins`, (node) => test(node, text)),
-      ...requireShared(local, nodes, target.replace(/^restic:(local:)?/, '')),
+      ...requireShared(local, nodes, localPath(target)),
       ...changes,
       // This also records the schedule, and ends a warning about a node's earlier settings.
       ...onEach(changed ? nodes : [], 'Start the backups that are due', (node) =>
@@ -196,7 +202,7 @@ async function test(node: Node, text: string): Promise<void> {
 }
 
 /** An unmounted mount point passes the other tests. */
-function requireShared(local: Node, nodes: readonly Node[], directory: string): readonly Step[] {
+function requireShared(local: Node, nodes: readonly Node[], directory: string | undefined): readonly Step[] {
   async function run(): Promise<void> {
     const probe = (await local.run(['mktemp', `--tmpdir=${directory}`, '.picket-test-XXXXXXXX'])).trimEnd();
     try {
@@ -209,7 +215,7 @@ function requireShared(local: Node, nodes: readonly Node[], directory: string): 
       await local.run(['rm', '-f', probe]);
     }
   }
-  return directory.startsWith('/') ? [{ text: `Verify that all nodes share ${directory}`, run }] : [];
+  return directory === undefined ? [] : [{ text: `Verify that all nodes share ${directory}`, run }];
 }
 
 async function install(node: ScheduledNode, text: string): Promise<void> {

@@ -27,6 +27,8 @@ export const SECRET_FILES: readonly string[] = [
   'GOOGLE_APPLICATION_CREDENTIALS',
 ];
 const TEMPLATE = `${dirname(commandFile('picket'))}/../packaging/backup.env`;
+/** As in picket-backup.service. */
+export const DEFAULT_SCHEDULE = '02:00';
 const DEFAULT_INCREMENTAL = '14';
 
 /** `present` is undefined if no node has the file. A setting without an option is kept. */
@@ -44,7 +46,7 @@ export async function settingsText(
   const changes = {
     TARGET: to && (isRestic ? to : resolve(to)),
     GUESTS: all === true ? '--all' : names.join(' ') || undefined,
-    SCHEDULE: at,
+    SCHEDULE: at === '' ? DEFAULT_SCHEDULE : at,
     KEEP: keep,
     AFTER: after,
     RATE: rate,

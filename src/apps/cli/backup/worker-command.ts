@@ -7,7 +7,7 @@ import { openStore } from '#src/apps/backup/open.ts';
 import { runProgram } from '#src/apps/backup/programs.ts';
 import { applyRetention } from '#src/apps/backup/retention/apply.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { createActivityCheck } from '#src/apps/backup/run/activity.ts';
+import { createActivityCheck, probeFileSystem } from '#src/apps/backup/run/activity.ts';
 import {
   TICK_MS,
   type WorkerCalls,
@@ -16,9 +16,10 @@ import {
   type WorkerSettings,
 } from '#src/apps/backup/run/protocol.ts';
 import { CLOSE_MS } from '#src/apps/backup/run/worker.ts';
-import { readSettings, TIMER } from '#src/apps/backup/settings.ts';
+import { localPath, readSettings, TIMER } from '#src/apps/backup/settings.ts';
 import type { BackupStore } from '#src/apps/backup/store.ts';
 import { createClock } from '#src/host/clock.ts';
+import { errorCode } from '#src/host/host-error.ts';
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage, type Millis, pause } from '#src/host/ports.ts';
 import { good } from '../setup/change.ts';
@@ -34,6 +35,7 @@ function send(message: WorkerMessage): void {
   process.stdout.write(`\n${JSON.stringify(message)}\n`);
 }
 
+const showActivity = (): void => send({ type: 'active' });
 const report = (text: string): void => send({ type: 'line', text });
 
 export async function serveWorker(client: ControlClient): Promise<number> {
@@ -51,14 +53,14 @@ export async function serveWorker(client: ControlClient): Promise<number> {
       if (request === undefined) return;
       current = calls[request.call](request.argument as never).then(
         (value) => send({ type: 'result', value }),
-        (error: unknown) => send({ type: 'failed', text: errorMessage(error) }),
+        (error: unknown) => send({ type: 'failed', code: errorCode(error), text: errorMessage(error) }),
       );
     });
   process.stdout.removeAllListeners('error').on('error', end);
   for (const signal of ['SIGINT', 'SIGHUP', 'SIGTERM']) process.on(signal, end);
   const isActive = createActivityCheck(process.pid);
   for (; !ended.signal.aborted; await pause(clock, TICK_MS, ended.signal), silence += TICK_MS) {
-    if (isActive()) send({ type: 'active' });
+    if (isActive()) showActivity();
     if (silence >= SILENCE_MS) end();
   }
   process.stdin.destroy();
@@ -92,7 +94,7 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
         interrupted,
         async readConfig() {
           // The wait for a migration polls this, and is not a stall.
-          send({ type: 'active' });
+          showActivity();
           const { text } = await client.config.show();
           const config = good(text);
           if (from !== undefined) avoidedLink = config.replicationLink;
@@ -122,8 +124,13 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
       const policy = parsePolicy(keep);
       if (policy === undefined) return [];
       const status = await retryTemporary(clock, () => client.status(), interrupted);
-      return applyRetention(store, policy, saved, { status, dryRun, warn: report, signal: interrupted });
+      const over = new AbortController();
+      const path = localPath(store.location);
+      if (path !== undefined) void probeFileSystem(clock, path, showActivity, over.signal);
+      const run = { status, dryRun, warn: report, signal: interrupted };
+      return applyRetention(store, policy, saved, run).finally(() => over.abort());
     },
+    watch: () => probeFileSystem(clock, localPath(store.location) ?? '/', showActivity, interrupted),
   };
 }
 
