@@ -102,16 +102,17 @@ test('a hung guest is reverted on the survivor, and the returned node undoes tha
     .poll(() => shell('n1', 'ls /var/lib/libvirt/images/picket/db'), { timeout: 120_000, interval: 1_000 })
     .toContain('snapshot-5.json');
   await linkPool('n1');
+  // The lab's shared directory appears to be a local file system, so the undo requires --force.
   // A directory in place of the temporary file makes the switch fail while the guest is out of cluster.xml.
   await shell('n1', `mkdir ${DEFINITION_FILE}`);
   await expect
-    .poll(() => picket('n1', `${revert} --undo`).catch(String))
+    .poll(() => picket('n1', `${revert} --undo --force`).catch(String))
     .toContain(`cannot write ${DEFINITION_FILE}`);
   await shell('n1', `rmdir ${DEFINITION_FILE}`);
   await expect
     .poll(() => shell('n2', 'picket status | tr -s "[:space:]" " "'))
-    .toContain('picket guest revert db --undo');
-  await picket('n2', 'guest revert db --undo --yes');
+    .toContain('picket guest revert db --undo --force');
+  await picket('n2', 'guest revert db --undo --force --yes');
   expect(await countAtBoot()).toBeGreaterThanOrEqual(latest);
   expect(await picket('n1', 'guest snapshot db --delete --yes')).toContain('only copy');
   expect(await picket('n2', 'disk list')).toContain('There are no disks');
