@@ -239,7 +239,8 @@ for (const seed of [SEED + 1, SEED + 2])
   });
 
 labTest('a failed migration, a snapshot and a block copy end the chain', async () => {
-  await writeFile(await lab().inside(owner, '/run/steps/0_ migrate '), 'kill -KILL $PPID');
+  const hook = await lab().inside(peer, '/etc/libvirt/hooks/qemu.d/refuse');
+  await writeFile(hook, '#!/bin/sh\ncat >/dev/null; test "$2" != migrate\n', { mode: 0o755 });
   await expect(migrate()).rejects.toThrow();
   await startedOn(owner);
   await save(/migration/);
