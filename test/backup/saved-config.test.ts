@@ -16,6 +16,8 @@ test.each([
   '<check command="curl -H &quot;Authorization: Bearer S3CRET&quot; example.com"/>',
   `<check command="curl -H 'X-Api-Key: S3CRET' example.com"/>`,
   '<netfs options="user=a,password=S3CRET"/>',
+  '<netfs options="ro,user=a%S3CRET"/>',
+  '<fencedevice passwd_script="echo S3CRET" name="a"/>',
 ])('%s loses its secret, and stays well-formed', (element) => {
   const saved = withoutSecrets(`<cluster>${element}<rm/></cluster>`);
   expect(saved).not.toContain('S3CRET');

@@ -51,3 +51,9 @@ test('an invalid rate or count names its option and its variable', () => {
   for (const text of ['yes', '-1', '1.5', '101'])
     expect(() => parseIncremental(text)).toThrow('--incremental (INCREMENTAL)');
 });
+
+test('the deletion recipe of version 0.2.0 cannot be combined with incremental backups', () => {
+  const recipe = 'find "$guest" -maxdepth 1 -print0 | sort -z | head -z -n -7 | xargs -0 rm -rf';
+  expect(parseIncremental('', recipe)).toBe(0);
+  expect(() => parseIncremental('6', recipe)).toThrow('Replace it with --keep');
+});

@@ -1,6 +1,6 @@
 /** The settings in /etc/picket/backup.env, which the schedule and the manual commands share. */
 import { readFileSync } from 'node:fs';
-import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
+import { BACKUP_SETTINGS, isUnsafeRetention } from '#src/config/backup-recipes.ts';
 import { parseVariables, type Variables } from '#src/config/environment-file.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { errorMessage } from '#src/host/ports.ts';
@@ -67,10 +67,15 @@ export function parseRate(text: string): number | undefined {
   }
 }
 
-export function parseIncremental(text: string): number {
+/** `after` is the command that follows the backups. */
+export function parseIncremental(text: string, after = ''): number {
   if (!/^\d*$/.test(text) || Number(text) > LONGEST_CHAIN)
     fail(
       `"${text}" is not a valid value for --incremental (INCREMENTAL). Specify the number of incremental backups after each full one, from 0 to ${LONGEST_CHAIN}`,
+    );
+  if (Number(text) > 0 && isUnsafeRetention(after))
+    fail(
+      'the command of --after (AFTER) deletes old backups, which incremental backups require. Replace it with --keep (KEEP)',
     );
   return Number(text);
 }

@@ -89,3 +89,17 @@ test('the guests of a node that shuts down are saved after they have moved', asy
   await Promise.all(results);
   expect(saved.flatMap(({ guest, by }) => (by === 'n3' ? guest : [])).sort()).toEqual(['b', 'c', 'e', 'f']);
 });
+
+test("after a failover, the backup outlasts the crashed node's lock on the target", async () => {
+  let isLocked = false;
+  const { services, results } = model(async (node) => {
+    if (node === 'timer') isLocked = false;
+    if (node === 'n1' && isLocked) throw Object.assign(new Error('locked'), { code: 'EBUSY' });
+    if (node !== 'n2') return;
+    await results[3];
+    for (const service of services) service.owner = 'n1';
+    isLocked = true;
+    throw new Error('connection lost');
+  });
+  expect((await Promise.all(results))[1]).toMatchObject({ guest: 'b', by: 'n1' });
+});

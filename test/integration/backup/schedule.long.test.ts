@@ -202,6 +202,11 @@ labTest(
 
 labTest('with version 0.2.0 on one node, either node performs the run', { timeout: 600_000 }, async () => {
   await observe(() => shell('n1', "picket guest schedule --to /mnt/backup --keep '' --incremental 3 --yes"));
+  await shell(
+    'n1',
+    `sed -E 's/ (network_probes|verify_interval)="\\w+"//g' /etc/picket/cluster.xml >/run/cluster.xml
+    picket config apply /run/cluster.xml --yes`,
+  );
   await hosts.dpkg('n2', `--install ${await releasedPackage('9313c084')}/*.deb`);
   await hosts.statusWhen('n2', 'a view of both', ({ view }) => view?.members.length === 2);
   for (const node of hosts.lab.nodes) {

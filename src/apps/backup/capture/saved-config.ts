@@ -9,14 +9,22 @@ const VALUE = /(=\s*)(["'])(.*?)\2/gs;
 /** A command may call a webhook, whose path or user name acts as its password. */
 const URL_PATH = /(https?:\/\/[^\s/?]+[/?])(?:(?!&quot;|&apos;)[^\s"'])+/gi;
 const URL_USER = /(https?:\/\/)[^\s/:@]+(?=@)/gi;
+/** mount.cifs accepts `user=NAME%PASSWORD`. */
+const CIFS_PASSWORD = /(\buser(?:name)?=[^,%]*%)[^,]+/g;
+/** The arguments of such a script may be the password itself. */
+const SCRIPT_ARGUMENTS = /(\bpassw(?:or)?d_script\s*=\s*(["'])\s*[^\s"']+\s).*?\2/gs;
 
 /** Comments are removed, because no rule finds every secret in free text. The exception is a guest during its rollback. */
 export function withoutSecrets(clusterXml: string): string {
   const clean = createCleaner([], isSecretName);
   return clean
     .xml(clusterXml.replaceAll(COMMENT, (comment) => (heldGuests(comment).length > 0 ? comment : '')))
+    .replaceAll(SCRIPT_ARGUMENTS, `$1${MASK}$2`)
     .replaceAll(VALUE, (_, equals: string, quote: string, value: string) => {
-      const masked = clean.text(value).replaceAll(URL_PATH, `$1${MASK}`).replaceAll(URL_USER, `$1${MASK}`);
+      const masked = [URL_PATH, URL_USER, CIFS_PASSWORD].reduce(
+        (text, pattern) => text.replaceAll(pattern, `$1${MASK}`),
+        clean.text(value),
+      );
       return `${equals}${quote}${masked}${quote}`;
     });
 }

@@ -93,9 +93,11 @@ async function begin(directory: string, guest: string): Promise<BackupWriter> {
 }
 
 async function takeLock(parent: string, guest: string): Promise<FileHandle> {
-  return (
-    (await tryLock(parent)) ??
-    fail(`another backup of ${guest} is writing to ${parent}. Try again when it has finished`)
+  const lock = await tryLock(parent);
+  if (lock !== undefined) return lock;
+  throw new HostError(
+    'EBUSY',
+    `another backup of ${guest} is writing to ${parent}, or the file server has kept the lock of a crashed node. Try again when it has finished, or when that node has rebooted`,
   );
 }
 

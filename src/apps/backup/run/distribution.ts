@@ -32,6 +32,8 @@ const MOST_ATTEMPTS = 5;
 const LEAVING = ['migrating', 'stopping'];
 /** The failures of another node are final once none of its guests has moved for this long. */
 const QUIET_MS: Millis = 30_000;
+/** An NFSv4 server keeps the lock of a crashed node for this long. */
+const LEASE_MS: Millis = 90_000;
 
 /** Call the result for all guests concurrently. */
 export function distribute(deps: DistributionDeps): SaveGuest {
@@ -76,7 +78,12 @@ export function distribute(deps: DistributionDeps): SaveGuest {
   }
 
   /** Returns undefined if the guest has moved, stopped or started, which may have aborted its backup. */
-  async function attempt(guest: string, turn: Turn, listener: Listener): Promise<Saving | undefined> {
+  async function attempt(
+    guest: string,
+    turn: Turn,
+    listener: Listener,
+    isFirstRetry: boolean,
+  ): Promise<Saving | undefined> {
     using _ = turn;
     const { node } = turn;
     const before = stateOf(guest);
@@ -88,11 +95,13 @@ export function distribute(deps: DistributionDeps): SaveGuest {
       passive.add(node);
       return { movedTo: node };
     } catch (error) {
+      const mayBeStale = isFirstRetry && errorCode(error) === 'EBUSY';
+      if (mayBeStale) await pause(clock, LEASE_MS, interrupted);
       await refresh();
       if (node !== self) await awaitEvacuation(node, hasChanged);
       interrupted.throwIfAborted();
       const cause = errorMessage(error);
-      if (!hasChanged())
+      if (!hasChanged() && !mayBeStale)
         throw new HostError(
           errorCode(error),
           cause.startsWith(`on ${node},`) ? cause : `on ${node}, ${cause}`,
@@ -108,7 +117,7 @@ export function distribute(deps: DistributionDeps): SaveGuest {
     interrupted.throwIfAborted();
     return reporter.guest(guest, async (progress) => {
       for (let count = 1; ; count++) {
-        const result = await attempt(guest, turn, { line, progress });
+        const result = await attempt(guest, turn, { line, progress }, count === 2);
         if (result !== undefined && !('movedTo' in result)) return result;
         if (count === MOST_ATTEMPTS) fail(`the guest keeps moving or restarting; see picket why ${guest}`);
         turn = await takeTurn(() => saverOf(guest, result?.movedTo), 'first');

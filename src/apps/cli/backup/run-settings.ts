@@ -1,6 +1,7 @@
 /** Combines the options of `picket guest backup` with the stored settings, and validates them. */
 import { resolve } from 'node:path';
 import { openStore } from '#src/apps/backup/open.ts';
+import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
 import type { WorkerSettings } from '#src/apps/backup/run/protocol.ts';
 import { NO_TARGET, parseIncremental, parseRate } from '#src/apps/backup/settings.ts';
@@ -40,7 +41,7 @@ export function runSettings(options: SettingOptions, stored: Variables): WorkerS
     location: openStore(to).location,
     scratch: scratch ? resolve(scratch) : undefined,
     rate: parseRate(rate),
-    incremental: parseIncremental(incremental),
+    incremental: to.startsWith(RESTIC_PREFIX) ? 0 : parseIncremental(incremental, options.after),
     keep: parsePolicy(keep) === undefined ? '' : keep,
     dryRun,
   };

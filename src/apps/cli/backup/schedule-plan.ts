@@ -47,7 +47,9 @@ export async function planSchedule(
   } = variables;
   const target = targetOf(variables);
   const rate = parseRate(RATE);
-  const incremental = target.startsWith(RESTIC_PREFIX) ? 0 : parseIncremental(INCREMENTAL);
+  const incremental = target.startsWith(RESTIC_PREFIX)
+    ? 0
+    : parseIncremental(INCREMENTAL, variables['AFTER']);
   const isPruned = parsePolicy(keep) !== undefined;
   await currentPeriod(schedule, clock.wall());
 
