@@ -180,6 +180,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'preflight/resource-requirements.ts',
     'preflight/guests/console-passwords.ts',
     'preflight/guests/firmware-state.ts',
+    'resources/rules/dependents.ts',
     'wire/checksum.ts',
   ],
   // The CLI reaches the daemon through the API. Only commands that work without a daemon need the rest.

@@ -68,6 +68,16 @@ test.each(DESIGNS)(
   },
 );
 
+test('a repeated revert reports no success if the guest has since moved to other disks', async () => {
+  const world = await prepared();
+  await succeed(world, guestRevert());
+  editGuest(world, /web-s1/g, 'web-r2');
+  expect(await run(world, guestRevert())).toMatchObject({
+    ok: false,
+    message: expect.stringContaining('no longer uses'),
+  });
+});
+
 test('a failed copy is deleted', async () => {
   const world = await populatedWorld();
   const before = stateOf(world);

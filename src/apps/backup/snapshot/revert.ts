@@ -51,7 +51,7 @@ import { boundedShutdown } from './shutdown.ts';
 export interface RevertRequest {
   readonly undo?: boolean;
   readonly force?: boolean;
-  readonly shutdownTimeout: Millis;
+  readonly shutdownTimeout?: Millis;
 }
 
 interface Switch {
@@ -88,6 +88,11 @@ export async function planRevert(cluster: Cluster, name: string, request: Revert
   if (used !== undefined)
     fail(
       `${name} uses ${used.source}, which its snapshot records as inactive. If you have attached that disk, detach it. If the guest was reverted while this node was offline, run this command when all nodes are online`,
+    );
+  const expected = inactive.disks.map(({ counterpart }) => counterpart);
+  if (isThere && !dataDisks(stored).some(({ source }) => expected.includes(source)))
+    fail(
+      `${name} no longer uses ${listed(expected)}, for example after a rollback to a backup, so this command cannot switch to those disks. To read one, use: picket disk attach`,
     );
   if (isThere) return planStart(inventory, present, record);
   await requireUsable(inventory, present, inactive);

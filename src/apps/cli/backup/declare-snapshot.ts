@@ -1,5 +1,5 @@
 /** Declares `picket guest snapshot` and `picket guest revert`. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { RevertRequest } from '#src/apps/backup/snapshot/revert.ts';
 import { durationHelp, parseDuration } from '#src/config/duration.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -53,10 +53,10 @@ export function declareSnapshot(guest: Command, run: Run): void {
 
   planned(guest, 'revert <name>', 'restart a guest on the disks of its snapshot', 'guest revert web0')
     .option('--undo', 'restart the guest on the disks that it left in the revert')
-    .addOption(
-      new Option('--shutdown-timeout <time>', 'power the guest off if it has not shut down after this time')
-        .argParser(duration)
-        .default(20_000, '20s'),
+    .option(
+      '--shutdown-timeout <time>',
+      'power the guest off if it has not shut down after this time (default: 20s, unless it has no_kill)',
+      duration,
     )
     .option('--force', 'continue even if a node lacks the memory or fails another check')
     .action(async (name: string, options: RevertRequest, command: Command) => {

@@ -1,5 +1,6 @@
 /** Reads a guest for its snapshot through the backup helper. */
 import { type CaptureDeps, withExport } from '#src/apps/backup/capture/capture.ts';
+import { configuredScratch } from '#src/apps/backup/settings.ts';
 import type { SnapshotSource } from '#src/apps/backup/snapshot/take.ts';
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { good } from '../setup/change.ts';
@@ -14,7 +15,7 @@ export function snapshotSource(
   const deps: CaptureDeps = {
     client,
     clock,
-    scratch,
+    scratch: scratch ?? configuredScratch(),
     incremental: 0,
     connect: connectTo,
     report: (line) => printError(line),
