@@ -1,6 +1,8 @@
 /** `picket guest restore --disk`. */
 import { expect, test } from 'vitest';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
+import { success } from '#src/apps/storage/plan.ts';
+import { missingMedia } from '#src/apps/storage/rebuild-settings.ts';
 import { diskElement, domainXml, guestRestore } from './copies.ts';
 import { run } from './model/run.ts';
 import { diskPathOf, GIB, putFile, type World } from './model/state.ts';
@@ -66,7 +68,10 @@ test.each([
       await run(world, command, { crashAfter });
       const hasRun = host.running.has(name) && diskPathOf(host.definitions.get(name)) === path;
       if (hasRun) Object.assign(world.sharedFiles.get(path) ?? {}, { content: 'later writes' });
-      const { ok, message } = await run(world, command);
+      const repeated = await run(world, command);
+      const { ok, message } = repeated.message.includes('specify --overwrite')
+        ? await run(world, restoreTo(path, { ...request, overwrite: true }))
+        : repeated;
       expect(ok || hasRun || message.includes('run: picket enable'), message).toBe(true);
       expect(diskPathOf(host.definitions.get(name))).toBe(path);
       expect(world.sharedFiles.get(path)?.content).toBe(hasRun ? 'later writes' : 'copy of vda.qcow2');
@@ -83,4 +88,29 @@ test('the disk of a guest whose rollback was interrupted is still in use', async
   expect(world.hosts[0].definitions.has('web')).toBe(false);
   const { message } = await run(world, restoreTo('/dev/san/empty', { as: 'copy', overwrite: true }));
   expect(message).toContain('used by the guest web');
+});
+
+test.each(['/dev/san/empty', '/nfs/web.raw'])(
+  'a stale reservation of %s does not replace --overwrite',
+  async (path) => {
+    const world = withStorage(bareWorld());
+    const failed = await run(world, guestRestore({ disk: [{ target: 'vda', path }] }, { damaged: 'vda' }));
+    Object.assign(world.sharedFiles.get(path) ?? {}, { content: 'newer data' });
+    const { message } = await run(world, restoreTo(path));
+    expect(world.sharedFiles.get(path)?.content).toBe('newer data');
+    expect(message).toMatch(/interrupted.*specify --overwrite/);
+    expect(failed.message).toContain('--overwrite');
+    const { destroys, warnings } = await succeed(world, restoreTo(path, { overwrite: true }));
+    expect([destroys, warnings?.[0]]).toEqual(['web', `All data on ${path} will be lost.`]);
+  },
+);
+
+test('a rebuild does not copy a stale reservation', async () => {
+  const world = bareWorld();
+  putFile(world.hosts[1].files, '/var/lib/libvirt/images/picket/.restoring-0', 'tag');
+  const { changes } = await succeed(world, async ({ nodes, local }) => ({
+    steps: await missingMedia(nodes, local),
+    result: success(''),
+  }));
+  expect(changes).toEqual([]);
 });

@@ -178,3 +178,6 @@ export async function planMedia(nodes: readonly Node[], media: readonly Medium[]
     return { ...step, undo };
   });
 }
+
+/** The prefix of the files that record an unfinished `picket guest restore --disk`. */
+export const RESTORE_MARKER: string = `${MEDIA_DIRECTORY}/.restoring-`;

@@ -3,7 +3,7 @@
 import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import { isScanned } from '#src/preflight/drbd/lvm-settings.ts';
 import { type SurveyedNode, servicesWith } from './designs/design.ts';
-import { requireRoomFor } from './guest-media.ts';
+import { RESTORE_MARKER, requireRoomFor } from './guest-media.ts';
 import { type Cluster, copyFile, type FileEntry, fail, filesAt, type Node } from './node.ts';
 import type { Step } from './plan.ts';
 import { disableUnits, enableLvmLocking, hideGuestDisks, lvmSettingsOf } from './prepare-hosts.ts';
@@ -86,7 +86,7 @@ export async function missingMedia(nodes: readonly Node[], node: Node): Promise<
   const missing = new Map<string, FileEntry & { readonly peer: Node }>();
   for (const peer of nodes.filter(({ id }) => id !== node.id))
     for (const file of await missingFiles(peer, node, MEDIA_DIRECTORY))
-      missing.set(file.path, { ...file, peer });
+      if (!file.path.startsWith(RESTORE_MARKER)) missing.set(file.path, { ...file, peer });
   const files = [...missing.values()];
   if (files.length > 0) await requireRoomFor(node, files);
   return files.map((file) => copyStep(file.peer, node, file));

@@ -6,6 +6,7 @@ import { basename, dirname } from 'node:path';
 import type { Layout, SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { RESERVED, STARTING, sharedResources } from '#src/apps/storage/designs/design.ts';
 import { digestOf, type GuestDisks } from '#src/apps/storage/guest-disks.ts';
+import { RESTORE_MARKER } from '#src/apps/storage/guest-media.ts';
 import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
@@ -13,14 +14,14 @@ import { sizeText } from '#src/apps/storage/values.ts';
 import { zeroVolume } from '#src/apps/storage/zeroing.ts';
 import { listed } from '#src/conditions/format.ts';
 import { parseJson } from '#src/host/json.ts';
-import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
+import { errorMessage } from '#src/host/ports.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
 import { requireUnusedPaths } from './path-users.ts';
 
 export interface PathRequest {
   /** The absolute path for each disk of the backup. */
   readonly disk?: readonly { readonly target: string; readonly path: string }[];
-  /** Allows a device that holds data. */
+  /** Allows a device that holds data, and a file that an interrupted restore has created. */
   readonly overwrite?: boolean;
 }
 
@@ -32,7 +33,7 @@ export interface GivenPaths {
 
 interface Destination extends SourceDisk {
   readonly path: string;
-  /** The path holds only what an interrupted run of this command has written. */
+  /** An interrupted run of this command has written to the path. It may have received newer data since. */
   readonly isReserved: boolean;
 }
 
@@ -49,7 +50,7 @@ interface BlockDevice {
   readonly children?: readonly BlockDevice[];
 }
 
-const markerOf = (path: string): string => `${MEDIA_DIRECTORY}/.restoring-${digestOf([path])}`;
+const markerOf = (path: string): string => RESTORE_MARKER + digestOf([path]);
 
 export function diskOptions(disks: readonly { readonly target: string }[]): string {
   return disks.map(({ target }) => `--disk ${target}=PATH`).join(' ');
@@ -113,9 +114,9 @@ export async function givenPaths(
       const prepare = (): Promise<Preparation> =>
         path.startsWith('/dev/')
           ? prepareDevice(inventory, nodes, destination, reserve, overwrite)
-          : prepareFile(inventory, nodes, destination, reserve);
+          : prepareFile(inventory, nodes, destination, reserve, overwrite);
       const prepared = await prepare();
-      steps.push(...prepared.steps, ...(fill?.(path) ?? []));
+      steps.push(...prepared.steps, ...(fill?.(path) ?? []).map((step) => withOverwriteAdvice(step, path)));
       warnings.push(...prepared.warnings);
     }
     const mounts = sharedResources(inventory).filter(
@@ -147,6 +148,20 @@ export async function givenPaths(
   };
 }
 
+function withOverwriteAdvice(step: Step, path: string): Step {
+  const advice = `${path} may hold a partial copy. To replace it, add --overwrite when you repeat the command.`;
+  return {
+    ...step,
+    run: (report, signal) =>
+      step.run(report, signal).catch((error: unknown) => fail(`${errorMessage(error)}\n${advice}`)),
+  };
+}
+
+function dataRefusal({ path, isReserved }: Destination, signatures = ''): string {
+  const origin = isReserved ? ', either from an interrupted restore or from a later use' : '';
+  return `${path} holds data${signatures}${origin}. If you are sure that it is not needed, specify --overwrite`;
+}
+
 async function passes(node: Node, ...test: readonly string[]): Promise<boolean> {
   return (await node.attempt(['test', ...test])).code === 0;
 }
@@ -154,17 +169,22 @@ async function passes(node: Node, ...test: readonly string[]): Promise<boolean> 
 async function prepareFile(
   { local, random, absent = [] }: Inventory,
   nodes: readonly Node[],
-  { path, size, isReserved }: Destination,
+  destination: Destination,
   reserve: Step,
+  overwrite: boolean,
 ): Promise<Preparation> {
+  const { path, size, isReserved } = destination;
+  let exists = false;
   const directory = dirname(path);
   const remedy = 'Specify a directory on shared storage that is mounted on all nodes';
   for (const node of nodes) {
     if (!(await passes(node, '-d', directory)))
       fail(`${directory} is not a directory on ${node.name}. ${remedy}`);
-    if ((await passes(node, '-L', path)) || (!isReserved && (await passes(node, '-e', path))))
+    exists ||= await passes(node, '-e', path);
+    if ((await passes(node, '-L', path)) || (exists && !isReserved))
       fail(`${path} already exists on ${node.name}. Specify a new file, or a device by its path in /dev`);
   }
+  if (exists && !overwrite) fail(dataRefusal(destination));
   const { type, free } = await fileSystemAt(local, directory);
   if (absent.length > 0 && !SHARED.includes(type))
     fail(`${directory} is on ${type}, which ${namesOf(absent)} cannot share. ${remedy}`);
@@ -188,14 +208,16 @@ async function prepareFile(
     steps: [
       { text: `Verify that the nodes share ${directory}`, run: requireShared },
       reserve,
-      { text: `Create the sparse file ${path} (${sizeText(size)})`, run: create },
+      { text: `${exists ? 'Replace' : 'Create'} the sparse file ${path} (${sizeText(size)})`, run: create },
     ],
-    warnings:
-      size > free
+    warnings: [
+      ...(exists ? [`All data on ${path} will be lost.`] : []),
+      ...(size > free
         ? [
             `${path} can grow to ${sizeText(size)}, but only ${sizeText(free)} is free. A full file system pauses its guests.`,
           ]
-        : [],
+        : []),
+    ],
   };
 }
 
@@ -206,10 +228,11 @@ function isBusy({ mountpoint, children = [] }: BlockDevice): boolean {
 async function prepareDevice(
   { local, clock, nodes: all, absent = [] }: Inventory,
   nodes: readonly Node[],
-  { path, target, size, isReserved }: Destination,
+  destination: Destination,
   reserve: Step,
   overwrite: boolean,
 ): Promise<Preparation> {
+  const { path, target, size } = destination;
   const sizes = new Set<number>();
   for (const node of all) {
     const { stdout } = await node.attempt([
@@ -241,7 +264,7 @@ async function prepareDevice(
     absent.length === 0
       ? []
       : [`Verify that nothing outside cluster.xml uses ${path} on ${namesOf(absent)}.`];
-  if (overwrite || isReserved) {
+  if (overwrite) {
     const run: Step['run'] = (report) =>
       zeroVolume(clock, local, path.slice('/dev/'.length), { end, report });
     return {
@@ -249,7 +272,7 @@ async function prepareDevice(
       warnings: [`All data on ${path}${signatures} will be lost.`, ...warnings],
     };
   }
-  const refusal = `${path} holds data${signatures}. If you are sure that it is not needed, specify --overwrite`;
+  const refusal = dataRefusal(destination, signatures);
   if (signatures !== '') fail(refusal);
   // A database or an encrypted disk may have no signature.
   async function requireZeros(): Promise<void> {

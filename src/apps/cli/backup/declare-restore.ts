@@ -87,7 +87,10 @@ export function declareRestore(guest: Command, run: Run): void {
       'write a disk to this new file or shared device instead of a pool; repeat for each disk, as GUEST:vda=PATH with --all',
       each(destination),
     )
-    .option('--overwrite', 'with --disk, erase an unused device that holds data')
+    .option(
+      '--overwrite',
+      'with --disk, erase an unused device that holds data, or the file of an interrupted restore',
+    )
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
     .option(
       '--allow-host-access',
