@@ -9,7 +9,7 @@ import { fail, type Node } from '#src/apps/storage/node.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { diskInit, guestRemove } from './commands.ts';
 import { backupOf, type Contents, guestRestore } from './copies.ts';
-import { configOf } from './model/daemon.ts';
+import { configOf, reconcile } from './model/daemon.ts';
 import { run } from './model/run.ts';
 import { GIB, type World } from './model/state.ts';
 import { bareWorld, DESIGNS, stateOf, succeed } from './worlds.ts';
@@ -213,4 +213,63 @@ test.each([
     changes: [],
     message: expect.stringContaining(cause),
   });
+});
+
+const LUN = '/dev/san/web';
+
+function onLun(isStopped = false): { readonly world: World; readonly command: Planner } {
+  const world = bareWorld();
+  world.sharedFiles.set(LUN, { content: 'zeros', size: GIB, mode: 0o600 });
+  const disk = [{ guest: 'web', target: 'vda', path: LUN }];
+  return { world, command: recovery([{ guest: 'web', isStopped }], { disk, overwrite: true }) };
+}
+
+test('with --disk, a repetition fails while the guest has not started', async () => {
+  const { world, command } = onLun();
+  world.disabled = ['vm:web'];
+  const { changes } = await succeed(structuredClone(world), command);
+  await run(world, command, { failAt: changes.indexOf('node1: picket enable') });
+  expect((await run(world, command)).ok).toBe(false);
+  world.disabled = [];
+  reconcile(world);
+  await succeed(world, command);
+  expect((await succeed(world, command)).changes).toEqual([]);
+});
+
+test('with --disk, a repetition removes the temporary autostart="no"', async () => {
+  const { world, command } = onLun(true);
+  const { changes } = await succeed(structuredClone(world), command);
+  await run(world, command, { crashAfter: changes.lastIndexOf('node1: picket config push') });
+  expect(world.clusterXml).toContain('autostart');
+  await succeed(world, async (cluster) => {
+    // The model reports a disabled service as stopped.
+    const status = await cluster.client.status();
+    const services = status.services.map((one) => ({ ...one, state: 'disabled' as const }));
+    return command({
+      ...cluster,
+      client: { ...cluster.client, status: async () => ({ ...status, services }) },
+    });
+  });
+  expect(world.clusterXml).not.toContain('autostart');
+});
+
+test('with --disk, a repetition after any interruption never overwrites a removed guest', async () => {
+  const { world: start, command } = onLun();
+  const { changes } = await succeed(structuredClone(start), command);
+  const single = guestRestore(
+    { disk: [{ target: 'vda', path: LUN }], overwrite: true, yes: true },
+    { isLatest: true },
+  );
+  for (const crashAfter of changes.keys()) {
+    const world = structuredClone(start);
+    await run(world, command, { crashAfter });
+    if (guestsIn(world).length === 0) await succeed(world, command);
+    expect(world.hosts[0].running.has('web')).toBe(true);
+    await succeed(world, guestRemove('web'));
+    expect(await run(world, command)).toMatchObject({
+      changes: [],
+      message: expect.stringMatching(/removed after its recovery.*--disk vda=PATH/),
+    });
+    expect(await run(world, single)).toMatchObject({ ok: false, changes: [] });
+  }
 });

@@ -1,5 +1,5 @@
 /** The restore of one guest within a recovery. It never changes the disks of a guest that is in cluster.xml. */
-import { type Disk, STARTING } from '#src/apps/storage/designs/design.ts';
+import { STARTING } from '#src/apps/storage/designs/design.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import type { Plan, Step } from '#src/apps/storage/plan.ts';
 import { applyEdit, shutdownStep, waitUntilStarted } from '#src/apps/storage/services.ts';
@@ -9,6 +9,7 @@ import { guestsOf } from '#src/config/guests.ts';
 import { editCluster } from '#src/config/xml/edit.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { planGuestRestore, type RestoreRequest } from '../restore/guest-restore.ts';
+import type { Tagged } from '../restore/path-markers.ts';
 import type { Backup } from '../store.ts';
 import { hasDomain } from './cluster-settings.ts';
 import type { RecoveredGuest } from './guest-settings.ts';
@@ -20,7 +21,7 @@ export interface Job extends RecoveredGuest {
   readonly staysStopped: boolean;
 }
 
-export const startingTags = ({ tags }: Disk): readonly string[] => [
+export const startingTags = ({ tags }: Tagged): readonly string[] => [
   ...new Set(tags.flat().filter((tag) => tag.startsWith(STARTING))),
 ];
 
@@ -65,7 +66,7 @@ export async function restoreSteps(earlier: Cluster, job: Job): Promise<Plan['st
 export async function finishingSteps(
   cluster: Cluster,
   job: Job,
-  disks: readonly Disk[],
+  disks: readonly Tagged[],
 ): Promise<readonly Step[]> {
   const id = await serviceOf(cluster, job);
   async function run(): Promise<void> {

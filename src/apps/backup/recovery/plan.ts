@@ -1,6 +1,5 @@
 /** `picket guest restore --all`. Each guest is one step, whose failure does not end the plan. */
 import { requireStillAbsent } from '#src/apps/storage/copies/guest-copy.ts';
-import type { Disk } from '#src/apps/storage/designs/design.ts';
 import { choosePool, type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import { execute, type Plan, type Step, success } from '#src/apps/storage/plan.ts';
@@ -14,6 +13,7 @@ import { errorMessage } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { diskOptions } from '../restore/given-paths.ts';
 import type { RestoreRequest } from '../restore/guest-restore.ts';
+import { type Tagged, taggedPaths } from '../restore/path-markers.ts';
 import { isRepeatedRecovery, restoreCommand } from '../restore/repetition.ts';
 import type { Backup, BackupStore } from '../store.ts';
 import { additionsOf, missingParts, readingCommand } from './cluster-settings.ts';
@@ -94,8 +94,8 @@ async function planRecovery(
   const outcomes: Outcomes = new Map();
   for (const [name, backup] of roster.guests) {
     const outcome = present.includes(name)
-      ? outcomeOfPresent(inventory, name, backup)
-      : obstacleOf(inventory, name, backup, request);
+      ? await outcomeOfPresent(inventory, name, backup)
+      : await obstacleOf(inventory, name, backup, request);
     if (outcome !== undefined) outcomes.set(name, outcome);
   }
   for (const name of request.except ?? [])
@@ -155,14 +155,23 @@ async function planSettings(cluster: Cluster, saved: SavedConfig | undefined) {
   return { text: next.text, config: parseConfig(next.text), steps: [step], warnings: additions.warnings };
 }
 
-function recoveredDisks({ disks }: Inventory, backup: Backup): readonly Disk[] {
-  return disks.filter((disk) => isRepeatedRecovery(backup, disk));
+async function recoveredDisks(
+  inventory: Inventory,
+  backup: Backup,
+  given: RecoveryRequest['disk'] = [],
+): Promise<readonly Tagged[]> {
+  const paths = await taggedPaths(inventory, backup.manifest.guest, given);
+  return [...inventory.disks, ...paths].filter((disk) => isRepeatedRecovery(backup, disk));
 }
 
-const isUnfinished = (disk: Disk): boolean => startingTags(disk).length > 0;
+const isUnfinished = (disk: Tagged): boolean => startingTags(disk).length > 0;
 
 /** Returns undefined if the guest's restore was interrupted at its start. */
-function outcomeOfPresent(inventory: Inventory, name: string, backup: Backup | string): Outcome | undefined {
+async function outcomeOfPresent(
+  inventory: Inventory,
+  name: string,
+  backup: Backup | string,
+): Promise<Outcome | undefined> {
   const unchanged: Outcome = {
     state: 'present',
     message: 'it is already in cluster.xml, and was not changed',
@@ -175,24 +184,25 @@ function outcomeOfPresent(inventory: Inventory, name: string, backup: Backup | s
       state: 'failed',
       message: `cluster.xml has another guest with this name. Specify --except ${name}, and run: ${restoreCommand([backup.source, '--as', 'NAME'])}`,
     };
-  return recoveredDisks(inventory, backup).some(isUnfinished) ? undefined : unchanged;
+  return (await recoveredDisks(inventory, backup)).some(isUnfinished) ? undefined : unchanged;
 }
 
-function obstacleOf(
+async function obstacleOf(
   inventory: Inventory,
   name: string,
   backup: Backup | string,
   { disk = [] }: RecoveryRequest,
-): Outcome | undefined {
+): Promise<Outcome | undefined> {
   if (typeof backup === 'string') return { state: 'failed', message: backup };
-  const earlier = recoveredDisks(inventory, backup);
+  const own = disk.filter(({ guest }) => guest === name);
+  const earlier = await recoveredDisks(inventory, backup, own);
   if (earlier.length > 0 && !earlier.some(isUnfinished))
     return {
       state: 'skipped',
-      message: `it was removed after its recovery. To restore it, run: ${restoreCommand([backup.source])}`,
+      message: `it was removed after its recovery. To restore it, run: ${restoreCommand([backup.source])}${own.length === 0 ? '' : ` ${diskOptions(own)}, with unused paths`}`,
     };
   const targets = backup.manifest.disks.map(({ target }) => target);
-  const given = disk.filter(({ guest }) => guest === name).map(({ target }) => target);
+  const given = own.map(({ target }) => target);
   if (given.length === 0 ? inventory.pools.length > 0 : given.sort().join() === targets.toSorted().join())
     return undefined;
   const options = diskOptions(targets.map((target) => ({ target: `${name}:${target}` })));
@@ -269,7 +279,7 @@ function stepOf(cluster: Cluster, inventory: Inventory, job: Job, outcomes: Outc
       await requireStillAbsent(cluster);
       try {
         const steps = await (isAdded
-          ? finishingSteps(cluster, job, recoveredDisks(inventory, backup))
+          ? finishingSteps(cluster, job, await recoveredDisks(inventory, backup))
           : restoreSteps(cluster, job));
         await execute({ steps, result: success('') }, report, undefined, signal);
         const start = staysStopped ? `. It was not started. To start it, run: picket enable ${name}` : '';

@@ -1,12 +1,11 @@
 /**
- * The disks of `picket guest restore --disk`, which are in no pool. A marker on each node takes the place of a disk's tags.
+ * The disks of `picket guest restore --disk`, which are in no pool.
  * Anything may have written to such a path after an interruption, so it is copied again unless the guest is defined with it.
  */
 import { basename, dirname } from 'node:path';
 import type { Layout, SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { RESERVED, STARTING, sharedResources } from '#src/apps/storage/designs/design.ts';
 import { digestOf, type GuestDisks } from '#src/apps/storage/guest-disks.ts';
-import { RESTORE_MARKER } from '#src/apps/storage/guest-media.ts';
 import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
@@ -16,6 +15,7 @@ import { listed } from '#src/conditions/format.ts';
 import { parseJson } from '#src/host/json.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
+import { markerOf, setMarker } from './path-markers.ts';
 import { requireUnusedPaths } from './path-users.ts';
 
 export interface PathRequest {
@@ -50,8 +50,6 @@ interface BlockDevice {
   readonly children?: readonly BlockDevice[];
 }
 
-const markerOf = (path: string): string => RESTORE_MARKER + digestOf([path]);
-
 export function diskOptions(disks: readonly { readonly target: string }[]): string {
   return disks.map(({ target }) => `--disk ${target}=PATH`).join(' ');
 }
@@ -79,12 +77,6 @@ export async function givenPaths(
       isReserved: markers[index]?.every((text) => text === tag) === true,
     }),
   );
-  const mark = (path: string, text: string | undefined): Promise<unknown> =>
-    settled<unknown>(
-      inventory.nodes.map((node) =>
-        text === undefined ? node.run(['rm', '-f', markerOf(path)]) : node.write(markerOf(path), text, 0o600),
-      ),
-    );
   const defined = inventory.guests.filter(({ name }) => name === guest);
   const switched = defined.filter(({ disks }) =>
     destinations.every(({ target, path }) =>
@@ -108,7 +100,7 @@ export async function givenPaths(
           // The previous disk may have taken hours.
           await requireUnusedPaths(await takeInventory(inventory), [path]);
           await prepare();
-          await mark(path, tag);
+          await setMarker(inventory.nodes, path, tag, true);
         },
       };
       const prepare = (): Promise<Preparation> =>
@@ -131,7 +123,7 @@ export async function givenPaths(
       // The starting tag has already replaced the reservation.
       release: async () => {},
       async setTag(wanted, isSet) {
-        if (wanted === startingTag) for (const path of paths) await mark(path, isSet ? wanted : undefined);
+        for (const path of paths) await setMarker(inventory.nodes, path, wanted, isSet);
       },
     };
   }

@@ -21,6 +21,7 @@ import { withLocalConsoles } from './consoles.ts';
 import { diskOptions, givenPaths, type PathRequest } from './given-paths.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
+import { taggedPaths } from './path-markers.ts';
 import { matchDisks, withRetainedDisks } from './present-disks.ts';
 import {
   isRepeatedRecovery,
@@ -127,7 +128,9 @@ export async function planGuestRestore(
     restoreCommand([backup.source, ...optionsOf({ ...others, attributes: {}, rollback: true, disk: [] })]) +
     (given ? ` ${diskOptions(sources)}, with unused paths` : '');
   const firstDisk = present?.isHeld === false ? diskAt(inventory, replaced[0]?.source ?? '') : undefined;
-  const isRepeated = isRepeatedRecovery(backup, firstDisk);
+  const isErasing = request.overwrite === true && present === undefined && !isDefined;
+  const erased = isErasing ? await taggedPaths(inventory, name, request.disk ?? []) : [];
+  const isRepeated = !isClone && [firstDisk, ...erased].some((disk) => isRepeatedRecovery(backup, disk));
   if (isRepeated && request.yes === true && request.rollback !== true)
     fail(
       `${name} was already recovered from a backup, and may have written to its disks since. Nothing was changed.\nTo discard those writes, run: ${discard}`,

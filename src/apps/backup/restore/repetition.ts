@@ -14,6 +14,7 @@ import type { Backup } from '../store.ts';
 
 /** A scheduled backup may run before a recovery script is repeated. */
 const REPEAT_DAYS = 7;
+export const RECOVERED = 'picket_recovered_';
 
 export function restoreCommand(args: readonly string[]): string {
   return commandLine(picket('guest', ...finishingArguments(args)));
@@ -68,7 +69,7 @@ export function recoveryTag(backup: Backup): string {
 }
 
 function tagPrefix({ manifest, latestOf }: Backup): string {
-  return `picket_recovered_${digestOf([manifest.uuid, latestOf ?? manifest.time])}_`;
+  return `${RECOVERED}${digestOf([manifest.uuid, latestOf ?? manifest.time])}_`;
 }
 
 function dayOf({ manifest }: Backup): number {
@@ -79,7 +80,7 @@ function dayOf({ manifest }: Backup): number {
  * The same selection is a repetition unless it now finds a much newer backup, and any other one is a deliberate choice. The
  * exception is one that selects an exactly named backup again, because that is how an interrupted recovery is continued.
  */
-export function isRepeatedRecovery(backup: Backup, disk: Disk | undefined): boolean {
+export function isRepeatedRecovery(backup: Backup, disk: Pick<Disk, 'tags'> | undefined): boolean {
   const prefixes = [backup, { ...backup, latestOf: undefined }].map(tagPrefix);
   const isRepeated = (tag: string): boolean =>
     prefixes.some(
