@@ -24,7 +24,7 @@ const RM = `<failoverdomains><failoverdomain name="second" ordered="1">
     <failoverdomainnode name="old2" priority="1"/><failoverdomainnode name="old1" priority="2"/>
   </failoverdomain></failoverdomains>
   <health name="router" ping="192.0.2.254"/><health name="raid" script="/usr/local/bin/raid"/>
-  <service name="nfs"/>
+  <service name="nfs"/><service name="snapshot-of-web" autostart="no"/>
   <vm name="web" domain="second" depend="service:sql service:nfs" depend_mode="soft" keep_apart="a" needs="router raid" xmlfile="/web.xml"/>
   <service name="sql" keep_apart="a"><vm name="db"/></service>
   <vm name="mail"/>`;
@@ -94,6 +94,7 @@ test.each(DESIGNS)(
       'Z/cluster.xml',
     ])
       expect(message).toContain(part);
+    expect(message).not.toContain('snapshot-of');
 
     expect((await succeed(world, command)).changes).toEqual([]);
     expect((await run(world, guestRestore({ yes: true }, { isLatest: true }))).message).toContain(

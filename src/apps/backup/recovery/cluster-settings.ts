@@ -3,6 +3,7 @@ import type { Cluster } from '#src/apps/storage/node.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { escaped } from '#src/config/edit/add-guest.ts';
+import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -104,7 +105,7 @@ export function missingParts(
   const [before, now] = [readTree(saved.text), readTree(text)];
   const resources = config.services.flatMap(startOrder).map(({ id }) => id);
   const services = saved.config.services
-    .filter((service) => !isStorage(service))
+    .filter((service) => !isStorage(service) && !service.id.startsWith(SNAPSHOT_SERVICE))
     .flatMap((service) => {
       const [id, all] = [service.instanceOf ?? service.id, startOrder(service)];
       if (!all.some(({ type }) => type === 'vm'))
