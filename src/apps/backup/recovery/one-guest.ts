@@ -54,12 +54,10 @@ export async function restoreSteps(earlier: Cluster, job: Job): Promise<Plan['st
   const missing = after.filter((other) => !guestsOf(cluster.config).has(other));
   if (missing.length > 0) fail(`${listed(missing)} must be restored first, or omitted with --except`);
   const attributes = { ...request.attributes, ...(staysStopped && { autostart: 'no' }) };
-  const { steps } = await planGuestRestore(cluster, adaptedBackup(job), { ...request, attributes });
-  return steps.map((step) =>
-    staysStopped && step.text === `Start ${name}`
-      ? { text: `Keep ${name} disabled`, run: () => keepDisabled(cluster, job) }
-      : step,
-  );
+  const start = staysStopped
+    ? { text: `Keep ${name} disabled`, run: () => keepDisabled(cluster, job) }
+    : undefined;
+  return (await planGuestRestore(cluster, adaptedBackup(job), { ...request, attributes }, start)).steps;
 }
 
 /** For a guest that an interrupted run has added, with these disks. */

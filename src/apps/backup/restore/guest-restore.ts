@@ -8,7 +8,7 @@ import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { type Inventory, nodesOfDomain, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
-import type { Plan } from '#src/apps/storage/plan.ts';
+import type { Plan, Step } from '#src/apps/storage/plan.ts';
 import { progressMeter } from '#src/apps/storage/progress.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
@@ -74,10 +74,12 @@ const REPEATED_OPTIONS = [
 const REMEDY =
   "To change the definition, edit a copy of the backup's domain.xml, and specify it with --definition";
 
+/** `start` replaces the step that starts the guest. */
 export async function planGuestRestore(
   cluster: Cluster,
   backup: Backup,
   request: RestoreRequest,
+  start?: Step,
 ): Promise<Plan> {
   const { manifest } = backup;
   const isClone = request.as !== undefined;
@@ -229,6 +231,7 @@ export async function planGuestRestore(
     remedy: REMEDY,
     beforeCopy: rollback?.beforeCopy ?? [],
     afterCopy: rollback?.steps ?? [],
+    start,
     service: rollback?.service,
     ...(present === undefined && !isClone && { tag: recoveryTag(backup) }),
     ...(present !== undefined &&

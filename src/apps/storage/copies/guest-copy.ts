@@ -45,6 +45,8 @@ export interface GuestCopy {
   readonly beforeCopy?: readonly Step[];
   /** The guest must be stopped and out of cluster.xml after these steps. */
   readonly afterCopy?: readonly Step[];
+  /** Replaces the step that starts the guest. */
+  readonly start?: Step | undefined;
   readonly service?: ExistingService | undefined;
   /** The error if an interrupted command has already added the guest. Without it, that guest is started. */
   readonly unchanged?: string;
@@ -81,7 +83,7 @@ export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Prom
   const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
   const untag = (): Promise<void> => disks.setTag(layout.startingTag, false);
   const ending: readonly Step[] = [
-    addition.start,
+    copy.start ?? addition.start,
     { text: `Mark the ${verb} as complete`, run: () => addition.requireDisksInUse().then(untag) },
   ];
   if (isDefined && managed !== undefined) {
