@@ -21,6 +21,7 @@ import { withLocalConsoles } from './consoles.ts';
 import { diskOptions, givenPaths, type PathRequest } from './given-paths.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
+import { ALL_INHERITED, inheritedFrom } from './inherited.ts';
 import { taggedPaths } from './path-markers.ts';
 import { matchDisks, withRetainedDisks } from './present-disks.ts';
 import {
@@ -98,7 +99,12 @@ export async function planGuestRestore(
   if (given === undefined) requirePool(inventory, sources);
   const layout = given?.layout ?? layoutOf(inventory, name, identity, sources, labelOf(backup));
   const seed = [cluster.config.name, name, layout.base, identity];
-  const renamed = isClone ? cloned(original, name, seed, request.connect === true) : original;
+  // The edited definition may replace one that is unusable.
+  const inherited =
+    isClone && request.definition !== undefined
+      ? await definitionOf(cluster, backup, undefined).then(inheritedFrom, () => ALL_INHERITED)
+      : ALL_INHERITED;
+  const renamed = isClone ? cloned(original, name, seed, request.connect === true, inherited) : original;
   const archive = `${mediaDirectory(name)}/before-${layout.base}`;
 
   const present = await findPresent(inventory, name);
@@ -173,6 +179,7 @@ export async function planGuestRestore(
     targets,
     isClone,
     request.allowHostAccess === true && !isClone ? sharedSources(original) : shared,
+    inherited,
   );
   const accepted = [previous, ...(isDefined ? defined : [])]
     .map(readTree)

@@ -7,6 +7,7 @@ import { filesAt, type Node, namesOf } from '#src/apps/storage/node.ts';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, isShareable } from '#src/libvirt/domain-xml.ts';
 import { withoutSharedDevices } from './identity.ts';
+import type { Inherited } from './inherited.ts';
 
 const PATH_ATTRIBUTES = ['path', 'file', 'dir', 'socket', 'protocol'];
 /** libvirt does not interpret the texts in these elements. */
@@ -85,6 +86,7 @@ export async function withoutForeignDrives(
   restored: readonly string[],
   isClone: boolean,
   shared: readonly string[],
+  inherited?: Inherited,
 ): Promise<{ readonly domain: XmlNode; readonly warnings: readonly string[] }> {
   const warnings: string[] = [];
   const replacements = new Map<XmlNode, XmlNode | undefined>();
@@ -122,5 +124,8 @@ export async function withoutForeignDrives(
   const change = (drive: XmlNode): XmlNode | undefined =>
     replacements.has(drive) ? replacements.get(drive) : drive;
   const result = rewritten(domain, ['devices', 'disk'], change);
-  return { domain: isClone ? withoutSharedDevices(result, (text) => warnings.push(text)) : result, warnings };
+  return {
+    domain: isClone ? withoutSharedDevices(result, (text) => warnings.push(text), inherited) : result,
+    warnings,
+  };
 }

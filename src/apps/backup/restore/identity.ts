@@ -9,6 +9,7 @@ import {
 } from '#src/apps/storage/copies/definition.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { find, textAt, type XmlNode } from '#src/config/xml/tree.ts';
+import { ALL_INHERITED, type Inherited } from './inherited.ts';
 
 type Change = readonly [path: string, change: (found: XmlNode) => XmlNode | undefined];
 
@@ -36,6 +37,7 @@ export function cloned(
   name: string,
   seed: readonly unknown[],
   isConnected: boolean,
+  inherited: Inherited = ALL_INHERITED,
 ): XmlNode {
   const uuid = derivedUuid([seed, 'uuid']);
   const interfaces = find(domain, 'devices', 'interface');
@@ -43,7 +45,7 @@ export function cloned(
   const prefix = `${name.slice(0, NAME_IN_PATHS)}-${uuid.slice(0, 6)}-`;
   const withOwnSource = (device: XmlNode): XmlNode =>
     createsSource(device)
-      ? rewritten(device, ['source'], (source) => prefixed(source, 'path', prefix))
+      ? rewritten(device, ['source'], (source) => prefixed(source, 'path', prefix, inherited))
       : device;
   const changes: readonly Change[] = [
     ['hwuuid', () => undefined],
@@ -58,18 +60,20 @@ export function cloned(
       'devices/interface',
       (card) => clonedCard(card, derivedUuid([seed, interfaces.indexOf(card)]), isConnected),
     ],
-    ['devices/graphics', withAutomaticPorts],
+    ['devices/graphics', (graphics) => withAutomaticPorts(graphics, inherited)],
     ['devices/vsock/cid', () => element('cid', { auto: 'yes' })],
-    ...CREATED.map(([path, key]): Change => [`devices/${path}`, (found) => prefixed(found, key, prefix)]),
+    ...CREATED.map(
+      ([path, key]): Change => [`devices/${path}`, (found) => prefixed(found, key, prefix, inherited)],
+    ),
     ...CHARACTER_DEVICES.map((device): Change => [`devices/${device}`, withOwnSource]),
   ];
   const renamed = withChild(withChild(domain, element('name', {}, name)), element('uuid', {}, uuid));
   return changes.reduce((result, [path, change]) => rewritten(result, path.split('/'), change), renamed);
 }
 
-function prefixed(node: XmlNode, key: string, prefix: string): XmlNode {
+function prefixed(node: XmlNode, key: string, prefix: string, inherited: Inherited): XmlNode {
   const path = node.attributes[key];
-  if (path === undefined || path === '/dev/null') return node;
+  if (path === undefined || path === '/dev/null' || !inherited.hasValue(path)) return node;
   return {
     ...node,
     attributes: { ...node.attributes, [key]: path.replace(/[^/]*$/, (file) => prefix + file) },
@@ -83,20 +87,30 @@ function createsSource(device: XmlNode): boolean {
 }
 
 /** Removes the devices of a clone that Picket cannot duplicate. Sharing one would damage data, or keep the original from starting. */
-export function withoutSharedDevices(clone: XmlNode, warn: (text: string) => void): XmlNode {
+export function withoutSharedDevices(
+  clone: XmlNode,
+  warn: (text: string) => void,
+  inherited: Inherited = ALL_INHERITED,
+): XmlNode {
   const name = textAt(clone, 'name');
   for (const { attributes, text } of find(clone, 'os', 'loader'))
-    if (attributes['type'] === 'pflash' && attributes['readonly'] !== 'yes' && text !== '')
+    if (
+      attributes['type'] === 'pflash' &&
+      attributes['readonly'] !== 'yes' &&
+      text !== '' &&
+      inherited.hasValue(text)
+    )
       fail(
         `${name} would write to the firmware of its original, ${text}. Set readonly='yes' for <loader> in a copy of the backup's domain.xml, and specify it with --definition`,
       );
   for (const { name: tag } of clone.children.filter((child) => child.name.includes(':')))
     warn(`<${tag}> is copied unchanged. Verify that it names no file or port that the original uses.`);
   function separated(device: XmlNode): readonly XmlNode[] {
+    if (!inherited.hasDevice(device)) return [device];
     const { type } = device.attributes;
     const report = (effect: string): void =>
       warn(
-        `<${device.name}${type === undefined ? '' : ` type='${type}'`}> ${effect}, because ${name} would share a path, port or host device with its original. To assign another one, run: picket guest edit ${name}`,
+        `<${device.name}${type === undefined ? '' : ` type='${type}'`}> ${effect}, because ${name} would share a path, port or host device with its original. To assign another one, or to share it deliberately, run picket guest edit ${name} afterward, and restart the clone.`,
       );
     if (!isShared(device)) {
       if (find(device, 'portForward').length > 0) report('forwards no ports');
@@ -165,9 +179,10 @@ function clonedCard(card: XmlNode, digits: string, isConnected: boolean): XmlNod
   return isConnected ? renumbered : withChild(renumbered, element('link', { state: 'down' }));
 }
 
-function withAutomaticPorts(graphics: XmlNode): XmlNode {
+function withAutomaticPorts(graphics: XmlNode, inherited: Inherited): XmlNode {
   const ports = ['port', 'tlsPort', 'websocket'];
-  if (!ports.some((key) => key in graphics.attributes)) return graphics;
+  const numbers = ports.flatMap((key) => graphics.attributes[key] ?? []);
+  if (!numbers.some((port) => inherited.hasValue(port))) return graphics;
   const { attributes } = withoutAttributes(graphics, (key) => ports.includes(key));
   return { ...graphics, attributes: { ...attributes, autoport: 'yes' } };
 }
