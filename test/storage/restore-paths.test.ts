@@ -114,3 +114,29 @@ test('a rebuild does not copy a stale reservation', async () => {
   }));
   expect(changes).toEqual([]);
 });
+
+test.each([
+  ['xen', undefined, /virsh define \S+\n {2}picket guest add web/],
+  ['xen', '', /picket disable service:web\n.*guest edit web --file \S+\n.*picket enable/],
+  ['kvm', ' xmlfile="/etc/web.xml"', /picket disable service:web\n.*cp .* \/etc\/web.xml/],
+  ['kvm', ' path="/etc/guests"', /replace the file of web in \/etc\/guests/],
+])(
+  '--disks-only restores a %s guest (%s), without libvirt and cluster.xml',
+  async (type, setting, commands) => {
+    const world = withStorage(setting === undefined ? bareWorld() : await populatedWorld());
+    world.clusterXml = world.clusterXml.replace('<vm name="web"', `$&${setting}`);
+    const contents = { edit: (text: string) => text.replace("'kvm'", `'${type}'`) };
+    const only = (path: string, overwrite = false) =>
+      guestRestore({ disksOnly: true, disk: [{ target: 'vda', path }], overwrite }, contents);
+    expect((await run(world, guestRestore({}, contents))).message).toContain('--disks-only --disk vda=PATH');
+    const { message, changes } = await succeed(world, only('/nfs/web.raw'));
+    expect(message).toMatch(commands);
+    expect(changes.join()).not.toMatch(/: (virsh|picket) /);
+    expect(world.sharedFiles.get('/nfs/web.raw')?.content).toBe('copy of vda.qcow2');
+    for (const { files } of world.hosts)
+      expect(diskPathOf(files.get(/\S+domain\.xml/.exec(message)?.[0] ?? '')?.content)).toBe('/nfs/web.raw');
+    for (const refused of [only('/nfs/web.raw', true), only('/dev/san/taken', true), only('/dev/san/full')])
+      expect(await run(world, refused)).toMatchObject({ ok: false, changes: [] });
+    expect((await succeed(world, only('/dev/san/full', true))).destroys).toBe('web');
+  },
+);

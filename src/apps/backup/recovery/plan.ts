@@ -29,7 +29,7 @@ import {
 import { guestNames, parseConfig, type Roster, readRoster, type SavedConfig } from './roster.ts';
 
 export interface RecoveryRequest
-  extends Omit<RestoreRequest, 'as' | 'connect' | 'definition' | 'rollback' | 'disk'> {
+  extends Omit<RestoreRequest, 'as' | 'connect' | 'definition' | 'rollback' | 'disk' | 'disksOnly'> {
   /** The name or ID of the cluster that made the backups. */
   readonly cluster?: string;
   readonly except?: readonly string[];

@@ -1,5 +1,10 @@
 /** `picket guest restore`: a rollback if the guest exists, a clone with `--as`, and otherwise a recovery. */
-import { parseDefinition, readDefinition, withoutDisks } from '#src/apps/storage/copies/definition.ts';
+import {
+  isKvm,
+  parseAnyDefinition,
+  readDefinition,
+  withoutDisks,
+} from '#src/apps/storage/copies/definition.ts';
 import { planGuestCopy, savedDefinition } from '#src/apps/storage/copies/guest-copy.ts';
 import { layoutOf, type SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { sharedResources } from '#src/apps/storage/designs/design.ts';
@@ -18,6 +23,7 @@ import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import type { Backup } from '../store.ts';
 import { rollbackChanges } from './changes.ts';
 import { withLocalConsoles } from './consoles.ts';
+import { planDisksOnly } from './disks-only.ts';
 import { diskOptions, givenPaths, type PathRequest } from './given-paths.ts';
 import { hostAccessOf, sharedSources, withoutForeignDrives, withoutGeneratedPaths } from './host-access.ts';
 import { cloned, withNewGeneration } from './identity.ts';
@@ -51,6 +57,8 @@ export interface RestoreRequest extends GuestSettings, Placement, PathRequest {
   readonly connect?: boolean;
   /** The absolute path of a definition that replaces the one in the backup. */
   readonly definition?: string;
+  /** Leaves libvirt and cluster.xml unchanged. */
+  readonly disksOnly?: boolean;
   readonly allowHostAccess?: boolean;
   /** Confirms that the command is not the repetition of a recovery. */
   readonly rollback?: boolean;
@@ -70,6 +78,7 @@ const REPEATED_OPTIONS = [
   'force',
   'rollback',
   'overwrite',
+  'disksOnly',
 ] as const;
 
 const REMEDY =
@@ -95,6 +104,13 @@ export async function planGuestRestore(
     manifest.disks.map(({ sha256 }) => sha256),
   ];
   const sources = sourcesOf(cluster, backup);
+  const options = optionsOf(request);
+  const command = restoreCommand([backup.source, ...options]);
+  if (request.disksOnly === true)
+    return { ...(await planDisksOnly(inventory, backup, { original, identity, sources }, request)), command };
+  const alternative = `.\nTo restore its disks and define it manually, run: ${restoreCommand([backup.source, '--disks-only'])} ${diskOptions(sources)}`;
+  if (!isKvm(original))
+    fail(`${manifest.guest} is not a KVM guest, so this command cannot define it${alternative}`);
   const given = request.disk && (await givenPaths(inventory, name, identity, sources, request));
   if (given === undefined) requirePool(inventory, sources);
   const layout = given?.layout ?? layoutOf(inventory, name, identity, sources, labelOf(backup));
@@ -107,9 +123,7 @@ export async function planGuestRestore(
   const renamed = isClone ? cloned(original, name, seed, request.connect === true, inherited) : original;
   const archive = `${mediaDirectory(name)}/before-${layout.base}`;
 
-  const present = await findPresent(inventory, name);
-  const options = optionsOf(request);
-  const command = restoreCommand([backup.source, ...options]);
+  const present = await findPresent(inventory, name, alternative);
   requireSameBackup(name, backup, options, layout, present?.holder?.args[0]);
   const isDefined = layout.finished.length > 0;
   const defined = inventory.guests.filter((guest) => guest.name === name).map(({ xml }) => xml);
@@ -349,7 +363,7 @@ async function definitionOf({ local }: Cluster, backup: Backup, path: string | u
   const origin = path ?? `${file.name} in ${backup.source}`;
   const domain =
     path === undefined
-      ? parseDefinition(await backup.readFile(file), origin)
+      ? parseAnyDefinition(await backup.readFile(file), origin)
       : await readDefinition(local, path);
   if (textAt(domain, 'name') !== guest || textAt(domain, 'uuid') !== uuid.toLowerCase())
     fail(

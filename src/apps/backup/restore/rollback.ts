@@ -52,6 +52,7 @@ export interface PresentGuest {
 export async function findPresent(
   { client, config }: Inventory,
   name: string,
+  alternative = '',
 ): Promise<PresentGuest | undefined> {
   const guest = guestsOf(config).get(name);
   const service = config.services.find(({ id }) => id === guest?.service);
@@ -63,7 +64,7 @@ export async function findPresent(
   }
   if (guest?.resource.attributes['xmlfile'] || guest?.resource.attributes['path'])
     fail(
-      `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or restore a clone with --as`,
+      `${name} is defined by a file, which names its present disks. Remove xmlfile and path with picket config edit, or restore a clone with --as${alternative}`,
     );
   const { ok, definition } = await client.guests.definition(name);
   return { name, service, isHeld: false, stored: ok ? definition : undefined };

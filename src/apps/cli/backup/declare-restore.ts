@@ -37,6 +37,16 @@ function requireConsistent(source: string | undefined, options: Options): void {
     throw new CliError('specify either --rollback or --as', 2);
   if (options.overwrite === true && options.disk === undefined)
     throw new CliError('--overwrite requires --disk', 2);
+  if (options.disksOnly === true && options.disk === undefined)
+    throw new CliError('--disks-only requires --disk', 2);
+  if (
+    options.disksOnly === true &&
+    (options.all ?? options.as ?? options.rollback ?? options.definition ?? options.set) !== undefined
+  )
+    throw new CliError(
+      '--disks-only cannot be combined with --all, --as, --rollback, --definition or --set',
+      2,
+    );
   if (!all && options.disk !== undefined && (options.pool ?? options.link) !== undefined)
     throw new CliError('--disk cannot be combined with --pool or --link', 2);
 }
@@ -90,6 +100,10 @@ export function declareRestore(guest: Command, run: Run): void {
     .option(
       '--overwrite',
       'with --disk, erase an unused device that holds data, or the file of an interrupted restore',
+    )
+    .option(
+      '--disks-only',
+      'with --disk, write only the disks and a definition file, and print the remaining commands',
     )
     .option('--definition <file>', "use this edited copy of the backup's domain.xml", file)
     .option(

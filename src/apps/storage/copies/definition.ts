@@ -20,8 +20,20 @@ export async function readDefinition(node: Node, path: string): Promise<XmlNode>
   return parseDefinition(head, path);
 }
 
-/** The result has a name, a type for each disk, and a UUID in libvirt's format if it has any. */
+export function isKvm({ attributes: { type } }: XmlNode): boolean {
+  return type === 'kvm' || type === 'qemu';
+}
+
 export function parseDefinition(data: Uint8Array, origin: string): XmlNode {
+  const domain = parseAnyDefinition(data, origin);
+  const { type = '' } = domain.attributes;
+  return isKvm(domain)
+    ? domain
+    : fail(`${origin} has the domain type "${type}", but this command supports only KVM guests`);
+}
+
+/** The result has a name, a type for each disk, and a UUID in libvirt's format if it has any. */
+export function parseAnyDefinition(data: Uint8Array, origin: string): XmlNode {
   const invalid = (cause: string): never =>
     fail(`${origin} is not a libvirt definition: ${cause}. ${EXPORT}`);
   if (data.length > LARGEST) invalid('it is too large');
@@ -36,9 +48,6 @@ export function parseDefinition(data: Uint8Array, origin: string): XmlNode {
   if (root?.name !== 'domain') return invalid('its root element is not <domain>');
   if (find(root, 'name').length !== 1 || !/^(?!\.\.?$)[^/\p{Cc}]+$/u.test(textAt(root, 'name')))
     invalid('it has no valid <name>');
-  const { type = '' } = root.attributes;
-  if (type !== 'kvm' && type !== 'qemu')
-    fail(`${origin} has the domain type "${type}", but this command supports only KVM guests`);
   const targets = find(root, 'devices', 'disk').map((disk) => diskOf(disk).target);
   if (targets.includes('') || new Set(targets).size < targets.length)
     invalid('each <disk> requires its own <target dev="...">');
@@ -139,7 +148,9 @@ export function withDisks(domain: XmlNode, paths: ReadonlyMap<string, string>): 
     if (path === undefined) return disk;
     const [type, attribute] = path.startsWith('/dev/') ? ['block', 'dev'] : ['file', 'file'];
     const [driver = element('driver')] = find(disk, 'driver');
-    const attributes = { io: 'native', ...driver.attributes, name: 'qemu', type: 'raw', cache: 'none' };
+    const attributes = isKvm(domain)
+      ? { io: 'native', ...driver.attributes, name: 'qemu', type: 'raw', cache: 'none' }
+      : { name: type === 'block' ? 'phy' : 'qemu', type: 'raw' };
     return {
       ...disk,
       // A LUN or a shared disk becomes an ordinary disk.
