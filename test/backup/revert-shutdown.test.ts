@@ -11,7 +11,7 @@ const EXAMPLE = readFileSync('examples/guest-per-drbd/cluster.xml', 'utf8');
 test.each([
   ['<vm name="db"/>', undefined, [20]],
   ['<vm name="db"/><vm name="app" depend="vm:db"/>', undefined, [50]],
-  ['<service name="db"><drbd name="db"><vm name="db"/></drbd></service>', undefined, [20]],
+  ['<service name="db"><drbd name="db" resource="db"><vm name="db"/></drbd></service>', undefined, [20]],
   ['<vm name="db" no_kill="1"/>', undefined, []],
   ['<vm name="db" no_kill="1"/>', 5_000, [5]],
 ])(

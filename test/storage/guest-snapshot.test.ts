@@ -71,7 +71,7 @@ test.each(DESIGNS)(
 test('a repeated revert reports no success if the guest has since moved to other disks', async () => {
   const world = await prepared();
   await succeed(world, guestRevert());
-  editGuest(world, /web-s1/g, 'web-r2');
+  editGuest(world, sourcesOf(world)[0] ?? '', '/dev/drbd99');
   expect(await run(world, guestRevert())).toMatchObject({
     ok: false,
     message: expect.stringContaining('no longer uses'),

@@ -1,4 +1,4 @@
-/** Workers that hang or exit, played by shell scripts. */
+/** Workers that hang or exit, simulated by shell scripts. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setImmediate } from 'node:timers/promises';

@@ -214,7 +214,7 @@ const EVENTS = {
   },
 } satisfies Record<string, () => Promise<RegExp | undefined>>;
 
-async function play(events: readonly (() => Promise<RegExp | undefined>)[]): Promise<void> {
+async function runEvents(events: readonly (() => Promise<RegExp | undefined>)[]): Promise<void> {
   for (const event of events) {
     const reason = await event();
     if (reason !== undefined) await save(reason);
@@ -226,7 +226,7 @@ async function play(events: readonly (() => Promise<RegExp | undefined>)[]): Pro
 always('every remaining backup is exact after a kill, a migration and the retention', async () => {
   await save(/no backup/);
   const first = newest;
-  await play([async () => undefined, EVENTS.killHelper, migrate]);
+  await runEvents([async () => undefined, EVENTS.killHelper, migrate]);
   expect(existsSync(first)).toBe(false);
   expect(periodic).toBe(0);
 });
@@ -235,7 +235,7 @@ for (const seed of [SEED + 1, SEED + 2])
   labTest(`so it is after all events in the order of seed ${seed}`, { timeout: 900_000 }, async () => {
     dice = createDice(seed);
     const ranked = Object.values(EVENTS).map((event) => ({ event, rank: dice.below(1_000) }));
-    await play(ranked.sort((a, b) => a.rank - b.rank).map(({ event }) => event));
+    await runEvents(ranked.sort((a, b) => a.rank - b.rank).map(({ event }) => event));
   });
 
 labTest('a failed migration, a snapshot and a block copy end the chain', async () => {
@@ -253,7 +253,7 @@ labTest('a failed migration, a snapshot and a block copy end the chain', async (
   await save();
   await expectRestorable();
   const copy = `virsh blockcopy db vdb ${lab().shared}/copy --transient-job --pivot`;
-  await play(
+  await runEvents(
     [snapshot('overlay'), commit, copy].map(
       (command) => () => shell(owner, command).then(() => /another image/),
     ),
