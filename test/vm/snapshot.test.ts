@@ -1,4 +1,4 @@
-/** An incremental backup and a snapshot on kernel DRBD and LVM. */
+/** A scheduled backup, an incremental one and a snapshot on kernel DRBD and LVM. */
 import { readFile } from 'node:fs/promises';
 import { expect, test } from 'vitest';
 import { createBackedUpGuest, newestCount } from './backed-up-guest.ts';
@@ -15,13 +15,22 @@ test('a guest is reverted to its snapshot after a power loss, and switched back'
     JSON.parse(await shell(lab, node, `picket ${command} --json`));
 
   // A failed backup does not prevent the rest of this long test.
-  const backup = () =>
-    picket(owner, 'guest backup db --to /shared/backups --scratch /dev/shm --incremental 5').catch(String);
-  expect.soft(await backup()).toMatchObject({ guests: [{ ok: true }] });
-  expect.soft(await backup()).toMatchObject({ guests: [{ parent: expect.any(String) }] });
+  for (const node of lab.nodes)
+    await shell(lab, node, 'cp /usr/lib/picket/packaging/picket-backup.* /etc/systemd/system');
+  const scheduled = await shell(
+    lab,
+    survivor,
+    'picket guest schedule --to /shared/backups --yes; systemctl start picket-backup',
+  ).catch(String);
+  expect.soft(scheduled).toContain('All guests are backed up');
+  // The owner may be leading the run. Without a warning, the scratch space is in the pool.
+  await shell(lab, owner, 'systemctl start picket-backup || :');
+  expect
+    .soft(await picket(owner, 'guest backup db').catch(String))
+    .toMatchObject({ guests: [{ parent: expect.any(String), warnings: [] }] });
 
   const before = await nextTick(lab, 'db');
-  await picket(owner, 'guest snapshot db --scratch /dev/shm --yes');
+  await picket(owner, 'guest snapshot db --yes');
   const after = await nextTick(lab, 'db');
   expect.soft(await shell(lab, owner, 'picket disk list')).toMatch(/db-s1 .*snapshot of db.*ready/s);
   await shell(
