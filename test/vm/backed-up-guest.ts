@@ -42,8 +42,8 @@ export async function setUpCluster(lab: VmLab): Promise<void> {
 }
 
 /** The backup is in /shared/backups/db. The hosts last until the end of the current test. */
-export async function createBackedUpGuest(): Promise<BackedUpGuest> {
-  const lab = await createBareHosts();
+export async function createBackedUpGuest(hosts?: { diskMiB: number }): Promise<BackedUpGuest> {
+  const lab = await createBareHosts(hosts);
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
     await lab.destroy();

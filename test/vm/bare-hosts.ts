@@ -74,12 +74,13 @@ export async function createBareHosts({
   kvm = false,
   recommended = false,
   stock = false,
+  diskMiB = DISK_MIB,
 } = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
     memory: 2_048,
-    disks: [DISK_MIB],
+    disks: [diskMiB],
     localBmc: recommended,
     witness: recommended,
     stock,

@@ -8,7 +8,7 @@ import { statusWhen } from './cluster.ts';
 test('a guest is reverted to its snapshot after a power loss, and switched back', {
   timeout: 60 * 60_000,
 }, async () => {
-  const { lab, system, data } = await createBackedUpGuest();
+  const { lab, system, data } = await createBackedUpGuest({ diskMiB: 640 });
   const owner = (await shell(lab, 'n1', 'virsh list --name')).split('\n').includes('db') ? 'n1' : 'n2';
   const survivor = owner === 'n1' ? 'n2' : 'n1';
   const picket = async (node: string, command: string) =>
