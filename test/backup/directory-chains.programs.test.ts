@@ -201,6 +201,25 @@ test('an unreadable manifest protects the backups before it', async () => {
   await restore(third);
 });
 
+test('a gap in a chain protects the backups before it, so that the chain can be repaired', async () => {
+  const { store, shell, chain, independent, restore } = await setUp();
+  const [, second, third] = await chain();
+  await shell(`mv ${second} aside`);
+  expect((await expire(store, '1', { source: await independent() })).removed).toEqual([]);
+  await shell(`mv aside ${second}`);
+  await restore(third);
+});
+
+test.each(['truncate -s -1 $1/vda.qcow2', 'touch $1/damaged'])(
+  'after %s, a restore suggests a backup outside the chain',
+  async (script) => {
+    const { directory, shell, chain, independent } = await setUp();
+    const usable = await independent();
+    await shell(`set ${(await chain())[0]}; ${script}`);
+    await expect(openBackup(`${directory}/web0`)).rejects.toThrow(`The previous backup is ${usable}`);
+  },
+);
+
 test('the retention keeps the parent of a backup in progress, which fails if a script deletes it', async () => {
   const { store, save, independent, restore } = await setUp();
   const [first, source] = [await save(), await independent()];

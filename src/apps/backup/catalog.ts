@@ -12,7 +12,7 @@ export interface ClusterBackups extends ClusterIdentity {
   readonly backups: readonly ListedBackup[];
 }
 
-const SHORT_SOURCE = /^[^/.][^/]*(?:\/\d[\d:TZ -]*)?$/;
+const SHORT_SOURCE = /^[^/.][^/]*(?:\/\d[\d:.TZ -]*)?$/;
 const TIMESTAMP_DIGITS = 14;
 
 export const timeOf = ({ label }: ListedBackup): string => label.time ?? '';
@@ -64,10 +64,14 @@ export async function openSource(
 ): Promise<Backup> {
   if (!(await isShortSource(source))) return openBackup(source, local);
   const place = target();
-  if (place.startsWith(RESTIC_PREFIX)) return openBackup(`${place}#${source}`, local);
+  if (place.startsWith(RESTIC_PREFIX))
+    return openBackup(`${place}#${source.replace(/(:\d\d)\.\d+Z$/, '$1')}`, local);
   const store = openStore(place);
   const [guest = '', time] = source.split('/');
-  if (time === undefined) return openBackup(guestDirectory(store.location, guest), local);
+  const directory = guestDirectory(store.location, guest);
+  if ((await namesIn(directory)).length === 0)
+    fail(`${store.location} contains no backup of ${guest}. Check the name with: picket guest list-backups`);
+  if (time === undefined) return openBackup(directory, local);
   const digits = (text: string): string => text.replaceAll(/\D/g, '');
   const period = digits(time);
   const named = (await store.list([guest])).map((backup) => ({ ...backup.label, backup }));

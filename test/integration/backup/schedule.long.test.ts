@@ -123,6 +123,14 @@ always('one command sets up the schedule, and each node saves its own guest', as
   expect(await warnings()).toEqual([]);
 });
 
+always('the verification reports a scheduled guest whose backups are gone', async () => {
+  const verify = 'picket guest verify-backups';
+  await expect(shell('n1', `mv /mnt/backup/db /mnt/backup/.db; ${verify}`)).rejects.toThrow(
+    'no backup of db',
+  );
+  expect(await shell('n1', `mv /mnt/backup/.db /mnt/backup/db; ${verify}`)).toContain('2 intact');
+});
+
 always('a unit that fails before its run raises an alert, which the correction ends', async () => {
   await shell('n2', 'echo GUESTS= >>/etc/picket/backup.env; ! systemctl start picket-backup');
   await expect

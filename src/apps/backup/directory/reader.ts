@@ -37,14 +37,17 @@ export async function openDirectoryBackup(source: string, local?: ClusterIdentit
   for (const path of await backupsIn(directory))
     if (await exists(join(path, MANIFEST_FILE)))
       complete.push({ ...(await readManifest(path).catch(() => undefined)), path });
-  const [newest, previous] = eligibleBackups(complete, local, ({ path }) => path)
+  const [newest, ...older] = eligibleBackups(complete, local, ({ path }) => path)
     .map(({ path }) => path)
     .toReversed();
   if (newest === undefined) return fail(await whyNoBackup(directory));
   // An older backup is never substituted, because the operator expects the newest data.
-  const backup = await openOne(newest).catch((error: unknown) =>
-    fail(`${errorMessage(error)}${previous === undefined ? '' : `. The previous backup is ${previous}`}`),
-  );
+  const backup = await openUnmarked(newest).catch(async (error: unknown) => {
+    for (const path of older)
+      if (await openUnmarked(path).catch(() => undefined))
+        fail(`${errorMessage(error)}. The previous backup is ${path}`);
+    throw error;
+  });
   const last = complete.at(-1)?.path;
   return { ...backup, latestOf: '', ...(last !== newest && { skipped: last }) };
 }
@@ -73,8 +76,7 @@ async function inspect(
   let chain: Chain = [];
   let problem: string | undefined;
   try {
-    ({ chain } = await openOne(source));
-    await requireUnmarked(chain);
+    ({ chain } = await openUnmarked(source));
   } catch (error) {
     problem = errorMessage(error);
   }
@@ -98,6 +100,12 @@ async function whyNoBackup(directory: string): Promise<string> {
     if ((await backupsIn(path).catch(() => [])).length > 0)
       return `${directory} is not the backup of one guest. Specify the directory of a guest, such as ${path}`;
   return `${directory} contains no complete backup. Check the path, and mount its file system`;
+}
+
+async function openUnmarked(source: string): ReturnType<typeof openOne> {
+  const backup = await openOne(source);
+  await requireUnmarked(backup.chain);
+  return backup;
 }
 
 async function openOne(source: string): Promise<Backup & { readonly chain: Chain }> {

@@ -40,9 +40,18 @@ async function isNeeded(
 ): Promise<boolean> {
   if (await exists(join(source, KEEP_FILE))) return true;
   if (origin?.tracking === undefined) return false;
-  for (const { source: other, manifest } of await siblingsIn(dirname(source))) {
+  const siblings = await siblingsIn(dirname(source));
+  const present = siblings.map(({ manifest }) => manifest?.tracking?.id);
+  for (const { source: other, manifest } of siblings) {
     if (ignored.some((one) => one.source === other)) continue;
-    if (manifest ? manifest.parent?.id === origin.tracking.id : await mayBeChild(other, origin.time))
+    const { parent } = manifest ?? {};
+    if (manifest ? parent?.id === origin.tracking.id : await mayBeChild(other, origin.time)) return true;
+    // An operator may bring a missing parent back.
+    if (
+      parent &&
+      !present.includes(parent.id) &&
+      (await mayBeChild(join(dirname(source), parent.name), origin.time))
+    )
       return true;
   }
   return false;

@@ -57,7 +57,7 @@ export async function requirePrivate(path: string): Promise<void> {
 export function targetFull(directory: string, cause: string): HostError {
   return new HostError(
     'ENOSPC',
-    `not enough space in ${directory}: ${cause}. Verify that the intended file system is mounted there, and remove old backups with a stricter --keep`,
+    `not enough space in ${directory}: ${cause}. Verify that the intended file system is mounted there. Then enlarge it, or remove old backups with a stricter --keep`,
   );
 }
 

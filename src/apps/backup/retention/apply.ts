@@ -45,10 +45,10 @@ export async function applyRetention(
     const sources = listed.filter(matches).map(({ source }) => source);
     if (sources.length > 0)
       warn(
-        `${kind} are never removed automatically: ${firstOf(sources, 3)}. Remove yours manually when you no longer need them`,
+        `${kind} are never removed automatically: ${firstOf(sources, 3)}. To see all of them, run: picket guest list-backups`,
       );
   }
-  reportSkipped('incomplete or unreadable backups', ({ origin }) => origin === undefined);
+  reportSkipped('incomplete or damaged backups', ({ origin }) => origin === undefined);
   reportSkipped(
     'backups without a cluster ID',
     ({ origin }) => origin?.cluster === cluster && origin.clusterId === undefined,

@@ -1,5 +1,6 @@
-/** `picket guest list-backups` and `verify-backups`. They only read the target, and do not contact picketd. */
+/** `picket guest list-backups` and `verify-backups`. They also work without picketd. */
 import { basename } from 'node:path';
+import type { ControlClient } from '#src/api/client.ts';
 import { byCluster, isShortSource, newestOfEach, openSource } from '#src/apps/backup/catalog.ts';
 import { openStore } from '#src/apps/backup/open.ts';
 import { refuseSecret } from '#src/apps/backup/restic/location.ts';
@@ -8,6 +9,7 @@ import type { Backup, ListedBackup } from '#src/apps/backup/store.ts';
 import { progressMeter } from '#src/apps/storage/progress.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { CliError } from '../shared/run.ts';
@@ -28,13 +30,19 @@ interface Verdict {
   readonly error?: string;
 }
 
-/** No names select all guests. `missing` has a message for each name without a backup. */
-async function readCatalog(names: readonly string[], { from = configuredTarget() }: CatalogOptions) {
+/** No names select all guests. `missing` has a message for each named or, with `client`, scheduled guest without a backup. */
+async function readCatalog(
+  names: readonly string[],
+  { from = configuredTarget() }: CatalogOptions,
+  client?: ControlClient,
+) {
   const store = openStore(from);
   const backups = (await store.list())
     .filter(({ guest }) => names.length === 0 || guest === '' || names.includes(guest))
     .toSorted((a, b) => a.guest.localeCompare(b.guest));
-  const missing = names
+  const status = await client?.status().catch(() => undefined);
+  const schedule = status?.backups?.schedules.find(({ target }) => target === publicTarget(store.location));
+  const missing = (names.length > 0 ? names : (schedule?.guests ?? []))
     .filter((name) => !backups.some(({ guest }) => guest === name))
     .map((name) => ({ name, error: `${store.location} contains no backup of ${name}` }));
   return { target: store.location, backups, missing };
@@ -47,7 +55,8 @@ export async function listBackups(names: readonly string[], options: CatalogOpti
   const ok = missing.length === 0;
   if (options.json === true) print(JSON.stringify({ ok, target, backups: backups.map(documentOf) }));
   else if (backups.length > 0) print(tableOf(backups));
-  else if (ok) print(`${target} contains no backups`);
+  else if (ok)
+    print(`${target} contains no backups. If you expect some, verify that its file system is mounted`);
   for (const { error } of missing) printError(oneLine(error));
   return ok ? 0 : 1;
 }
@@ -70,14 +79,20 @@ function tableOf(backups: readonly ListedBackup[]): string {
   ]);
   return [
     table(['GUEST', ...(isShared ? ['CLUSTER'] : []), 'SIZE', 'NOTES', 'SOURCE'], rows),
-    ...backups.flatMap(({ problem }) => (problem === undefined ? [] : `Warning: ${oneLine(problem)}`)),
+    ...new Set(
+      backups.flatMap(({ problem }) => (problem === undefined ? [] : `Warning: ${oneLine(problem)}`)),
+    ),
   ].join('\n');
 }
 
-export async function verifyBackups(args: readonly string[], options: CatalogOptions): Promise<number> {
+export async function verifyBackups(
+  client: ControlClient,
+  args: readonly string[],
+  options: CatalogOptions,
+): Promise<number> {
   const verified = new Set<string>();
   const backups: Verdict[] = [];
-  for (const candidate of await candidatesOf(args, options)) {
+  for (const candidate of await candidatesOf(client, args, options)) {
     const verdict = await verify(candidate, verified);
     backups.push(verdict);
     if (options.json !== true)
@@ -88,13 +103,17 @@ export async function verifyBackups(args: readonly string[], options: CatalogOpt
   print(
     options.json === true
       ? JSON.stringify({ ok, backups })
-      : `${intact} intact, ${backups.length - intact} failed`,
+      : `${intact} intact, ${backups.length - intact} failed${ok ? '' : '. The schedule does not replace these before its next period, so run: picket guest backup GUEST'}`,
   );
   return ok ? 0 : 1;
 }
 
 /** The result is never empty. */
-async function candidatesOf(args: readonly string[], options: CatalogOptions): Promise<readonly Candidate[]> {
+async function candidatesOf(
+  client: ControlClient,
+  args: readonly string[],
+  options: CatalogOptions,
+): Promise<readonly Candidate[]> {
   const names: string[] = [];
   const given: Candidate[] = [];
   for (const source of new Set(args)) {
@@ -110,7 +129,7 @@ async function candidatesOf(args: readonly string[], options: CatalogOptions): P
   if (given.length > 0 && options.all === true)
     throw new CliError('--all accepts only names of guests. Specify the target with --from', 2);
   if (given.length > 0 && names.length === 0) return given;
-  const { target, backups, missing } = await readCatalog(names, options);
+  const { target, backups, missing } = await readCatalog(names, options, client);
   if (backups.length === 0 && names.length === 0)
     throw new CliError(
       `nothing was verified, because ${target} contains no backups. Check the target, and mount its file system`,

@@ -31,6 +31,6 @@ export function declareCatalog(program: Command, end: End): void {
     .option('--all', 'also verify the older backups')
     .action(async (sources: readonly string[], options: CatalogOptions, command: Command) => {
       const { verifyBackups } = await import('./catalog-commands.ts');
-      await end(command, () => verifyBackups(sources, options));
+      await end(command, (client) => verifyBackups(client, sources, options));
     });
 }

@@ -108,7 +108,7 @@ export async function planSchedule(
           ? [`Each full backup is followed by up to ${incremental} incremental ones.`]
           : []),
         ...(rate === undefined ? [] : [`Each node reads at most ${sizeText(rate)}/s.`]),
-        ...(isPruned ? [`The retention policy is ${keep}.`] : []),
+        ...(isPruned ? [`Old backups are removed with --keep ${keep}.`] : []),
         'picket status shows the progress and the last good backups.',
       ]
         .map(oneLine)
