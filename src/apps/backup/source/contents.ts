@@ -1,7 +1,7 @@
 /** Selects the disks of a definition, and collects the small files of a backup. */
 import { basename, relative } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { isWithin } from '#src/agents/mapped/mount-table.ts';
+import { recordedFiles } from '#src/apps/storage/copies/firmware-files.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { descendants } from '#src/config/xml/tree.ts';
@@ -62,7 +62,7 @@ export async function firmwareFiles(
   const [nvram, tpm] = firmwareOf(definition);
   async function read(path: string): Promise<Contents> {
     if (path === '') return [];
-    const copies = recordedAt(recorded, path);
+    const copies = [...recordedFiles(recorded)].filter(([file]) => isWithin(path, file));
     return copies.length > 0 ? copies : filesAt(files, path);
   }
   const tpmName = (path: string): string => (relative(tpm, path) || basename(path)).replaceAll('/', '_');
@@ -73,12 +73,6 @@ export async function firmwareFiles(
 }
 
 type Contents = readonly (readonly [path: string, data: Buffer])[];
-
-function recordedAt(recorded: string, root: string): Contents {
-  return [...recorded.matchAll(/^(.+)\t(.*)$/gm)]
-    .filter(([, path = '']) => isWithin(root, path))
-    .map(([, path = '', data = '']) => [path, gunzipSync(Buffer.from(data, 'base64'))]);
-}
 
 /** A guest that has never run has no such files. Dot files are locks, and swtpm has not finished writing TMP* files. */
 async function filesAt(files: SourceFiles, root: string): Promise<Contents> {

@@ -73,15 +73,16 @@ export function withOwnFirmware(domain: XmlNode, mayKeep: (path: string) => bool
   });
 }
 
+/** Returns the content of each path in the firmware state that the cluster has stored. */
+export function recordedFiles(recorded: string): ReadonlyMap<string, Buffer> {
+  const lines = [...recorded.matchAll(/^(.+)\t(.*)$/gm)];
+  return new Map(lines.map(([, path = '', data = '']) => [path, gunzipSync(Buffer.from(data, 'base64'))]));
+}
+
 /** As in a start, the cluster's copies in `recorded` take precedence over the node's files. */
 export async function readFirmwareFiles(node: Node, domain: XmlNode, recorded = ''): Promise<FirmwareFiles> {
   const { nvram, tpm: directory } = firmwarePathsOf(domain);
-  const copies = new Map(
-    [...recorded.matchAll(/^(.+)\t(.*)$/gm)].map(([, path = '', data = '']) => [
-      path,
-      gunzipSync(Buffer.from(data, 'base64')),
-    ]),
-  );
+  const copies = recordedFiles(recorded);
   const read = async (path: string): Promise<Buffer | undefined> => copies.get(path) ?? readAll(node, path);
   const paths = [...copies.keys()].filter((path) => `${path}/`.startsWith(`${directory}/`));
   const tpm = new Map<string, Uint8Array>();
