@@ -9,9 +9,14 @@ import { parseSize } from '../storage/values.ts';
 import type { Environment } from './programs.ts';
 
 export const TIMER = 'picket-backup.timer';
+export const SERVICE = 'picket-backup.service';
 export const NO_TARGET: string = `no backup target is specified, and ${BACKUP_SETTINGS} has none on this node`;
 /** restic accepts only one variable of each group. */
-const PASSWORDS = ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND', 'RESTIC_PASSWORD'];
+export const PASSWORDS: readonly string[] = [
+  'RESTIC_PASSWORD_FILE',
+  'RESTIC_PASSWORD_COMMAND',
+  'RESTIC_PASSWORD',
+];
 const REPOSITORIES = ['RESTIC_REPOSITORY', 'RESTIC_REPOSITORY_FILE'];
 const LONGEST_CHAIN = 100;
 

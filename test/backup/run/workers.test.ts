@@ -15,6 +15,7 @@ const clock = manualClock();
 const HUNG = 'while read line; do :; done';
 const WORKING = `while read line; do [ -z "$line" ] || echo '{"type":"result","value":"saved"}'; done`;
 const STALL = 'no progress for 5 min. Verify that /mnt/backup responds on n2';
+const ignore = () => {};
 
 function start(script: string) {
   const worker = startWorker({ file: '/bin/sh', args: ['-c', script], env: {} }, 'n2', '/mnt/backup', clock);
@@ -72,8 +73,18 @@ test("the writes of a worker's programs are activity, and waiting is not", async
 
 test('old backups are removed if any node can do that', async () => {
   const [broken, working] = [start('echo no route >&2'), start(WORKING.replace('"saved"', '["old"]'))];
-  expect(await pruneOn([broken, working], [], () => {})).toEqual(['old']);
-  await expect(pruneOn([broken], [], () => {})).rejects.toThrow('no route');
+  const removed: string[] = [];
+  await pruneOn([broken, working], [], ignore, (source) => removed.push(source));
+  expect(removed).toEqual(['old']);
+  await expect(pruneOn([broken], [], ignore, ignore)).rejects.toThrow('no route');
+});
+
+test('a failed removal is reported, although the next node finds nothing to remove', async () => {
+  const failing = start(
+    WORKING.replace('"result","value":"saved"', '"failed","code":"1","text":"cannot repack"'),
+  );
+  const idle = start(WORKING.replace('"saved"', '[]'));
+  await expect(pruneOn([failing, idle], [], ignore, ignore)).rejects.toThrow('cannot repack');
 });
 
 test('the --after command is abandoned if the target hangs', async () => {

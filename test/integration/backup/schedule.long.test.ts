@@ -169,6 +169,50 @@ labTest('the guests of a node without the schedule are read over the LAN', async
   await shell('n2', 'systemctl enable picket-backup.timer');
 });
 
+labTest('the guests of a node whose unit gets variables from a drop-in are read over the LAN', async () => {
+  const directory = '/run/systemd/system/picket-backup.service.d';
+  for (const [line, lan] of [
+    ['Environment=AWS_PROFILE=backup', true],
+    ['Nice=5', false],
+  ] as const) {
+    await setOnBoth(`SCHEDULE=${dueNow()}`);
+    await shell(
+      'n2',
+      `mkdir -p ${directory}; printf '[Service]\\n${line}\\n' >${directory}/own.conf; systemctl daemon-reload`,
+    );
+    expect(await observe(() => shell('n1', 'systemctl start picket-backup'))).toEqual({ ...LOCAL, lan });
+  }
+});
+
+labTest('a policy that is edited on the leading node applies to the run in progress', async () => {
+  await setOnBoth('KEEP=1');
+  const seen = await observe(async () => {
+    await startSlowRun();
+    await shell('n1', 'echo KEEP=30 >>/etc/picket/backup.env; picket guest schedule --yes');
+  });
+  expect(seen).toEqual(LOCAL);
+});
+
+labTest('a full target accepts a stricter policy, and a dry run previews it', async () => {
+  await onBoth('mkdir /mnt/full; mount -t tmpfs -o size=512M tmpfs /mnt/full');
+  await shell(
+    'n1',
+    'for i in 1 2; do picket guest backup db --to /mnt/full; done; fallocate -l 350M /mnt/full/other',
+  );
+  const preview = await shell(
+    'n1',
+    'picket guest backup db --to /mnt/full --keep 1 --dry-run --json 2>/dev/null || :',
+  );
+  expect(JSON.parse(preview)).toMatchObject({
+    ok: false,
+    guests: [{ error: expect.stringContaining('stricter --keep') }],
+    removed: expect.arrayContaining([expect.stringContaining('/mnt/full/db/')]),
+  });
+  const check = 'TARGET=/mnt/full picket backup-helper --test';
+  await expect(shell('n1', check)).rejects.toThrow('not enough space');
+  await shell('n1', `KEEP=1 ${check}`);
+});
+
 labTest(
   'a target that hangs on one node raises an alert, and blocks nothing else',
   { timeout: 600_000 },

@@ -3,6 +3,7 @@ import type { ControlClient } from '#src/api/client.ts';
 import { ControlError, retryTemporary } from '#src/api/client-error.ts';
 import type { StoredState } from '#src/api/types/guest-commands.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
+import { IMAGES } from '#src/apps/storage/guest-media.ts';
 import { fail } from '#src/apps/storage/node.ts';
 import { type Report, waitFor } from '#src/apps/storage/plan.ts';
 import { progressMeter } from '#src/apps/storage/progress.ts';
@@ -60,7 +61,6 @@ export interface Captured extends Pick<Export, 'uuid' | 'consistency' | 'disks' 
 
 /** The time for a start, stop or failover. A migration may take longer. */
 const SETTLE_MS: Millis = 300_000;
-const DEFAULT_SCRATCH = '/var/lib/libvirt/images';
 const UNKNOWN = 'this node cannot verify that the guest has stayed stopped';
 
 export async function previewBackup(deps: CaptureDeps, name: string): Promise<Captured> {
@@ -166,7 +166,7 @@ export async function withExport(
   void watch(deps, placement, over);
   try {
     signal.throwIfAborted();
-    const { scratch = DEFAULT_SCRATCH, rate } = deps;
+    const { scratch = IMAGES, rate } = deps;
     const preferPool = deps.scratch === undefined;
     const exported = await connection.export({
       guest: name,

@@ -4,6 +4,7 @@ import { fail } from '#src/apps/storage/node.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import type { Environment } from '../programs.ts';
+import { PASSWORDS } from '../settings.ts';
 
 export const RESTIC_PREFIX = 'restic:';
 
@@ -19,7 +20,6 @@ export interface Repository {
 
 /** Matches up to the last `@`, so that it also covers a password with characters that a URL does not allow. */
 const URL_PASSWORD = /:\/\/[^/:]*:(.*)@/s;
-const PASSWORD_VARIABLES = ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD_COMMAND', 'RESTIC_PASSWORD'];
 
 export function refuseSecret(argument: string): void {
   if (!URL_PASSWORD.test(argument) && createRedactor().redact(argument) === argument) return;
@@ -47,7 +47,7 @@ export function repositoryOf(given: string, environment: Environment): Repositor
             'such as / as %2F, and each @ in its path as %40',
         );
       // Without these variables, restic would read the first line of the disk as its password.
-      if (!PASSWORD_VARIABLES.some((variable) => environment[variable]))
+      if (!PASSWORDS.some((variable) => environment[variable]))
         fail(
           'the password of the restic repository is not set. Set RESTIC_PASSWORD_FILE to a file that contains it',
         );

@@ -1,6 +1,6 @@
 /** Detects whether a process and its programs transfer data. qemu-img reports only each percent, which can take an hour. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { MIB } from '#src/apps/storage/values.ts';
 import { type Clock, pause } from '#src/host/ports.ts';
 import { TICK_MS } from './protocol.ts';
@@ -22,14 +22,22 @@ export function createActivityCheck(pid: number): () => boolean {
   };
 }
 
-/** For work that transfers no data. Calls `onReply` repeatedly, unless the file system of that path hangs. */
-export async function probeFileSystem(
+/** For work that transfers no data. Calls `onReply` repeatedly, unless the probe hangs. */
+export async function keepProbing(
   clock: Clock,
-  path: string,
+  probe: () => Promise<unknown>,
   onReply: () => void,
   over: AbortSignal,
 ): Promise<void> {
-  for (; !over.aborted; await pause(clock, TICK_MS, over)) await statfs(path).then(onReply, onReply);
+  for (; !over.aborted; await pause(clock, TICK_MS, over)) await probe().then(onReply, onReply);
+}
+
+/** A file system on a block device answers queries from memory, so only a write shows that its device responds. */
+export async function touchDurably(clock: Clock, path: string): Promise<void> {
+  await using directory = await open(path, 'r');
+  const now = new Date(clock.wall());
+  await directory.utimes(now, now);
+  await directory.sync();
 }
 
 /** The calls are synchronous, because a hung target can occupy the whole thread pool. */

@@ -4,25 +4,25 @@ import type { WorkerCalls } from './protocol.ts';
 import { STALLED, type Worker } from './worker.ts';
 
 /**
- * Returns the sources of the removed backups. The first worker that succeeds removes all of them, unless each node has its own
- * directory. A node that cannot reach the target, or has left the cluster, must not prevent the removal.
+ * The first worker that succeeds removes all old backups, unless each node has its own directory. The loss of a worker is no
+ * error if another one succeeds. A reported failure is, because restic may have forgotten the backups without freeing their space.
  */
 export async function pruneOn(
   workers: readonly Worker[],
   saved: Parameters<WorkerCalls['prune']>[0],
   warn: (text: string) => void,
-): Promise<readonly string[]> {
-  const removed: string[] = [];
-  const errors: unknown[] = [];
+  onRemoved: (source: string) => void,
+): Promise<void> {
+  const errors = new Map<Worker, unknown>();
   const warnings = new Set<string>();
   for (const worker of workers)
     await worker.call('prune', saved, { line: (text) => warnings.add(text) }).then(
-      (sources) => removed.push(...sources),
-      (error: unknown) => errors.push(error),
+      (sources) => sources.forEach(onRemoved),
+      (error: unknown) => errors.set(worker, error),
     );
   for (const text of warnings) warn(text);
-  if (errors.length === workers.length) throw errors[0];
-  return removed;
+  for (const [worker, error] of errors)
+    if (errors.size === workers.length || !worker.ended.aborted) throw error;
 }
 
 /** The result is aborted if the target hangs. The worker is unavailable for other calls afterward. */

@@ -11,7 +11,7 @@ import { isPackagedUnit, markReporting } from '#src/apps/backup/run/unit-result.
 import type { Listener, Worker } from '#src/apps/backup/run/worker.ts';
 import { createWorkers } from '#src/apps/backup/run/workers.ts';
 import { currentPeriod, timerDelay } from '#src/apps/backup/schedule.ts';
-import { readSettings } from '#src/apps/backup/settings.ts';
+import { readSettings, SERVICE } from '#src/apps/backup/settings.ts';
 import { createSourcePorts } from '#src/apps/backup/source/ports.ts';
 import { removeOldScratch } from '#src/apps/backup/source/scratch.ts';
 import { fail } from '#src/apps/storage/node.ts';
@@ -78,7 +78,7 @@ export async function backUpGuests(
       node && (await openWorker(node, await readStatus(), settings, socket, config.replicationLink));
     if (worker === undefined)
       warn(
-        `${name} has an older version of Picket or lacks this schedule, so ${status.node} reads its guests over the network${isUnit ? '. To set up all nodes, run: picket guest schedule' : ''}`,
+        `${name} has an older version of Picket, lacks this schedule, or depends on a drop-in of ${SERVICE}, so ${status.node} reads its guests over the network${isUnit ? '. To set up all nodes, run: picket guest schedule' : ''}`,
       );
     return worker;
   }, interrupted);
@@ -113,30 +113,31 @@ export async function backUpGuests(
   const failed = (): readonly string[] => results.filter(({ ok }) => !ok).map(({ guest }) => guest);
   const failures = (): string =>
     `${failed().length} of ${results.length} backups failed: ${listed(failed())}`;
-  let removed: readonly string[] = [];
+  const removed: string[] = [];
+  function onRemoved(source: string): void {
+    removed.push(source);
+    if (!json) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
+  }
 
   async function finish(guests: readonly string[]): Promise<void> {
-    // A run without results repeats a removal that has failed.
-    const unsaved = (results.length === 0 ? guests : lackingSpace).map((guest) => ({ guest }));
+    // The guests that were not due are included, because their removal may have failed in the previous run.
+    const notDue = guests.filter((guest) => !results.some((one) => one.guest === guest));
+    const unsaved = [...notDue, ...lackingSpace].map((guest) => ({ guest }));
     const saved = [...results.filter((one) => one.ok), ...unsaved];
     try {
       if (keep === '' || saved.length === 0 || interrupted.aborted) return;
       const running = workers.running();
-      removed = await pruneOn(running.length > 0 ? running : [await localWorker()], saved, warn);
-      for (const source of json ? [] : removed) print(`${dryRun ? 'Would remove' : 'Removed'} ${source}`);
+      await pruneOn(running.length > 0 ? running : [await localWorker()], saved, warn, onRemoved);
     } finally {
-      if (after && !dryRun)
-        await runAfterCommand(
-          after,
-          results,
-          AbortSignal.any([interrupted, whenTargetHangs(await localWorker())]),
-        );
+      if (after && !dryRun) {
+        const hung = interrupted.aborted ? [] : [whenTargetHangs(await localWorker())];
+        await runAfterCommand(after, results, AbortSignal.any([interrupted, ...hung]));
+      }
     }
   }
 
   if (period === undefined || dryRun) {
     const guests = selectGuests(config, names);
-    if (dryRun) await (await localWorker()).call('check', null);
     for (const guest of guests) results.push(await backUp(guest, saveHere));
     if (results.length === 0 && !json) print('The cluster has no guests');
     if (results.length > 1 && failed().length > 0 && !json) printError(failures());

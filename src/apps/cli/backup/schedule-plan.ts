@@ -4,7 +4,7 @@ import { openStore } from '#src/apps/backup/open.ts';
 import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
 import { currentPeriod } from '#src/apps/backup/schedule.ts';
-import { localPath, parseIncremental, parseRate, TIMER } from '#src/apps/backup/settings.ts';
+import { localPath, parseIncremental, parseRate, SERVICE, TIMER } from '#src/apps/backup/settings.ts';
 import { type Cluster, copyFile, fail, type Node } from '#src/apps/storage/node.ts';
 import { onEach, type Plan, type Step, settled } from '#src/apps/storage/plan.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
@@ -22,7 +22,6 @@ interface ScheduledNode extends Node {
   readonly hasTimer: { readonly enabled: boolean; readonly active: boolean };
 }
 
-const SERVICE = 'picket-backup.service';
 const CANDIDATE = `${BACKUP_SETTINGS}.new`;
 
 export async function planSchedule(
@@ -55,9 +54,9 @@ export async function planSchedule(
 
   const secrets = target.startsWith(RESTIC_PREFIX) ? await copySecrets(nodes, variables) : [];
   const changes = [
-    // It would still remove backups according to the previous policy.
+    // It would still remove backups according to the previous policy, even on the node whose file the operator has edited.
     ...onEach(
-      nodes.filter(({ settings = text }) => settings !== text),
+      nodes.some(({ settings = text }) => settings !== text) ? nodes : [],
       'Cancel any run with the previous settings',
       (node) => node.run(['systemctl', 'stop', SERVICE]),
     ),

@@ -3,6 +3,7 @@
 import { type ControlClient, DEFAULT_SOCKET } from '#src/api/client.ts';
 import { runProgram } from '#src/apps/backup/programs.ts';
 import type { Variables } from '#src/config/environment-file.ts';
+import { errorCode } from '#src/host/host-error.ts';
 import { good } from '../setup/change.ts';
 import { CliError } from '../shared/run.ts';
 import { openWorker } from './helper-login.ts';
@@ -19,10 +20,15 @@ export async function testSettings(client: ControlClient): Promise<number> {
     // For the other nodes, this tests the login without the operator's SSH agent.
     const worker = await openWorker(node, status, settings, DEFAULT_SOCKET, replicationLink);
     try {
-      if (node.name === status.node) await worker?.call('check', null);
+      if (node.name === status.node) await worker?.call('check', null).catch(unlessKeepMayHelp);
     } finally {
       worker?.close();
     }
   }
   return 0;
+}
+
+/** A stricter policy is the remedy for a full target, so the target must not prevent its installation. */
+function unlessKeepMayHelp(error: unknown): void {
+  if (errorCode(error) !== 'ENOSPC' || !process.env['KEEP']) throw error;
 }

@@ -1,4 +1,5 @@
 /** `picket backup-helper --worker`: saves guests and removes old backups for `picket guest backup`, on standard input and output. */
+import { readFile, statfs } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
@@ -7,7 +8,7 @@ import { openStore } from '#src/apps/backup/open.ts';
 import { runProgram } from '#src/apps/backup/programs.ts';
 import { applyRetention } from '#src/apps/backup/retention/apply.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { createActivityCheck, probeFileSystem } from '#src/apps/backup/run/activity.ts';
+import { createActivityCheck, keepProbing, touchDurably } from '#src/apps/backup/run/activity.ts';
 import {
   TICK_MS,
   type WorkerCalls,
@@ -16,7 +17,7 @@ import {
   type WorkerSettings,
 } from '#src/apps/backup/run/protocol.ts';
 import { CLOSE_MS } from '#src/apps/backup/run/worker.ts';
-import { localPath, readSettings, TIMER } from '#src/apps/backup/settings.ts';
+import { localPath, readSettings, SERVICE, TIMER } from '#src/apps/backup/settings.ts';
 import type { BackupStore } from '#src/apps/backup/store.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
@@ -112,7 +113,7 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
       }
       try {
         return await (settings.dryRun
-          ? previewBackup(deps, guest)
+          ? store.check().then(() => previewBackup(deps, guest))
           : captureGuest(deps, guest, store, progress));
       } catch (error) {
         if (movedTo === undefined) throw error;
@@ -126,11 +127,14 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
       const status = await retryTemporary(clock, () => client.status(), interrupted);
       const over = new AbortController();
       const path = localPath(store.location);
-      if (path !== undefined) void probeFileSystem(clock, path, showActivity, over.signal);
+      if (path !== undefined && !dryRun)
+        void keepProbing(clock, () => touchDurably(clock, path), showActivity, over.signal);
       const run = { status, dryRun, warn: report, signal: interrupted };
       return applyRetention(store, policy, saved, run).finally(() => over.abort());
     },
-    watch: () => probeFileSystem(clock, localPath(store.location) ?? '/', showActivity, interrupted),
+    // An open directory would prevent the command of --after from unmounting the target.
+    watch: () =>
+      keepProbing(clock, () => statfs(localPath(store.location) ?? '/'), showActivity, interrupted),
   };
 }
 
@@ -138,10 +142,23 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
 async function scheduledStore(): Promise<BackupStore | undefined> {
   try {
     if ((await runProgram(['systemctl', 'is-enabled', TIMER])).code !== 0) return undefined;
+    if (await needsUnit()) return undefined;
     const settings = readSettings();
     return openStore(settings['TARGET'] ?? '', { ...process.env, RESTIC_CACHE_DIR, ...settings });
   } catch {
     // This node's own timer reports invalid settings.
     return undefined;
   }
+}
+
+/** A worker that ssh starts lacks the credentials and mounts that a drop-in gives the unit. */
+async function needsUnit(): Promise<boolean> {
+  const paths: string[] = [];
+  await runProgram(['systemctl', 'show', '--value', '--property=DropInPaths', SERVICE], {
+    onLine: (line) => paths.push(...(line.match(/\S+/g) ?? [])),
+  });
+  const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8')));
+  return texts.some((text) =>
+    /^\s*(Environment|ExecStartPre|\w+Credential|Requires|Wants|BindPaths)/m.test(text),
+  );
 }
