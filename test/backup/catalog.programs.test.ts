@@ -93,7 +93,7 @@ test('the commands work without a daemon, and succeed only if they have verified
     status: 1,
     backups: [{ ok: false }, { ok: true }],
   });
-  expect(picket('verify-backups', 'web0/2026-01-30', source, 'wbe0')).toMatchObject({
+  expect(picket('verify-backups', 'web0/2026-1-30', source, 'wbe0')).toMatchObject({
     status: 1,
     backups: [{ source: older.source, ok: false }, { ok: true }, { source: 'wbe0', ok: false }],
   });

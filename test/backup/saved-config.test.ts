@@ -1,7 +1,7 @@
 /** The copy of cluster.xml in a backup. */
 import { globSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { withoutSecrets } from '#src/apps/backup/capture/saved-config.ts';
+import { savedConfig } from '#src/apps/backup/capture/saved-config.ts';
 import { good } from '#src/apps/cli/setup/change.ts';
 import { heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import { readTree } from '#src/config/xml/tree.ts';
@@ -19,14 +19,14 @@ test.each([
   '<netfs options="ro,user=a%S3CRET"/>',
   '<fencedevice passwd_script="echo S3CRET" name="a"/>',
 ])('%s loses its secret, and stays well-formed', (element) => {
-  const saved = withoutSecrets(`<cluster>${element}<rm/></cluster>`);
+  const saved = savedConfig(`<cluster>${element}<rm/></cluster>`);
   expect(saved).not.toContain('S3CRET');
   expect(readTree(saved)?.children.at(-1)?.name).toBe('rm');
 });
 
 test.each(globSync('examples/*/cluster.xml'))('%s keeps its services and domains', (path) => {
   const text = readFileSync(path, 'utf8');
-  const [saved, original] = [withoutSecrets(text), text]
+  const [saved, original] = [savedConfig(text), text]
     .map(good)
     .map(({ domains, services }) => [
       domains.map(({ name }) => name),
@@ -37,5 +37,5 @@ test.each(globSync('examples/*/cluster.xml'))('%s keeps its services and domains
 
 test('a guest in a rollback does not appear to be removed', () => {
   const held = heldComment('<vm name="web"/>', { service: 'vm:web', pid: 1, args: ['/backup'] });
-  expect(heldGuests(withoutSecrets(`<rm>${held}</rm>`))).toMatchObject([{ name: 'web' }]);
+  expect(heldGuests(savedConfig(`<rm>${held}</rm>`))).toMatchObject([{ name: 'web' }]);
 });

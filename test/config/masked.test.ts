@@ -2,8 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { agents } from '#src/agents/registry.ts';
+import { heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import { unmask } from '#src/config/secrets/masked.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import { readTree } from '#src/config/xml/tree.ts';
 
 const secret = secretAttributes(agents);
 
@@ -169,3 +171,17 @@ test.each([
   expect(problems).toEqual([expect.objectContaining({ line: expect.any(Number), severity: 'error' })]);
   expect(problems[0]?.message).toContain('the value of command is masked (***)');
 });
+
+test.each(['check --password=S3--CRET', 'check --token S3CRET --quiet', 'curl --user a:S3CRET example.com'])(
+  'a guest that a rollback comments out keeps the secret in %s',
+  (program) => {
+    const original = `<rm><vm name="web" status_program="${program}"/></rm>`;
+    const hold = (element: string) => heldComment(element, { service: 'vm:web', pid: 1, args: [] });
+    const held = unmask(maskSecrets(original, secret).replace(/<vm.*?>/, hold), '', original, secret).text;
+    expect(readTree(held)?.children).toEqual([]);
+    const shown = maskSecrets(held, secret);
+    expect(shown).not.toContain('CRET');
+    const released = unmask(`<rm>${heldGuests(shown)[0]?.element}</rm>`, '', held, secret);
+    expect(readTree(released.text)?.children[0]?.attributes['status_program']).toBe(program);
+  },
+);

@@ -5,7 +5,15 @@ import { dataDisks } from '#src/apps/backup/restore/present-disks.ts';
 import { restoreCommand } from '#src/apps/backup/restore/repetition.ts';
 import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
 import { heldGuests } from '#src/config/edit/held-guests.ts';
-import { diskAttach, diskGrow, diskRemove, guestRemove, nodeRebuild, pendingRebuild } from './commands.ts';
+import {
+  diskAttach,
+  diskCreate,
+  diskGrow,
+  diskRemove,
+  guestRemove,
+  nodeRebuild,
+  pendingRebuild,
+} from './commands.ts';
 import { guestRestore } from './copies.ts';
 import { run } from './model/run.ts';
 import { type Host, putFile, type World } from './model/state.ts';
@@ -89,7 +97,9 @@ test('an interrupted copy of two disks cannot be reverted to, and is taken again
   const initial = await populatedWorld('clvm');
   await succeed(initial, diskAttach('spare', 'web'));
   const { changes } = await succeed(structuredClone(initial), guestSnapshot());
-  for (let crashAfter = 1; !changes[crashAfter - 1]?.includes('snapshot-2.json'); crashAfter++) {
+  const [, ready = ''] = new Set(changes.join().match(/snapshot-\d+\.json/g));
+  expect(ready).not.toBe('');
+  for (let crashAfter = 1; !changes[crashAfter - 1]?.includes(ready); crashAfter++) {
     const world = structuredClone(initial);
     await run(world, guestSnapshot(), { crashAfter });
     expect((await run(world, guestRevert())).message).toContain('is incomplete');
@@ -173,12 +183,12 @@ test('an outdated record neither switches nor deletes the disks in use', async (
   const world = await prepared();
   const [path, { content }] = recordOn(world.hosts[0]);
   await succeed(world, guestRevert());
-  putFile(world.hosts[0].files, path.replace('-2.', '-99.'), content);
+  putFile(world.hosts[0].files, path.replace(/-\d+\./, '-999.'), content);
   for (const command of [guestRevert(), guestRevert(true), snapshotDelete()])
     expect(await run(world, command)).toMatchObject({ ok: false, changes: [] });
 });
 
-test('a damaged record is reported with its location', async () => {
+test('a damaged record is replaced by an intact copy, or is reported with its location', async () => {
   const world = await prepared();
   const [path, { content }] = recordOn(world.hosts[1]);
   const damaged = fc.oneof(
@@ -187,7 +197,44 @@ test('a damaged record is reported with its location', async () => {
   );
   fc.assert(fc.property(damaged, (text) => parseRecord(text) === undefined));
   putFile(world.hosts[1].files, path, '{');
+  expect((await run(world, diskRemove('web-s1'))).message).toContain('belongs to the snapshot');
+  await succeed(structuredClone(world), guestRevert());
+  putFile(world.hosts[0].files, path, '{');
   expect((await run(world, guestRevert())).message).toContain(`${path} on node2 is damaged`);
-  world.hosts[1].files.delete(path);
+});
+
+test('a switch outranks the revisions that its node has missed', async () => {
+  const world = await prepared();
+  const [path, { content }] = recordOn(world.hosts[0]);
+  for (const undo of [false, true]) await succeed(world, guestRevert(undo));
+  const [missed, file] = recordOn(world.hosts[0]);
+  for (const { files } of world.hosts) {
+    files.delete(missed);
+    putFile(files, path, content);
+  }
   await succeed(world, guestRevert());
+  putFile(world.hosts[1].files, missed, file.content);
+  await succeed(world, guestRevert(true));
+  expect(expectOneSet(world)).toBe(false);
+});
+
+test('a console whose password is no longer known listens only locally', async () => {
+  const world = await populatedWorld();
+  const exposed = '<graphics type="vnc" listen="0.0.0.0"/>';
+  editGuest(world, '</devices>', `${exposed}</devices>`);
+  await succeed(world, guestSnapshot());
+  editGuest(world, exposed, '');
+  expect((await succeed(world, guestRevert())).warnings?.join()).toContain('instead of 0.0.0.0');
+  expect(world.hosts[0].definitions.get('web')).not.toContain('0.0.0.0');
+});
+
+test('a disk that has taken over the target of a detached one is not deleted with a set', async () => {
+  const world = await populatedWorld('clvm');
+  for (const command of [diskCreate('old'), diskAttach('old', 'web'), guestSnapshot()])
+    await succeed(world, command);
+  editGuest(world, '/old', '/spare');
+  editGuest(world, /<serial>old<\/serial>/, '');
+  for (const command of [guestRevert(), snapshotDelete()]) await succeed(world, command);
+  expect(sourcesOf(world).join()).toContain('/spare');
+  expect(contentsOf(world, 'spare')).toEqual(['data of spare']);
 });

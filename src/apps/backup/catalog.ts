@@ -4,7 +4,7 @@ import { allBackupsIn, guestDirectory, namesIn } from './directory/layout.ts';
 import { DEFINITION_FILE, MANIFEST_FILE } from './manifest.ts';
 import { openBackup, openStore } from './open.ts';
 import { RESTIC_PREFIX } from './restic/location.ts';
-import { type ClusterIdentity, eligibleBackups } from './selection.ts';
+import { type ClusterIdentity, eligibleBackups, timeDigits } from './selection.ts';
 import type { Backup, ListedBackup } from './store.ts';
 
 export interface ClusterBackups extends ClusterIdentity {
@@ -72,12 +72,11 @@ export async function openSource(
   if ((await namesIn(directory)).length === 0)
     fail(`${store.location} contains no backup of ${guest}. Check the name with: picket guest list-backups`);
   if (time === undefined) return openBackup(directory, local);
-  const digits = (text: string): string => text.replaceAll(/\D/g, '');
-  const period = digits(time);
+  const period = timeDigits(time);
   const named = (await store.list([guest])).map((backup) => ({ ...backup.label, backup }));
   const { backup } =
     eligibleBackups(named, local, (one) => one.backup.source).findLast((one) =>
-      digits(timeOf(one.backup)).startsWith(period),
+      timeDigits(timeOf(one.backup)).startsWith(period),
     ) ??
     fail(
       `${store.location} contains no backup of ${guest} from ${time} (UTC). Specify a SOURCE from: picket guest list-backups`,

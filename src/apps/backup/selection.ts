@@ -30,3 +30,8 @@ export function eligibleBackups<T extends Partial<ClusterIdentity>>(
     `the backups are from several clusters: ${names.join(', ')}. Specify one: ${choices.map(sourceOf).join(', ')}`,
   );
 }
+
+/** Returns the digits of a timestamp or of its beginning. Without the added zeros, 2026-1-1 would select November. */
+export function timeDigits(text: string): string {
+  return text.replaceAll(/(?<=[-: T])\d(?!\d)/g, '0$&').replaceAll(/[-:. TZ]/g, '');
+}

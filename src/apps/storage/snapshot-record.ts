@@ -7,7 +7,7 @@ import { parseJson } from '#src/host/json.ts';
 import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
 import type { Disk } from './designs/design.ts';
 import { mediaDirectory } from './guest-media.ts';
-import { filesAt, type Node, readAll } from './node.ts';
+import { type Cluster, filesAt, type Node, readAll } from './node.ts';
 import { settled } from './plan.ts';
 
 /** Everything that a guest needs to start on one set of disks. */
@@ -47,7 +47,7 @@ export interface StoredSnapshot {
   readonly guest: string;
   /** The path and the node of the newest revision. */
   readonly location: string;
-  /** Undefined if the file is damaged, or is from a later version. */
+  /** Undefined if every copy is damaged, or is from a later version. */
   readonly record: SnapshotRecord | undefined;
   /** Whether every online node has this revision and no other. */
   readonly isEverywhere: boolean;
@@ -86,11 +86,16 @@ export async function readSnapshots(nodes: readonly Node[]): Promise<readonly St
   return settled(
     [...newest.values()].map(async ({ guest, node, path }) => {
       const own = all.filter((one) => one.guest === guest);
+      const copies = await settled(
+        own
+          .filter((one) => one.path === path)
+          .map(async (one) => parseRecord(String(await readAll(one.node, path)))),
+      );
       return {
         guest,
         location: `${path} on ${node.name}`,
-        record: parseRecord(String(await readAll(node, path))),
-        isEverywhere: own.length === nodes.length && own.every((one) => one.path === path),
+        record: copies.find(Boolean),
+        isEverywhere: own.length === nodes.length && copies.filter(Boolean).length === nodes.length,
       };
     }),
   );
@@ -98,18 +103,20 @@ export async function readSnapshots(nodes: readonly Node[]): Promise<readonly St
 
 /** Removes the record if it is undefined. */
 export async function storeSnapshot(
-  nodes: readonly Node[],
+  { nodes, config }: Pick<Cluster, 'nodes' | 'config'>,
   guest: string,
   record: SnapshotRecord | undefined,
 ): Promise<void> {
   const directory = mediaDirectory(guest);
   const earlier = await revisionsIn(nodes, directory);
-  const next = `${directory}/snapshot-${(earlier.at(-1)?.number ?? 0) + 1}.json`;
+  // An offline node may have revisions that these nodes have missed. Each switch stores two, and changes cluster.xml.
+  const number = Math.max((earlier.at(-1)?.number ?? 0) + 1, 2 * config.version);
+  const next = `${directory}/snapshot-${number}.json`;
   if (record !== undefined)
     await settled(nodes.map((node) => node.write(next, JSON.stringify(record), 0o600)));
   for (const { node, path } of earlier) {
     await node.run(['rm', '-f', path]);
-    // The numbers begin again, so a power loss must not bring back a higher one.
+    // A power loss must not bring back the record of deleted disks.
     if (record === undefined) await node.run(['sync', directory]);
   }
 }

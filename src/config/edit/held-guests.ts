@@ -1,11 +1,10 @@
 /** During a rollback, the `<vm>` element of a guest is a comment in cluster.xml, together with its `Hold`. */
 import { oneLine } from '../safe-text.ts';
+import { HYPHENS } from '../secrets/secret-parts.ts';
 import { readTree } from '../xml/tree.ts';
 
 const LABEL = 'picket guest restore:';
 const HELD = new RegExp(`<!-- ${LABEL} (.*?) -->`, 'gs');
-/** A comment cannot contain two hyphens in a row. */
-const HYPHENS = '-&#45;';
 
 /** The prefix of the disabled service that has the inactive DRBD resources of a guest's snapshot. */
 export const SNAPSHOT_SERVICE = 'service:snapshot-of-';

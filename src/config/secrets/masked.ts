@@ -8,7 +8,7 @@ import type { ConfigProblem } from '#src/config/model.ts';
 import { createProblems } from '#src/config/reading/problems.ts';
 import { createLocator } from '#src/config/xml/positions.ts';
 import { type RawValue, type ScannedText, type StartTag, scanStartTags } from '#src/config/xml/start-tags.ts';
-import { MASK, type Part, replaceParts } from './secret-parts.ts';
+import { HYPHENS, MASK, type Part, replaceParts } from './secret-parts.ts';
 import { maskComment, partsOfAttribute } from './secrets.ts';
 
 export interface Unmasked {
@@ -58,7 +58,9 @@ export function unmask(
       const found = find(tag, value.name);
       const inserts = typeof found === 'string' ? [undefined] : restoreParts(value, parts, found, secret);
       for (const one of inserts) {
-        if (one !== undefined) edits.push({ ...one, index: value.index + one.index });
+        if (one === undefined) continue;
+        const insert = tag.inComment ? one.insert.replaceAll('--', HYPHENS) : one.insert;
+        edits.push({ ...one, insert, index: value.index + one.index });
       }
       if (inserts.includes(undefined) && !tag.inComment) {
         const place = { at: locate(value.index - bom), path: `${tag.parents}/${tag.name}` };
@@ -255,7 +257,7 @@ function textOf(raw: string, { index, length }: Part): string {
 
 /** The prefix that identifies a secret: `--password=`, `-p `, `https://hooks.example.com/`. */
 function leadOf(raw: string, { index }: Part): string {
-  return /[^\s,]*\s*$/.exec(raw.slice(Math.max(0, index - 200), index))?.[0] ?? '';
+  return /[^\s,]*\s*$/.exec(raw.slice(Math.max(0, index - 200), index))?.[0].replaceAll(HYPHENS, '--') ?? '';
 }
 
 function countOf(raw: string, parts: readonly Part[], lead: string): number {

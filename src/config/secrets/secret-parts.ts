@@ -7,6 +7,9 @@
 /** The text that replaces a secret. */
 export const MASK = '***';
 
+/** Replaces two hyphens in an element that is commented out, because a comment cannot contain them. */
+export const HYPHENS = '-&#45;';
+
 /** Part of a text. */
 export interface Part {
   readonly index: number;
@@ -25,7 +28,7 @@ export function isSecretName(text: string): boolean {
 }
 
 /** `NAME=`, `--name=`, `--name `, `name "`. Matches only at the start of a word. */
-const GIVEN = /(?<![\w.-])([\w.-]+)(?:=|\s+(?!-|(?:is|was|or|and|must|has|needs)\s))/g;
+const GIVEN = /(?<![\w.-])((?:-&#45;)?[\w.-]+)(?:=|\s+(?!-|(?:is|was|or|and|must|has|needs)\s))/g;
 /** A secret in prose: `old password: x`, `the token is x`. */
 const IN_PROSE = /(?<![\w.-])([\w.-]+)(?:\s*[:=]\s*|\s+(?:is|was)\s+)/g;
 /**
@@ -40,7 +43,7 @@ const BY_LETTER: readonly (readonly [RegExp, RegExp])[] = [
   [/\b(?:mysql|mariadb)/, /(?<=\s)-p/g],
   [/\bsshpass\b/, /(?<=\s)-p\s*/g],
   [/\bipmitool\b/, /(?<=\s)-P\s*/g],
-  [/\bcurl\b/, /(?<=\s)(?:-u|--user)[\s=]*[^\s:]*:/g],
+  [/\bcurl\b/, /(?<=\s)(?:-u|-(?:-|&#45;)user)[\s=]*[^\s:]*:/g],
 ];
 /** A password in a URL: `://user:password@`. */
 const IN_ADDRESS = /:\/\/[^\s/:@]*:([^\s/]+)@/g;

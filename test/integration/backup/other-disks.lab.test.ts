@@ -98,9 +98,10 @@ test('a hung guest is reverted on the survivor, and the returned node undoes tha
 
   await lab().setDropsOn('n1', false);
   await lab().boot('n1');
+  const records = (node: string) => shell(node, 'ls /var/lib/libvirt/images/picket/db/snapshot-*.json');
   await expect
-    .poll(() => shell('n1', 'ls /var/lib/libvirt/images/picket/db'), { timeout: 120_000, interval: 1_000 })
-    .toContain('snapshot-5.json');
+    .poll(() => records('n1'), { timeout: 120_000, interval: 1_000 })
+    .toContain(await records('n2'));
   await linkPool('n1');
   // The lab's shared directory appears to be a local file system, so the undo requires --force.
   // A directory in place of the temporary file makes the switch fail while the guest is out of cluster.xml.

@@ -26,7 +26,7 @@ import type { BackupStore, BackupWriter } from '../store.ts';
 import type { Connection } from './connection.ts';
 import { type Decision, planIncrement } from './increment.ts';
 import { objection, type Placement, placeBackup } from './placement.ts';
-import { withoutSecrets } from './saved-config.ts';
+import { savedConfig } from './saved-config.ts';
 import { settingsOf } from './settings.ts';
 
 export interface CaptureDeps {
@@ -80,7 +80,7 @@ export async function captureGuest(
   const { clusterId } = await retryTemporary(deps.clock, () => deps.client.status(), deps.interrupted);
   const writer = await store.begin(name, config.name, clusterId);
   try {
-    await writer.addConfig(Buffer.from(withoutSecrets(text)));
+    await writer.addConfig(Buffer.from(savedConfig(text)));
     const origin = { cluster: config.name, ...(clusterId !== undefined && { clusterId }) };
     const { request, decide } = planIncrement(
       deps.incremental > 0 ? await writer.increments?.findBasis(origin, deps.incremental) : undefined,

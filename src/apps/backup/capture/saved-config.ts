@@ -15,7 +15,7 @@ const CIFS_PASSWORD = /(\buser(?:name)?=[^,%]*%)[^,]+/g;
 const SCRIPT_ARGUMENTS = /(\bpassw(?:or)?d_script\s*=\s*(["'])\s*[^\s"']+\s).*?\2/gs;
 
 /** Comments are removed, because no rule finds every secret in free text. The exception is a guest during its rollback. */
-export function withoutSecrets(clusterXml: string): string {
+export function savedConfig(clusterXml: string): string {
   const clean = createCleaner([], isSecretName);
   return clean
     .xml(clusterXml.replaceAll(COMMENT, (comment) => (heldGuests(comment).length > 0 ? comment : '')))

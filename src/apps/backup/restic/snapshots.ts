@@ -12,7 +12,7 @@
 import * as v from 'valibot';
 import { fail } from '#src/apps/storage/node.ts';
 import { backupName } from '../directory/layout.ts';
-import { type ClusterIdentity, eligibleBackups, hasSameId } from '../selection.ts';
+import { type ClusterIdentity, eligibleBackups, hasSameId, timeDigits } from '../selection.ts';
 import type { Repository } from './location.ts';
 import { queryRestic } from './process.ts';
 
@@ -149,21 +149,20 @@ export function selectBackup(
 ): SavedBackup & { readonly skipped?: string } {
   const { location, prefix } = repository;
   const [name = '', ...rest] = selector.split('/');
-  const digits = (text: string): string => text.replaceAll(/[-: TZ]/g, '');
-  const time = digits(rest.join('/'));
+  const time = timeDigits(rest.join('/'));
   const named = backups.flatMap((backup) => {
     const { cluster, clusterId = cluster, guest } = backup;
     if (name === `${clusterId}:${guest}`) return { ...backup, cluster: clusterId };
     return name === guest || name === `${cluster}:${guest}` ? backup : [];
   });
-  const matches = named.filter((backup) => digits(timestampOf(backup.time)).startsWith(time));
+  const matches = named.filter((backup) => timeDigits(timestampOf(backup.time)).startsWith(time));
   // The command has reported a backup without an index as failed.
   const indexed = matches.filter(({ index }) => index !== undefined);
   const candidates = indexed.length > 0 ? indexed : matches;
   const exactSource = (backup: SavedBackup): string =>
     sourceOf(repository, { ...backup, cluster: backup.clusterId ?? backup.cluster });
   const selected = eligibleBackups(candidates, local, exactSource).at(-1);
-  const isExact = selected !== undefined && time === digits(timestampOf(selected.time));
+  const isExact = selected !== undefined && time === timeDigits(timestampOf(selected.time));
   const latest = named.slice(-5).map((backup) => sourceOf(repository, backup));
   if (unreadable !== undefined && !isExact)
     fail(

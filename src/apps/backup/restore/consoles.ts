@@ -24,7 +24,7 @@ export async function withLocalConsoles(
     ).find((address) => !/^(127\.[\d.]+|::1|localhost)$/.test(address));
     if (exposed === undefined) return graphics;
     warnings.push(
-      `The ${type.toUpperCase()} console listens on ${LOOPBACK} instead of ${exposed}, because a backup has no console password. To change that, set passwd in <graphics> with virsh edit ${textAt(domain, 'name')} on each node, and then change the address with picket guest edit.`,
+      `The ${type.toUpperCase()} console listens on ${LOOPBACK} instead of ${exposed}, because its password was not saved. To change that, set passwd in <graphics> with virsh edit ${textAt(domain, 'name')} on each node, and then change the address with picket guest edit.`,
     );
     return {
       ...graphics,

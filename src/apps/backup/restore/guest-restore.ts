@@ -41,6 +41,7 @@ import {
 } from './repetition.ts';
 import {
   diskAt,
+  diskNameAt,
   findPresent,
   planRollback,
   poolOf,
@@ -137,12 +138,7 @@ export async function planGuestRestore(
       ? await inventory.local.text(archived)
       : present && (present.stored ?? defined[0])) ?? '';
   const targets = manifest.disks.map(({ target }) => target);
-  const presentDisks = matchDisks(
-    previous,
-    original,
-    targets,
-    (source) => diskAt(inventory, source)?.name ?? source,
-  );
+  const presentDisks = matchDisks(previous, original, targets, (source) => diskNameAt(inventory, source));
   const replaced = presentDisks.filter(({ saved }) => saved !== undefined);
   const retained = presentDisks.filter(({ saved }) => saved === undefined);
   const { domain: _, ...others } = request;

@@ -87,6 +87,10 @@ export function diskAt({ disks, guests, local }: Inventory, source: string): Dis
   return disks.find((disk) => disk.pathsOn(local).some((path) => path === source || path === image));
 }
 
+export function diskNameAt(inventory: Inventory, source: string): string {
+  return diskAt(inventory, source)?.name ?? source;
+}
+
 /** Returns a node that has the metadata of each snapshot or checkpoint. */
 async function metadataOf(
   nodes: readonly Node[],

@@ -66,7 +66,7 @@ export async function planSnapshotDelete(cluster: Cluster, name: string, keepDis
       ...deletions,
       {
         text: 'Remove the saved definition and firmware state',
-        run: () => storeSnapshot(inventory.nodes, name, undefined),
+        run: () => storeSnapshot(inventory, name, undefined),
       },
     ],
     warnings: [

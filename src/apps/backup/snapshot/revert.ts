@@ -29,11 +29,19 @@ import { REVERT } from '#src/conditions/backups.ts';
 import { listed } from '#src/conditions/format.ts';
 import { readTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import type { Millis } from '#src/host/ports.ts';
+import { guardedConsoles } from '#src/preflight/guests/console-passwords.ts';
 import { rollbackChanges } from '../restore/changes.ts';
+import { withLocalConsoles } from '../restore/consoles.ts';
 import { withoutForeignDrives } from '../restore/host-access.ts';
 import { withNewGeneration } from '../restore/identity.ts';
-import { dataDisks, matchDisks, withRetainedDisks } from '../restore/present-disks.ts';
-import { diskAt, type PresentGuest, planRollback } from '../restore/rollback.ts';
+import { dataDisks, matchDisks, type PresentDisk, withRetainedDisks } from '../restore/present-disks.ts';
+import {
+  diskAt,
+  diskNameAt,
+  type PresentGuest,
+  planRollback,
+  presentDefinition,
+} from '../restore/rollback.ts';
 import { requireIdle } from './delete.ts';
 import { idleEdit, idleResources, idleSteps } from './idle-service.ts';
 import {
@@ -156,30 +164,34 @@ async function requireUsable(
 /** As in a rollback, a present disk that has no counterpart stays attached. */
 async function newSwitch(
   inventory: Inventory,
-  { name, service }: PresentGuest,
+  present: PresentGuest,
   stored: string,
   { inactive, isReverted, time }: SnapshotRecord,
 ): Promise<Switch> {
+  const { name, service } = present;
   const saved = domainOf(inactive);
   const previous = readTree(stored);
   const targets = inactive.disks.map(({ target }) => target);
   const counterparts = new Map(inactive.disks.map(({ target, counterpart }) => [target, counterpart]));
-  const disks = matchDisks(
-    stored,
-    withDisks(saved, counterparts),
-    targets,
-    (source) => diskAt(inventory, source)?.name ?? source,
-  );
+  const disks = matchDisks(stored, withDisks(saved, counterparts), targets, (source) =>
+    diskNameAt(inventory, source),
+  ).map(unlessUnrelated(targets[0]));
   const { replaced = [], retained = [] } = Object.groupBy(disks, (disk) =>
     disk.saved ? 'replaced' : 'retained',
   );
   const { own = [], others = [] } = Object.groupBy(dataDisks(inactive.definition), ({ target }) =>
     targets.includes(target) ? 'own' : 'others',
   );
+  const nodes = nodesOfDomain(inventory, service.domain);
+  const consoles = await withLocalConsoles(
+    nodes,
+    saved,
+    guardedConsoles(await presentDefinition(inventory, present)),
+  );
   const drives = await withoutForeignDrives(
-    nodesOfDomain(inventory, service.domain),
+    nodes,
     withoutDisks(
-      withNewGeneration(saved, [time, textAt(previous, 'genid')]),
+      withNewGeneration(consoles.domain, [time, textAt(previous, 'genid')]),
       others.map(({ target }) => target),
     ),
     targets,
@@ -219,7 +231,16 @@ async function newSwitch(
           (disk) => `Disk ${disk.name} is replaced, but may not be the disk that the snapshot has copied.`,
         ),
       ...[...notes, ...drives.warnings].map((text) => text.replace('in the backup', 'in the snapshot')),
+      ...consoles.warnings,
     ],
+  };
+}
+
+/** A replaced disk is deleted with its set, so a data disk that has only taken over a target is not replaced. */
+function unlessUnrelated(systemTarget: string | undefined): (disk: PresentDisk) => PresentDisk {
+  return (disk) => {
+    const { saved, isUncertain, ...unmatched } = disk;
+    return isUncertain && saved?.source !== disk.source && saved?.target !== systemTarget ? unmatched : disk;
   };
 }
 
@@ -239,7 +260,7 @@ async function planSwitch(
   { arriving, leaving, warnings }: Switch,
   { undo = false, force = false, shutdownTimeout }: RevertRequest,
 ): Promise<Plan> {
-  const { client, nodes } = inventory;
+  const { client } = inventory;
   const { name, service, isHeld } = present;
   const allowed = nodesOfDomain(inventory, service.domain);
   if (!allowed.includes(inventory.local))
@@ -268,7 +289,7 @@ async function planSwitch(
       report(`Warning: the firmware state is taken from ${node.name}, and may be outdated: ${message}`);
     left = { ...leaving, ...(ok && { definition }) };
     left = { ...left, ...encodeFirmware(await readFirmwareFiles(node, domainOf(left), firmware)) };
-    await storeSnapshot(nodes, name, { ...record, inactive: arriving, leaving: left });
+    await storeSnapshot(inventory, name, { ...record, inactive: arriving, leaving: left });
   }
   const rollback = await planRollback(inventory, present, archive, {
     force,
@@ -311,11 +332,11 @@ async function planSwitch(
     },
     {
       text: 'Record the switch on all nodes',
-      run: () => storeSnapshot(nodes, name, { ...record, isReverted: !undo, inactive: left }),
+      run: () => storeSnapshot(inventory, name, { ...record, isReverted: !undo, inactive: left }),
     },
     { ...addition.start, run: (report) => addition.start.run(report).then(addition.requireDisksInUse) },
   ];
-  const keptDisks = sourcesOf(leaving).map((source) => diskAt(inventory, source)?.name ?? source);
+  const keptDisks = sourcesOf(leaving).map((source) => diskNameAt(inventory, source));
   const notes = [
     `Its disks have ${stateText(record.time, !undo, arriving)}.`,
     `Its previous disks are kept: ${listed(keptDisks)}. To switch back to them, run: picket guest revert ${name}${undo ? '' : ' --undo'}`,

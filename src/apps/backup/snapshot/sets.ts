@@ -50,7 +50,7 @@ export function currentRecord(
   const { leaving, ...record } =
     found.record ??
     fail(
-      `${found.location} is damaged, or is from a later version of Picket. If another node has an intact copy, remove this one`,
+      `${found.location} is damaged, or is from a later version of Picket. To give up the snapshot and keep its disks as ordinary ones, remove that file on all nodes, and any service snapshot-of-${guest}`,
     );
   if (present?.isHeld) return found.record;
   const sources = sourcesOf(record.inactive);
@@ -71,15 +71,15 @@ export function requireNotHeld(present: PresentGuest | undefined): void {
 
 /** Returns no step if all nodes have this record. */
 export function recordSteps(
-  { snapshots, nodes }: Inventory,
+  inventory: Inventory,
   guest: string,
   record: SnapshotRecord,
   text: string,
 ): readonly Step[] {
-  const found = snapshots.find((one) => one.guest === guest);
+  const found = inventory.snapshots.find((one) => one.guest === guest);
   return found?.isEverywhere && sameJson(found.record, record)
     ? []
-    : [{ text, run: () => storeSnapshot(nodes, guest, record) }];
+    : [{ text, run: () => storeSnapshot(inventory, guest, record) }];
 }
 
 export function encodeFirmware({ nvram, tpm }: FirmwareFiles): Pick<DiskSet, 'nvram' | 'tpm'> {

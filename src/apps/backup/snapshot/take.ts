@@ -112,7 +112,7 @@ export async function planSnapshot(
       wasUsed: false,
     },
   };
-  const store = (): Promise<void> => storeSnapshot(inventory.nodes, name, record);
+  const store = (): Promise<void> => storeSnapshot(inventory, name, record);
 
   async function copy(report: Report, signal?: AbortSignal): Promise<void> {
     const current = await takeInventory(inventory);
