@@ -9,7 +9,7 @@ import type { Cell, Palette } from '../columns.ts';
 
 const MAX_NAMES = 3;
 
-/** `db running on n1 (43 %); last good: 28 guests, the oldest 9 h ago (web3); no backup: mail`. */
+/** `db running (43 %, led by n1); last good: 28 guests, the oldest 9 h ago (web3); no backup: mail`. */
 export function backupsLine({ backups, at }: StatusDocument): string | undefined {
   if (backups === undefined) return undefined;
   const { guests } = backups;
@@ -70,5 +70,5 @@ export function lastGoodCell(
 }
 
 function runningText({ running }: GuestBackupStatus): string {
-  return `running on ${running?.node}${typeof running?.percent === 'number' ? ` (${running.percent} %)` : ''}`;
+  return `running (${typeof running?.percent === 'number' ? `${running.percent} %, ` : ''}led by ${running?.node})`;
 }

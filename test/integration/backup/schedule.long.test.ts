@@ -123,6 +123,12 @@ always('one command sets up the schedule, and each node saves its own guest', as
   expect(await warnings()).toEqual([]);
 });
 
+always('a node that has lost the mount does not write to its own disk', async () => {
+  await shell('n2', 'umount /mnt/backup; while systemctl is-active --quiet nas; do sleep 0.1; done');
+  await expect(shell('n2', 'picket guest backup web')).rejects.toThrow('/mnt/backup is not mounted');
+  expect(await shell('n2', `ls -A /mnt/backup; ${MOUNT}`)).toBe('');
+});
+
 always('the verification reports a scheduled guest whose backups are gone', async () => {
   const verify = 'picket guest verify-backups';
   await expect(shell('n1', `mv /mnt/backup/db /mnt/backup/.db; ${verify}`)).rejects.toThrow(

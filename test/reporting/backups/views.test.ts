@@ -27,13 +27,13 @@ test('picket status has one warning and one line', () => {
     'WARNING a scheduled backup to /mnt/backup failed',
     ' Fix: check the log on node2: journalctl -u picket-backup. Correct the cause, then retry with: systemctl start --no-block picket-backup',
     ' Or: if you have ended the schedule or changed its target, run: picket guest end-schedule /mnt/backup',
-    'Backups: g0 running on node2 (43 %); last good: 24 guests, the oldest 9 h ago (g0); no backup: g24, g25, g26 and 3 more',
+    'Backups: g0 running (43 %, led by node2); last good: 24 guests, the oldest 9 h ago (g0); no backup: g24, g25, g26 and 3 more',
   ]);
   expect(lines).toContainEqual(expect.stringMatching(/Cause: +g24, g25, g26, g27 and 2 more: no space left/));
 });
 
 test('picket status --all lists each guest', () => {
-  expect(text(true)).toMatch(/g0 +9 h ago +\/mnt\/backup +running on node2 \(43 %\)/);
+  expect(text(true)).toMatch(/g0 +9 h ago +\/mnt\/backup +running \(43 %, led by node2\)/);
   expect(text(true)).toMatch(/g1 +9 h ago +\/mnt\/backup +frozen/);
   expect(text(true)).toMatch(/g29 +none \[failed\] +\/mnt\/backup +failed 9 h ago: no space left/);
 });
@@ -42,7 +42,7 @@ test('picket why shows the history and the remedy', async () => {
   const why = async (name: string) => (await asked(world, world.host(1).daemon?.why(name))).answers[0];
   expect((await why('g0'))?.known.map((fact) => fact.text).slice(-2)).toEqual([
     'last good backup of g0 to /mnt/backup (9 h ago)',
-    'backup of g0 to /mnt/backup is running on node2 (43 %)',
+    'backup of g0 to /mnt/backup is running (43 %, led by node2)',
   ]);
   expect((await why('g0'))?.next).toEqual([]);
   expect((await why('g29'))?.next[0]?.text).toMatch(

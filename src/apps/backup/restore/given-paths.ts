@@ -141,7 +141,7 @@ export async function givenPaths(
 }
 
 function withOverwriteAdvice(step: Step, path: string): Step {
-  const advice = `${path} may hold a partial copy. To replace it, add --overwrite when you repeat the command.`;
+  const advice = `${path} may hold a partial copy. To replace it, add --overwrite when you repeat the command.${path.startsWith('/dev/') ? '' : ' To restore another backup there, delete the file first.'}`;
   return {
     ...step,
     run: (report, signal) =>

@@ -103,7 +103,7 @@ export async function verifyBackups(
   print(
     options.json === true
       ? JSON.stringify({ ok, backups })
-      : `${intact} intact, ${backups.length - intact} failed${ok ? '' : '. The schedule does not replace these before its next period, so run: picket guest backup GUEST'}`,
+      : `${intact} intact, ${backups.length - intact} failed${ok ? '' : '. To replace a damaged or missing backup before the next scheduled one, run: picket guest backup GUEST'}`,
   );
   return ok ? 0 : 1;
 }

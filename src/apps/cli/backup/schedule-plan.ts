@@ -9,7 +9,7 @@ import { type Cluster, copyFile, fail, type Node } from '#src/apps/storage/node.
 import { onEach, type Plan, type Step, settled } from '#src/apps/storage/plan.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
-import { parseVariables, type Variables } from '#src/config/environment-file.ts';
+import { parseVariables, type Variables, withVariables } from '#src/config/environment-file.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { publicTarget } from '#src/config/secrets/backup-credentials.ts';
 import { selectGuests } from './run-settings.ts';
@@ -35,7 +35,7 @@ export async function planSchedule(
   if (options.off === true) return planEnd(client, nodes);
   selectGuests(config, names);
   const present = nodes.find(({ settings }) => settings !== undefined)?.settings;
-  const text = await settingsText(present, names, options, process.env);
+  const text = await withMountPoint(nodes, await settingsText(present, names, options, process.env));
   const variables = parseVariables(text);
   const {
     SCHEDULE: schedule = DEFAULT_SCHEDULE,
@@ -141,6 +141,29 @@ async function survey(node: Node): Promise<ScheduledNode> {
 
 function targetOf(variables: Variables): string {
   return openStore(variables['TARGET'] ?? '', variables).location;
+}
+
+/** Records the mount that has the target, which /etc/fstab may not list. Without it, a node would write to its own disk. */
+async function withMountPoint(nodes: readonly Node[], text: string): Promise<string> {
+  const variables = parseVariables(text);
+  const target = targetOf(variables);
+  const { MOUNTPOINT: earlier = '' } = variables;
+  const found = await settled(
+    (target.startsWith(RESTIC_PREFIX) ? [] : nodes).map(async (node) => {
+      const { stdout } = await node.attempt([
+        'timeout',
+        '-sKILL',
+        '60',
+        'df',
+        '--output=target',
+        `${target}/.`,
+      ]);
+      return stdout.split('\n')[1] ?? '';
+    }),
+  );
+  const [point = '/', other] = new Set(found);
+  const wanted = point !== '/' && other === undefined ? point : '';
+  return wanted === earlier ? text : withVariables(text, { MOUNTPOINT: wanted });
 }
 
 /** The schedule of an earlier target would become overdue. */

@@ -1,5 +1,6 @@
 /** `picket backup-helper --worker`: saves guests and removes old backups for `picket guest backup`, on standard input and output. */
 import { readFile, statfs } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
@@ -75,6 +76,8 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
   let settings: WorkerSettings;
   let store: BackupStore;
 
+  const check = (): Promise<void> => requireMounted(store.location).then(store.check);
+
   return {
     async open(given) {
       const found = given.to === undefined ? await scheduledStore() : openStore(given.to);
@@ -82,7 +85,7 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
       [settings, store] = [given, found];
       return true;
     },
-    check: () => store.check(),
+    check,
     async save({ guest, from }) {
       let movedTo: string | undefined;
       let avoidedLink: string | undefined;
@@ -112,8 +115,9 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
         percent = Math.floor(100 * fraction);
       }
       try {
+        await (settings.dryRun ? check() : requireMounted(store.location));
         return await (settings.dryRun
-          ? store.check().then(() => previewBackup(deps, guest))
+          ? previewBackup(deps, guest)
           : captureGuest(deps, guest, store, progress));
       } catch (error) {
         if (movedTo === undefined) throw error;
@@ -136,6 +140,16 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
     watch: () =>
       keepProbing(clock, () => statfs(localPath(store.location) ?? '/'), showActivity, interrupted),
   };
+}
+
+async function requireMounted(location: string): Promise<void> {
+  const { TARGET = '', MOUNTPOINT: point } = readSettings();
+  if (!point || resolve(TARGET) !== location) return;
+  // The trailing dot triggers an automount.
+  if ((await runProgram(['mountpoint', '--quiet', '--', `${point}/.`])).code !== 0)
+    throw new CliError(
+      `cannot back up to ${location}: ${point} is not mounted. Mount it, or run picket guest schedule if it has moved`,
+    );
 }
 
 /** On a node without the schedule, the same path may be an empty mount point. */
