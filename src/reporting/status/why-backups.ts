@@ -22,8 +22,8 @@ export function whyBackups(id: string, status: StatusDocument): Pick<Why, 'known
     if (lastFailure !== null)
       known.push({ at: lastFailure.at, text: `${of(lastFailure)} failed: ${lastFailure.error}` });
     if (running !== null) {
-      const percent = running.percent === null ? '' : ` (${running.percent} %)`;
-      known.push({ at: running.since, text: `${of(running)} is running on ${running.node}${percent}` });
+      const percent = running.percent === null ? '' : `${running.percent} %, `;
+      known.push({ at: running.since, text: `${of(running)} is running (${percent}led by ${running.node})` });
     }
     for (const schedule of schedules) {
       const hasFailed = schedule.failed.includes(guest);
