@@ -9,6 +9,7 @@ export const RM_DEFAULTS: Pick<ClusterConfig, 'health' | 'statusPollInterval' | 
 
 export const SERVICE_DEFAULTS: Omit<ServiceConfig, 'id' | 'kind' | 'name' | 'resources'> = {
   domain: undefined,
+  nodes: undefined,
   autostart: true,
   recovery: 'restart',
   onStopFailure: undefined,

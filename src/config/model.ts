@@ -249,6 +249,8 @@ export interface ServiceConfig {
   readonly kind: 'service' | 'vm';
   readonly name: string;
   readonly domain: string | undefined;
+  /** If set, only these nodes may run the service, usually because they have its DRBD copies. */
+  readonly nodes: readonly string[] | undefined;
   readonly autostart: boolean;
   readonly recovery: Recovery;
   /** Undefined if a failed stop waits for an operator. */

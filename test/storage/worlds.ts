@@ -38,7 +38,7 @@ export function addVolume(host: Host, id: string, more: Partial<Volume> = {}): v
     ?.volumes.set(name, { size: GIB, content: `data of ${name}`, tags: [], activeOn: [host.name], ...more });
 }
 
-function installedHost(name: string): Host {
+export function installedHost(name: string): Host {
   const host = bareHost(name);
   host.devices.set('/dev/sda', { size: 20 * GIB, content: 'LVM2_member' });
   host.groups.set('system', { device: '/dev/sda', size: 20 * GIB, tags: [], volumes: new Map() });

@@ -11,7 +11,7 @@ import { until } from '#test/lab/until.ts';
 import { boot, lastConsoles, PASSWORD, together, WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS } from './guest-kinds.ts';
 import { moduleFiles, obtainKernel } from './image/debian.ts';
-import { createVmLab, type VmLab } from './lab.ts';
+import { createVmLab, SPARE, type VmLab } from './lab.ts';
 
 export const DEVICE = '/dev/vdc';
 /** The counting guest of test/lab. */
@@ -30,7 +30,7 @@ const FILES = {
 const TEST_ADDRESS = '10.77.2.254';
 
 function interfaces(machine: string): string {
-  const index = [...HOSTS, WITNESS].indexOf(machine);
+  const index = HOSTS.includes(machine) ? HOSTS.indexOf(machine) : HOSTS.length;
   const access = [
     `addr add ${nodeAddress('bmc', index)}/32 dev eth2`,
     'link set eth2 up',
@@ -69,9 +69,10 @@ async function bootWitness(lab: VmLab): Promise<void> {
   await shell(lab, WITNESS, 'cp /usr/lib/picket/packaging/picket-witness.service /etc/systemd/system');
 }
 
-/** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. */
+/** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. Alternatively, `spare` adds a third node, which stays off. */
 export async function createBareHosts({
   kvm = false,
+  spare = false,
   recommended = false,
   stock = false,
   diskMiB = DISK_MIB,
@@ -83,14 +84,16 @@ export async function createBareHosts({
     disks: [diskMiB],
     localBmc: recommended,
     witness: recommended,
+    spare,
     stock,
     // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
     slowdown: stock ? 4 : 1,
     files: (node) =>
       stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });
-  const machines = recommended ? [...HOSTS, WITNESS] : HOSTS;
-  await wireSwitch(lab.prefix, lab.nodes);
+  const nodes = spare ? [...HOSTS, SPARE] : HOSTS;
+  const machines = recommended ? [...HOSTS, WITNESS] : nodes;
+  await wireSwitch(lab.prefix, nodes);
   await ipBatch(`${lab.prefix}sw`, [
     `addr add ${TEST_ADDRESS}/32 dev bmc`,
     ...machines.map((node) => `route add ${lab.address(node, 'bmc')} dev bmc`),

@@ -82,18 +82,27 @@ export interface VmLabOptions extends Hardware {
   readonly password: string;
   /** Adds the small host WITNESS, which has no BMC. */
   readonly witness?: boolean;
+  /** Adds the host SPARE, which has the hardware of a node. */
+  readonly spare?: boolean;
   /** Files of each host's own disk, by path below /disk: `picket.conf/...` is its /etc/picket, `drbd.d/...` its /etc/drbd.d. */
   readonly files: (node: string) => Readonly<Record<string, string>>;
 }
 
 const NODES = ['n1', 'n2'];
+export const SPARE = 'n3';
 const CONTROL_SOCKET = '/run/picket/control.sock';
 /** A boot takes 15 s on an idle machine, and minutes on a loaded one. */
 const BOOT_MS = 900_000;
 
 /** Builds the network, disks and BMCs, without powering on any host. Cleans up on failure. */
-export async function createVmLab({ password, files, witness, ...hardware }: VmLabOptions): Promise<VmLab> {
-  const machines = witness ? [...NODES, WITNESS] : NODES;
+export async function createVmLab({
+  password,
+  files,
+  witness,
+  spare,
+  ...hardware
+}: VmLabOptions): Promise<VmLab> {
+  const machines = [...NODES, ...(witness ? [WITNESS] : []), ...(spare ? [SPARE] : [])];
   const { slowdown = 1 } = hardware;
   const image = await obtainImage(console.log);
   const nodeImage = hardware.stock ? await obtainStockImage(console.log) : image;
@@ -159,7 +168,7 @@ export async function createVmLab({ password, files, witness, ...hardware }: VmL
 export async function attachVmLab(directory: string, password: string): Promise<VmLab> {
   const prefix = await readFile(`${directory}/prefix`, 'utf8').catch(() => undefined);
   if (prefix === undefined) throw new Error(`${directory} is not the directory of a running lab`);
-  const machines = [...NODES, WITNESS].filter((name) => existsSync(`${directory}/nodes/${name}`));
+  const machines = [...NODES, WITNESS, SPARE].filter((name) => existsSync(`${directory}/nodes/${name}`));
   return assemble({
     directory,
     prefix,

@@ -61,9 +61,10 @@ function pairOf(lab: VmLab): VirtualPair {
 export async function createVirtualPair(
   setup: Setup,
   step: (what: string) => void = () => {},
+  { spare = false } = {},
 ): Promise<VirtualPair> {
   const recommended = setup === 'witness';
-  const lab = await createBareHosts({ kvm: true, recommended });
+  const lab = await createBareHosts({ kvm: true, recommended, spare });
   try {
     step('both hosts have booted');
     // The kernel polls the BMC at the lowest priority, and the guests will compete for the only CPU.

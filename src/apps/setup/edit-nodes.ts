@@ -1,26 +1,36 @@
 /** Adds a node to cluster.xml or removes one, together with its addresses, fence devices and failover domain entries. */
 
+import { serviceNodeEdits } from '#src/config/edit/service-nodes.ts';
 import { elementLines } from '#src/config/import/xml-text.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameNode } from '#src/config/node-names.ts';
 import { type Edit, type EditedText, editCluster, insertion, removal } from '#src/config/xml/edit.ts';
 import type { ElementPlace } from '#src/config/xml/places.ts';
+import { missingLimits } from '#src/preflight/drbd/copy-nodes.ts';
+import type { CopyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, type NodeAnswers } from './cluster-text.ts';
 import { hasSelfMethod, quorumEdits, shapeOf } from './edit-quorum.ts';
 import { fenceDeviceElements } from './node-fencing.ts';
 import { deriveQuorum } from './quorum-settings.ts';
 
-/** `config` is the parsed text. */
-export function addNode(text: string, config: ClusterConfig, node: NodeAnswers): EditedText | Problem {
+/** `config` is the parsed text. The services whose DRBD copies are in `holders` stay limited to those nodes. */
+export function addNode(
+  text: string,
+  config: ClusterConfig,
+  node: NodeAnswers,
+  holders: readonly CopyHolders[] = [],
+): EditedText | Problem {
   // A new node gets an ID above all existing ones, so that gaps left by removed nodes are not reused.
   const id = Math.max(...config.nodes.map((one) => one.id)) + 1;
   const change = { nodes: config.nodes.length + 1, ...(node.self && { hasSelfFencing: true }) };
+  const nodes = [...config.nodes, { ...node, id }];
   return editCluster(text, (body, places) => {
     const element = elementLines(clusterNode(node, id, config.heartbeat.links));
     const edits = [
       insertion(body, places, 'clusternodes', ['clusternode'], element),
       ...quorumEdits(body, places, config, change),
+      ...serviceNodeEdits(body, places, missingLimits({ ...config, nodes }, holders), nodes),
     ];
     const devices = fenceDeviceElements([node]).flatMap(elementLines);
     if (devices.length > 0) edits.push(insertion(body, places, 'fencedevices', ['fencedevice'], devices));
@@ -46,6 +56,9 @@ export function removeNode(
         'Otherwise, first delete each <method name="self"/> with: picket config edit',
       ].join('\n  '),
     };
+  const limits = config.services.flatMap(({ id, instanceOf = id, nodes: names }) =>
+    names === undefined ? [] : [[instanceOf, names.filter((one) => !isSameNode(one, name))] as const],
+  );
   return editCluster(text, (body, places) => {
     const named = (place: ElementPlace, wanted: string): boolean =>
       nameOf(body, place)?.toLowerCase() === wanted.toLowerCase();
@@ -67,6 +80,7 @@ export function removeNode(
       ...[node, ...others].map((place) => removal(body, place)),
       ...lists.flatMap((place) => addressRemoval(body, place, name) ?? []),
       ...quorumEdits(body, places, config, shape, router),
+      ...serviceNodeEdits(body, places, new Map(limits), nodes),
     ];
   });
 }

@@ -58,6 +58,7 @@ export function serviceLines(
   name: string,
   parts: ServiceParts,
   domain: string | undefined,
+  nodes?: readonly string[],
 ): readonly string[] {
   const { drbd, fileSystem, address, unit } = parts;
   const part = (element: string, attributes: XmlText['attributes']): XmlText => ({
@@ -81,7 +82,7 @@ export function serviceLines(
   ];
   return elementLines({
     name: 'service',
-    attributes: { name, domain },
+    attributes: { name, domain, nodes: nodes?.join(' ') },
     children: children.filter((child) => child !== undefined),
   });
 }

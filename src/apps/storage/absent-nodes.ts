@@ -1,22 +1,18 @@
 /** What a command that creates a disk or a guest adds to its plan while a node is fenced or has left. */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { NodeConfig } from '#src/config/model.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
 import { type Cluster, namesOf } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 
 /** systemd would escape any other name, which the unit then could not find. */
 const INSTANCE = /^[\w.-]+$/;
 
-/** The absent nodes that a failover domain allows. */
-export function absentNodes(
-  { absent = [], config }: Cluster,
-  domain: string | undefined,
-): readonly NodeConfig[] {
-  const found = config.domains.find(({ name }) => name.toLowerCase() === domain?.toLowerCase());
-  return absent.filter(
-    ({ id }) => found?.restricted !== true || found.members.some(({ node }) => node === id),
-  );
+/** The absent nodes that the scope allows. */
+export function absentNodes({ absent = [], config }: Cluster, scope: Scope): readonly NodeConfig[] {
+  return absent.filter((node) => allowsNode(scope, config, node));
 }
 
 /** The field with which `guests.add` accepts that these nodes cannot run the guest yet. */
@@ -29,13 +25,8 @@ export function rebuildCommand(node: string): string {
 }
 
 /** Adds the warning about the single copy, and the replication after each node's return. `subject` is like `the guest web0`. */
-export function withAbsentNodes(
-  cluster: Cluster,
-  domain: string | undefined,
-  subject: string,
-  plan: Plan,
-): Plan {
-  const absent = absentNodes(cluster, domain);
+export function withAbsentNodes(cluster: Cluster, scope: Scope, subject: string, plan: Plan): Plan {
+  const absent = absentNodes(cluster, scope);
   if (absent.length === 0 || plan.steps.length === 0) return plan;
   const names = namesOf(absent);
   const next = new Map(

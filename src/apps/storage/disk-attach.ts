@@ -34,7 +34,7 @@ import { type Cluster, fail } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 import { MIB } from './values.ts';
 
-type Creation = Omit<Placement, 'domain'> & { readonly size: number };
+type Creation = Pick<Placement, 'pool' | 'link'> & { readonly size: number };
 
 const DEVICE_FILE = '/run/picket-storage.device';
 
@@ -110,7 +110,7 @@ export async function planDiskAttach(
           );
       },
     });
-  return withAbsentNodes(cluster, guest.service.domain, `the disk ${name}`, {
+  return withAbsentNodes(cluster, guest.service, `the disk ${name}`, {
     steps,
     warnings: obstacle === undefined ? [] : [deferred(obstacle)],
     result: () => ({
@@ -148,7 +148,7 @@ async function planDisk(
         size,
         link,
         nodes,
-        domain: guest.service.domain,
+        scope: guest.service,
         tags: [tag],
       });
     }

@@ -1,4 +1,6 @@
 /** `picket disk create`. A disk is tagged as incomplete until it has its content, and an incomplete disk is created again. */
+
+import type { Scope } from '#src/config/services/may-run.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
 import {
   type Disk,
@@ -10,20 +12,15 @@ import {
   type Pool,
 } from './designs/design.ts';
 import { deletion } from './disk-remove.ts';
-import {
-  choosePool,
-  findDisk,
-  type Inventory,
-  nodesOfDomain,
-  requireUnused,
-  takeInventory,
-} from './inventory.ts';
+import { choosePool, findDisk, type Inventory, requireUnused, takeInventory } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { type Plan, runAll, type Step, success } from './plan.ts';
+import { nodesIn, placed } from './scope.ts';
 
-export interface Placement {
+export interface Placement extends Scope {
   readonly pool?: string;
-  readonly domain?: string;
+  /** The node for the second copy of a DRBD disk. */
+  readonly peer?: string;
   readonly link?: string;
 }
 
@@ -32,20 +29,21 @@ export type PlannedDisk = DiskHandle & { readonly steps: readonly Step[] };
 export async function planDiskCreate(
   cluster: Cluster,
   name: string,
-  { size, pool, domain, link }: Placement & { readonly size: number },
+  request: Placement & { readonly size: number },
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
-  const nodes = nodesOfDomain(inventory, domain);
+  const { size, pool, link, ...scope } = placed(inventory, request);
+  const nodes = nodesIn(inventory, scope);
   const { steps, path } = await newDisk(inventory, choosePool(inventory, pool), {
     name,
     size,
     link,
     nodes,
-    domain,
+    scope,
     tags: [],
   });
   const result = success(`Disk ${name} is available as ${path}`);
-  return withAbsentNodes(cluster, domain, `the disk ${name}`, { steps, result });
+  return withAbsentNodes(cluster, scope, `the disk ${name}`, { steps, result });
 }
 
 export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): Promise<PlannedDisk> {

@@ -78,7 +78,7 @@ export function requireActivatable(
     );
     if (lacking.length > 0)
       fail(
-        `${guest.name} may run on ${namesOf(lacking)}, where disk ${name} is not available as ${disk.path}. Correct the DRBD resource, or restrict the guest with a failover domain`,
+        `${guest.name} may run on ${namesOf(lacking)}, where disk ${name} is not available as ${disk.path}. Correct the DRBD resource, or set nodes on the guest's service`,
       );
   }
   if (isPlugged) return;

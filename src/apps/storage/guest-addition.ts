@@ -1,7 +1,9 @@
 /** Checks, defines, adds and starts a guest on planned disks, for `picket guest create`, `import` and `restore`. */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
+import type { Scope } from '#src/config/services/may-run.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { withoutAbsent } from './absent-nodes.ts';
 import type { GuestDisks } from './guest-disks.ts';
@@ -9,7 +11,7 @@ import { type Cluster, fail, type Node } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 import { requireOk, waitUntilStarted } from './services.ts';
 
-export type GuestSettings = Pick<GuestAddCommand, 'attributes' | 'domain' | 'force'>;
+export type GuestSettings = Pick<GuestAddCommand, 'attributes' | 'force'> & Scope;
 
 export interface Addition {
   /** The ID of the guest's service. */
@@ -34,13 +36,17 @@ export function planAddition(
   cluster: Cluster,
   name: string,
   disks: Pick<GuestDisks, 'service' | 'drives'>,
-  { attributes: given, domain, force = false }: GuestSettings,
+  { attributes: given, domain, nodes, force = false }: GuestSettings,
   service?: string,
 ): Addition {
   const { client, who } = cluster;
   const { depend: storage, ...resources } = disks.service;
   const depend = [...new Set([...storage, ...splitWords(given?.['depend'])])];
-  const attributes = { ...given, ...(depend.length > 0 && { depend: depend.join(' ') }) };
+  const attributes = {
+    ...given,
+    ...(nodes && { nodes: nodes.join(' ') }),
+    ...(depend.length > 0 && { depend: depend.join(' ') }),
+  };
   const addition = {
     name,
     who,

@@ -24,9 +24,10 @@ import type { Drives } from './guest-drives.ts';
 import { type Installer, planInstaller } from './guest-installer.ts';
 import { copiedMedium, type Medium, mediaDirectory, planMedia, sizeOfFile } from './guest-media.ts';
 import { type CloudInit, planSeed } from './guest-seed.ts';
-import { nodesOfDomain, takeInventory } from './inventory.ts';
+import { takeInventory } from './inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from './node.ts';
 import { type Plan, type Step, success } from './plan.ts';
+import { localNodesIn, placed } from './scope.ts';
 import { sizeText } from './values.ts';
 
 export interface GuestRequest
@@ -40,10 +41,10 @@ export interface GuestRequest
   readonly moreCdroms?: readonly string[];
 }
 
-export async function planGuestCreate(cluster: Cluster, name: string, request: GuestRequest): Promise<Plan> {
+export async function planGuestCreate(cluster: Cluster, name: string, given: GuestRequest): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const { local } = inventory;
-  const marker = markerOf(request);
+  const marker = markerOf(given);
   const defined = inventory.guests.filter((guest) => guest.name === name);
   const managed = guestsOf(cluster.config).get(name);
   const isOwn = defined.length > 0 && defined.every(({ xml }) => isCreatedBy(xml, marker));
@@ -56,8 +57,8 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
       steps: [],
       result: success(`Guest ${name} has already been created; see picket why ${managed.service}`),
     };
-  const nodes = nodesOfDomain(inventory, request.domain);
-  if (!nodes.includes(local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  const request = placed(inventory, given, typeof given.disk === 'string' ? given.disk : name);
+  const nodes = localNodesIn(inventory, request);
 
   // virt-install and the host checks take a while, so a mistyped path is reported first.
   const { cdrom = [], moreCdroms = [] } = request;
@@ -74,7 +75,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     const { type, cpu, vcpus } =
       parseDomain(definition.xml) ?? fail('cannot parse the output of virt-install');
     if (type !== 'kvm') warnings.push('KVM is not available, so the guest will be emulated and slow.');
-    const absent = absentNodes(cluster, request.domain);
+    const absent = absentNodes(cluster, request);
     if (absent.length > 0 && (request.cpu ?? COMMON) === COMMON)
       warnings.push(
         `The CPU model was selected without ${namesOf(absent)}. If the nodes have different CPUs, select a common model with --cpu.`,
@@ -107,7 +108,7 @@ export async function planGuestCreate(cluster: Cluster, name: string, request: G
     },
     addition.start,
   );
-  const plan = withAbsentNodes(cluster, request.domain, `the guest ${name}`, {
+  const plan = withAbsentNodes(cluster, request, `the guest ${name}`, {
     steps,
     warnings,
     result: addition.result,

@@ -185,7 +185,7 @@ async function planDisk(
   inventory: Inventory,
   nodes: readonly SurveyedNode[],
   wanted: Wanted,
-  { pool, link, domain }: Placement,
+  { pool, link, ...scope }: Placement,
 ): Promise<PlannedDisk> {
   const { name, size, tag } = wanted;
   if (size !== undefined && isNew(inventory, wanted)) {
@@ -194,7 +194,7 @@ async function planDisk(
       name,
       size,
       nodes,
-      domain,
+      scope,
       link,
       fill,
       tags: [tag],

@@ -1,5 +1,5 @@
 /** The `<disk>` elements of a guest's definition. */
-import { escaped } from '#src/config/edit/add-guest.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
 export interface Target {

@@ -159,12 +159,3 @@ export function choosePool(inventory: Inventory, wanted: string | undefined): Po
     ? pool
     : fail(`the cluster has several pools: ${namesOf(pools)}. Select one with --pool`);
 }
-
-/** The nodes that a failover domain allows. */
-export function nodesOfDomain({ config, nodes }: Survey, name: string | undefined): readonly SurveyedNode[] {
-  if (name === undefined) return nodes;
-  const domain =
-    config.domains.find((one) => one.name.toLowerCase() === name.toLowerCase()) ??
-    fail(`cluster.xml has no failover domain ${name}. Add it with: picket config edit`);
-  return nodes.filter(({ id }) => !domain.restricted || domain.members.some(({ node }) => node === id));
-}

@@ -1,4 +1,5 @@
 /** `picket node rebuild`: restores the DRBD copies of a node from its peers, one resource at a time. */
+
 import { findNode } from '#src/config/node-names.ts';
 import { HostError } from '#src/host/ports.ts';
 import { MOVE_COPIES, strandedCopies, undefinedResources } from '#src/preflight/drbd/stranded-copies.ts';
@@ -17,9 +18,12 @@ import { surveyNodes } from './inventory.ts';
 import { type Cluster, fail, type Node } from './node.ts';
 import type { Plan, Step } from './plan.ts';
 import { planGroup } from './prepare-hosts.ts';
+import { nodesSteps } from './rebuild-nodes.ts';
 import { hostSettings, missingMedia } from './rebuild-settings.ts';
 import { requireCompatible } from './rebuild-single.ts';
 import { isUnfinished, planVolumes, type VolumePlan } from './rebuild-volumes.ts';
+import { planHandover } from './replacement.ts';
+import { isOnLeaving, type Named, type Replacement, surveyReplacement } from './replacement-survey.ts';
 import { followResync } from './resync.ts';
 import { sectorSizeOf, sectorSizesIn } from './sector-sizes.ts';
 import { planSshTrust } from './ssh-trust.ts';
@@ -32,6 +36,8 @@ export interface RebuildRequest {
   /** Resources whose remaining copy may be used although it is not known to be current. */
   readonly acceptOutdated?: readonly string[];
   readonly sshKeys: boolean;
+  /** The node whose copies move to the rebuilt one. */
+  readonly replaces?: string;
   /** Only what was created while the node was absent is copied, because no operator may be watching. */
   readonly pending?: boolean;
 }
@@ -52,8 +58,15 @@ export async function planNodeRebuild(
   wanted: string,
   request: RebuildRequest,
 ): Promise<Plan> {
-  const nodes = await surveyNodes(cluster);
-  const node = findNode(nodes, wanted) ?? fail(`there is no node ${wanted}; see picket status`);
+  const surveyed = await surveyNodes(cluster);
+  const node =
+    findNode(surveyed, wanted) ??
+    fail(`there is no node ${wanted} online. To add a new host, run: picket node add ADDRESS`);
+  const replacement =
+    request.replaces === undefined
+      ? undefined
+      : await surveyReplacement(cluster, surveyed, node, replacedNode(cluster, request.replaces, node));
+  const nodes = replacement?.nodes ?? surveyed;
   if (nodes.some(({ definitions }) => definitions.some((one) => hostOf(one, node)))) await requireDrbd(node);
   for (const name of request.acceptOutdated ?? []) requireResource(nodes, name);
   const resources = replicatedResources(nodes).toSorted(
@@ -68,6 +81,8 @@ export async function planNodeRebuild(
   function skip(what: string): (error: unknown) => readonly never[] {
     return (error) => {
       if (!(error instanceof HostError)) throw error;
+      // A partial replacement could leave the disks of one guest without a common pair of nodes.
+      if (replacement?.files.size) fail(`${what}: ${error.message}`);
       skipped.push(`${what}: ${error.message}`);
       return [];
     };
@@ -75,18 +90,29 @@ export async function planNodeRebuild(
   const jobs: Job[] = [];
   for (const resource of resources)
     jobs.push(
-      ...(await planJob(cluster, resource, node, request).catch(
+      ...(await planJob(cluster, resource, node, request, isOnLeaving(replacement, resource.name)).catch(
         skip(`DRBD ${resource.name} cannot be rebuilt`),
       )),
     );
+  const holders = resources.map(({ name, copies }) => ({ name, nodes: copies.map((copy) => copy.name) }));
+  const services = jobs.flatMap(({ name }) => servicesOf(cluster, name));
+  const isCurrent = async (name: string, copy: Copy) => (await currentCopies(cluster, name))(copy);
+  const { batches, warnings } =
+    replacement === undefined
+      ? { batches: [{ steps: nodesSteps(cluster, { services, holders, fresh: node }), jobs }], warnings: [] }
+      : await planHandover(cluster, replacement, node, jobs, isCurrent);
+  const order = batches.flatMap((batch) => batch.jobs);
   const steps = [
-    ...(request.sshKeys && request.pending !== true ? await planSshTrust(nodes, node) : []),
+    ...(request.sshKeys && request.pending !== true ? await planSshTrust(surveyed, node) : []),
     ...jobs.flatMap((job) => untag(job, SINGLE, `Allow a second copy of ${job.name}`)),
     ...(await hostSettings(cluster, node, jobs)),
     ...(await missingGroups(node, jobs, request.device ?? [])),
     // A guest can fail over as soon as its own disk is in sync, which may be hours before the last one.
-    ...(await missingMedia(nodes, node).catch(skip('The CD images cannot be copied'))),
-    ...jobs.flatMap((job, index) => resync(cluster, job, jobs.slice(index + 1))),
+    ...(await missingMedia(surveyed, node).catch(skip('The CD images cannot be copied'))),
+    ...batches.flatMap((batch) => [
+      ...batch.steps,
+      ...batch.jobs.flatMap((job) => resync(cluster, job, order.slice(order.indexOf(job) + 1), replacement)),
+    ]),
   ];
   const doubts = jobs.flatMap(({ name, source }) =>
     source.isDoubtful
@@ -98,19 +124,34 @@ export async function planNodeRebuild(
   const done = resources.some(({ copies }) => copies.some(({ id }) => id === node.id))
     ? `All ${request.pending === true ? 'new ' : ''}DRBD copies on ${node.name} are up to date`
     : `No DRBD resource has a copy on ${node.name}, so no disk was rebuilt`;
-  const message = skipped.length > 0 ? skipped.join('\n') : done;
+  const next =
+    replacement &&
+    `${replacement.old.name} has no more DRBD copies in use. Next, run: picket node remove ${replacement.old.name}`;
+  const message = (skipped.length > 0 ? skipped : [done, next ?? []].flat()).join('\n');
   return {
     steps,
-    warnings: steps.length > 0 ? [...doubts, ...skipped] : [],
+    warnings: steps.length > 0 ? [...warnings, ...doubts, ...skipped] : [],
     result: () => ({ ok: skipped.length === 0, message, rebuilt: jobs.map(({ name }) => name) }),
   };
 }
 
+function replacedNode({ config, absent = [] }: Cluster, name: string, fresh: Node): Named {
+  const old =
+    findNode(config.nodes, name) ?? fail(`there is no node ${name}. If you have removed it, ${MOVE_COPIES}`);
+  if (old.id === fresh.id) fail(`a node that keeps its name requires no --replaces`);
+  const other = absent.find(({ id }) => id !== old.id);
+  return other === undefined
+    ? old
+    : fail(`${other.name} is offline, and this command requires it; see picket why ${other.name}`);
+}
+
+/** `isCompared` means that a later step verifies the source against the copy that is being replaced. */
 async function planJob(
   cluster: Cluster,
   resource: Replicated,
   node: Node,
   request: RebuildRequest,
+  isCompared: boolean,
 ): Promise<readonly Job[]> {
   const { name, copies, definition } = resource;
   const [stranded] = strandedCopies(definition, cluster.config);
@@ -134,10 +175,10 @@ async function planJob(
   const source = findSource(peers.copies, isCurrent);
   const volumes = await planVolumes(cluster.clock, resource, source, target, request.device ?? []);
   // DRBD itself compares two existing copies.
-  const isDoubtful = source.isDoubtful && volumes.steps.length > 0;
+  const isDoubtful = source.isDoubtful && volumes.steps.length > 0 && !isCompared;
   if (isDoubtful && isManaged && request.acceptOutdated?.includes(name) !== true)
     fail(
-      `the copy on ${source.name} may be outdated. If the data of ${target.name} is permanently lost, specify --accept-outdated ${name}`,
+      `the copy on ${source.name} may be outdated. If the data of ${request.replaces ?? target.name} is permanently lost, specify --accept-outdated ${name}`,
     );
   return [{ ...volumes, name, source: { ...source, isDoubtful }, target }];
 }
@@ -218,13 +259,18 @@ function untag({ source, target }: Job, tag: string, text: string): readonly Ste
   return tagged.length === 0 ? [] : [{ text, run }];
 }
 
-function resync(cluster: Cluster, job: Job, rest: readonly Job[]): readonly Step[] {
+function resync(
+  cluster: Cluster,
+  job: Job,
+  rest: readonly Job[],
+  replacement: Replacement | undefined,
+): readonly Step[] {
   const { name, source, target, steps, size } = job;
   const later = rest.reduce((sum, one) => sum + one.size, 0);
 
   return [
     ...steps,
-    ...bringUp(isStandAlone(source.status) ? [source, target] : [target], name),
+    ...bringUp(replacement !== undefined || isStandAlone(source.status) ? [source, target] : [target], name),
     {
       text: `Resync ${name} from ${source.name}`,
       run: (report) => followResync(cluster, target, name, report, size, later),

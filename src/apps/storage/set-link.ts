@@ -8,10 +8,10 @@
 
 import { listed } from '#src/conditions/format.ts';
 import { missingDetails } from '#src/conditions/incomplete.ts';
-import { canonicalIp } from '#src/config/addresses/address.ts';
 import { withReplicationLink } from '#src/config/edit/replication-role.ts';
 import { type DrbdResource, HostError } from '#src/host/ports.ts';
 import { isIncomplete } from './designs/design.ts';
+import { countOf, type Endpoint, replaced } from './designs/drbd-addresses.ts';
 import { addressOn, addressText } from './designs/drbd-file.ts';
 import {
   adjust,
@@ -38,15 +38,6 @@ interface Side extends Copy {
   /** The addresses of both nodes in that file. */
   readonly endpoints: readonly Endpoint[];
 }
-
-interface Endpoint {
-  readonly port: number;
-  readonly from: string;
-  readonly to: string;
-}
-
-/** An address in a resource file or in the output of `drbdsetup show`. */
-const ADDRESS = /(?:\bipv[46]\s+)?(?:\[([\da-f:.]+)\]|\b(\d+(?:\.\d+){3})):(\d+)/gi;
 
 export async function planSetLink(cluster: Cluster, link: string): Promise<Plan> {
   await requireWorkingLink(cluster, link);
@@ -255,22 +246,4 @@ function movedText({ name, file, endpoints }: Side, text: string): string {
         `cannot identify the address ${addressText(from, port)} in ${file} on ${name}. Change it manually`,
       );
   return replaced(text, endpoints, 'from', 'to');
-}
-
-function replaced(
-  text: string,
-  endpoints: readonly Endpoint[],
-  old: 'from' | 'to',
-  next: 'from' | 'to',
-): string {
-  return text.replaceAll(ADDRESS, (whole) => {
-    const endpoint = endpoints.find((one) => countOf(whole, one[old], one.port) > 0);
-    return endpoint === undefined ? whole : addressText(endpoint[next], endpoint.port);
-  });
-}
-
-function countOf(text: string, ip: string, port: number): number {
-  return [...text.matchAll(ADDRESS)].filter(
-    ([, v6, v4, number]) => canonicalIp(v6 ?? v4 ?? '') === ip && Number(number) === port,
-  ).length;
 }

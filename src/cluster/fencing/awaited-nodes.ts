@@ -1,6 +1,8 @@
 /** Finds the nodes that are recorded as down, but without which a service cannot start. */
+
 import { awaitsFence } from '#src/cluster/ledger/records.ts';
 import type { ClusterConfig, NodeConfig, ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Ledger } from '#src/membership/types.ts';
 
@@ -31,10 +33,5 @@ export function awaitedNodes(
     services.unplaced(id) !== undefined &&
     !services.isPassing(id);
   const waiting = config.services.filter(lacksNode);
-  return down.filter(({ id }) =>
-    waiting.some((service) => {
-      const domain = config.domains.find(({ name }) => name === service.domain);
-      return domain?.restricted !== true || domain.members.some(({ node }) => node === id);
-    }),
-  );
+  return down.filter(({ id }) => waiting.some((service) => mayRunOn(service, config, id)));
 }

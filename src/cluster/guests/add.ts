@@ -1,4 +1,5 @@
 /** `picket guest add`: checks the guest for problems, adds it to cluster.xml, and pushes the result. */
+
 import type { AgentRegistry } from '#src/agents/agent.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
 import type { ResultCode } from '#src/api/types/result-code.ts';
@@ -6,7 +7,13 @@ import type { ConfigManager } from '#src/cluster/config/manager.ts';
 import { addGuest } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
+import { findNode } from '#src/config/node-names.ts';
+import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
+import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
+import type { AskPorts } from '#src/preflight/ask-host.ts';
+import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
+import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { checksum } from '#src/wire/checksum.ts';
 
@@ -109,12 +116,35 @@ export function edit({
   return { name, domain, drbd, volumes, attributes };
 }
 
-/** Names of the nodes that the guest's failover domain allows. */
-function eligible({ config }: AddingDeps, { domain }: GuestAddCommand): readonly string[] {
-  const { domains, nodes } = config();
-  const found = domains.find((one) => one.name.toLowerCase() === domain?.toLowerCase());
-  const members = found?.restricted === true ? found.members.map(({ node }) => node) : undefined;
-  return nodes.filter(({ id }) => members?.includes(id) ?? true).map(({ name }) => name);
+function scopeOf({ nodes }: ClusterConfig, { domain, attributes }: GuestAddCommand): Scope {
+  const names = splitWords(attributes?.['nodes']).map((name) => findNode(nodes, name)?.name ?? name);
+  return { domain, nodes: names.length === 0 ? undefined : names };
+}
+
+/** Limits the guest to the nodes that have its DRBD copies. */
+export async function withCopyNodes(
+  ports: AskPorts,
+  config: ClusterConfig,
+  command: GuestAddCommand,
+): Promise<GuestAddCommand> {
+  if (config.nodes.length <= 2 || command.drbd.length === 0 || command.attributes?.['nodes']) return command;
+  const nodes = missingLimit(
+    config,
+    scopeOf(config, command),
+    command.drbd,
+    await copyHoldersHere(ports, config),
+  );
+  return nodes === undefined
+    ? command
+    : { ...command, attributes: { ...command.attributes, nodes: nodes.join(' ') } };
+}
+
+/** Names of the nodes that may run the guest. */
+function eligible(deps: AddingDeps, command: GuestAddCommand): readonly string[] {
+  const config = deps.config();
+  return config.nodes
+    .filter((node) => allowsNode(scopeOf(config, command), config, node))
+    .map(({ name }) => name);
 }
 
 /** Returns a problem for each node outside the guest's failover domain on which the guest is running. */

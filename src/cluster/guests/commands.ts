@@ -43,7 +43,7 @@ import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
 import { providedFor } from '#src/preflight/provided.ts';
-import { type AddingDeps, addGuestToCluster, errorsIn } from './add.ts';
+import { type AddingDeps, addGuestToCluster, errorsIn, withCopyNodes } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import { changedGuests } from './changed-guests.ts';
 import type { DeviceCheck } from './device-check.ts';
@@ -265,18 +265,11 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
       );
     },
     devices: async (name) => ({ nodes: await askMembers(deps, 'guest-devices', { name }, NO_DEVICES) }),
-    add: (command) =>
-      tracked(
-        command,
-        addGuestToCluster(
-          {
-            ...deps,
-            config: deps.config,
-            inspect: async () => (await inspect([command.name], command)).guests[0],
-          },
-          command,
-        ),
-      ),
+    async add(given) {
+      const command = await withCopyNodes(deps.ports, deps.config(), given);
+      const inspectGuest = async () => (await inspect([command.name], command)).guests[0];
+      return tracked(command, addGuestToCluster({ ...deps, inspect: inspectGuest }, command));
+    },
     addSeveral: (command) =>
       tracked(
         undefined,

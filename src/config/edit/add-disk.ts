@@ -1,9 +1,8 @@
 /** Adds the storage of another disk to a guest's service in the text of a cluster.xml, so that nothing restarts. */
 
+import { attributesOf, escaped } from '#src/config/xml/attributes.ts';
 import { type Edit, type EditedText, editCluster, insertionBefore } from '../xml/edit.ts';
 import type { ElementPlace } from '../xml/places.ts';
-import { readTree } from '../xml/tree.ts';
-import { escaped } from './add-guest.ts';
 
 export interface DiskStorage {
   /** The resources that activate the disk. */
@@ -41,13 +40,6 @@ export function guestPlaces(
   });
   const service = places.findLast(({ path, start }) => path.length === 3 && start <= (vm?.start ?? -1));
   return vm && service && { vm, service };
-}
-
-export function attributesOf(
-  text: string,
-  { start, inside }: ElementPlace,
-): Readonly<Record<string, string>> {
-  return readTree(text.slice(start, inside).replace(/\/?>$/, '/>'))?.attributes ?? {};
 }
 
 function dependency(text: string, { start, inside }: ElementPlace, id: string): Edit {

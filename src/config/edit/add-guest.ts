@@ -1,5 +1,7 @@
 /** Adds a guest to the text of a cluster.xml, preserving its comments, order and formatting. */
+
 import { GUEST_INSIDE } from '#src/config/grammar/services.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { type EditedText, editCluster, insertion } from '#src/config/xml/edit.ts';
 
 export interface NewGuest {
@@ -58,8 +60,4 @@ function element({ name, domain, drbd, volumes, attributes = {} }: NewGuest): re
     Object.hasOwn(GUEST_INSIDE, key) ? 'service' : 'vm',
   );
   return [`<service ${text(service)}>`, ...disks, `  <vm ${text(vm)}/>`, '</service>'];
-}
-
-export function escaped(value: string): string {
-  return value.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('"', '&quot;');
 }

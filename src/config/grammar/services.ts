@@ -73,6 +73,11 @@ export const HEALTH = element({
 const COMMON = {
   name: must(NAME, 'The name. Commands refer to it as `service:NAME` or `vm:NAME`.'),
   domain: may(TEXT, 'The failover domain. Without one, all nodes are equally preferred.'),
+  nodes: may(
+    TEXT,
+    "The only nodes that may run the service, separated by spaces or commas. With more than two nodes, Picket's commands set it to the nodes that have the service's DRBD copies.",
+    'all nodes',
+  ),
   autostart: may(
     FLAG,
     'Start the service automatically. With `no`, it stays disabled until an operator enables it.',
@@ -164,7 +169,7 @@ export const SERVICE = element(
     ...COMMON,
     instances: may(
       choice('1', 'all'),
-      'With `all`, one instance named `service:NAME@NODE` runs on every node, or on every node of a restricted domain. Not available for guests.',
+      'With `all`, one instance named `service:NAME@NODE` runs on every node, or on every node that `nodes` and a restricted domain allow. Not available for guests.',
       '1',
     ),
     ...ignoring({

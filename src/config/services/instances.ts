@@ -1,10 +1,12 @@
 /** `instances="all"`: one service instance per node, which can run only on that node. */
+
 import type { FailoverDomain, NodeConfig, ServiceConfig } from '../model.ts';
+import { allowsNode } from './may-run.ts';
 import type { ServiceEntry } from './services.ts';
 
 /**
- * Returns services in file order and instances in node ID order. A restricted domain limits the instances to its
- * nodes. If there are no nodes, as in a partial file, the service is not expanded.
+ * Returns services in file order and instances in node ID order. Only the allowed nodes get an instance.
+ * If there are no nodes, as in a partial file, the service is not expanded.
  */
 export function expandInstances(
   entries: readonly ServiceEntry[],
@@ -14,10 +16,7 @@ export function expandInstances(
   const all = entries.flatMap((entry) => {
     const { service, everywhere } = entry;
     if (!everywhere || nodes.length === 0) return [{ service, entry }];
-    const domain = domains.find(({ name }) => name === service.domain);
-    const allowed = nodes.filter(({ id }) => {
-      return domain?.restricted !== true || domain.members.some(({ node }) => node === id);
-    });
+    const allowed = nodes.filter((node) => allowsNode(service, { domains }, node));
     return allowed.map((node) => ({ service: instanceOn(service, node), entry }));
   });
   const seen = new Set<string>();

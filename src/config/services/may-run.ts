@@ -1,8 +1,21 @@
 /** Determines from cluster.xml alone which nodes may run a service. */
-import type { ClusterConfig, ServiceConfig } from '../model.ts';
+import type { ClusterConfig, NodeConfig, ServiceConfig } from '../model.ts';
 
-export function mayRunOn(service: ServiceConfig, { domains }: ClusterConfig, node: number): boolean {
-  if (service.only !== undefined && service.only !== node) return false;
-  const domain = domains.find(({ name }) => name === service.domain);
-  return domain?.restricted !== true || domain.members.some((member) => member.node === node);
+/** The settings that limit an existing or planned service to some nodes. */
+export type Scope = Partial<Pick<ServiceConfig, 'domain' | 'nodes'>>;
+
+export function allowsNode(
+  { domain: wanted, nodes }: Scope,
+  { domains }: Pick<ClusterConfig, 'domains'>,
+  { id, name }: Pick<NodeConfig, 'id' | 'name'>,
+): boolean {
+  if (nodes?.includes(name) === false) return false;
+  const domain =
+    wanted === undefined ? undefined : domains.find((one) => one.name.toLowerCase() === wanted.toLowerCase());
+  return domain?.restricted !== true || domain.members.some(({ node }) => node === id);
+}
+
+export function mayRunOn(service: ServiceConfig, config: ClusterConfig, id: number): boolean {
+  if (service.only !== undefined && service.only !== id) return false;
+  return allowsNode(service, config, { id, name: config.nodes.find((node) => node.id === id)?.name ?? '' });
 }

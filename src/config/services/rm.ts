@@ -91,7 +91,7 @@ export function readRm(
   const elements = element.children
     .filter(({ name }) => name === 'service' || name === 'vm')
     .map((each) => withDefaults(each, each.name, defaults));
-  const context = { domains: entries, resources, autoFailback, failbackDelay, problems };
+  const context = { nodes, domains: entries, resources, autoFailback, failbackDelay, problems };
   const read = readServices(elements, { ...context, guestAgent: agents.find('vm') });
   checkRelations(read, health);
   reportReading(reading, { domains: [...entries.values()], services: read }, element, problems);

@@ -11,7 +11,8 @@ import {
   STOP_FAILURES,
   VM,
 } from '../grammar/services.ts';
-import type { ResourceConfig, ServiceConfig } from '../model.ts';
+import type { FailoverDomain, NodeConfig, ResourceConfig, ServiceConfig } from '../model.ts';
+import { isSameNode } from '../node-names.ts';
 import { isWhole, parseFlag, splitWords } from '../reading/attribute-values.ts';
 import { type Attributes, readAttributes } from '../reading/attributes.ts';
 import { readOldFlag, warnAboutOldFlag } from '../reading/old-flags.ts';
@@ -26,6 +27,8 @@ import type { DomainEntry } from './domains.ts';
 import { readFailback } from './failback.ts';
 
 export interface ServiceContext {
+  /** Undefined in a partial file. */
+  readonly nodes: readonly NodeConfig[] | undefined;
   readonly domains: ReadonlyMap<string, DomainEntry>;
   readonly resources: ResourceReader;
   readonly autoFailback: ServiceConfig['autoFailback'];
@@ -74,6 +77,7 @@ function readService(element: XmlElement, context: ServiceContext): ServiceEntry
     kind,
     name,
     domain: domain?.domain.name,
+    nodes: readNodes(attributes, context.nodes, domain?.domain),
     autostart: readOldFlag(attributes, 'autostart', true),
     recovery: attributes.choice('recovery', RECOVERIES, 'restart'),
     onStopFailure:
@@ -179,6 +183,23 @@ function readDomain(
     attributes.error('domain', `unknown failoverdomain "${name}"`, suggestion(name, names));
   }
   return entry;
+}
+
+function readNodes(
+  attributes: Attributes,
+  nodes: ServiceContext['nodes'],
+  domain: FailoverDomain | undefined,
+): ServiceConfig['nodes'] {
+  const names = splitWords(attributes.text('nodes'));
+  if (names.length === 0 || nodes === undefined) return undefined;
+  const known = nodes.map(({ name }) => name);
+  const unknown = names.find((name) => !known.some((one) => isSameNode(one, name)));
+  const listed = nodes.filter((node) => names.some((name) => isSameNode(node.name, name)));
+  if (unknown !== undefined)
+    attributes.error('nodes', `unknown node "${unknown}"`, suggestion(unknown, known));
+  else if (domain?.restricted && !listed.some(({ id }) => domain.members.some(({ node }) => node === id)))
+    attributes.error('nodes', `none of these nodes is in the restricted failoverdomain "${domain.name}"`);
+  return listed.map(({ name }) => name);
 }
 
 /** rgmanager accepted "yes" or any positive number. */

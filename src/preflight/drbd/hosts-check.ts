@@ -57,14 +57,16 @@ export function hostComplaints(
     found.push(
       error(
         `the service may run on ${listed(lacking)}, where DRBD has no copy of ${name}`,
-        `add "on ${lacking[0]}" to ${file}, or exclude the node with a restricted failoverdomain`,
+        copies.length < 2
+          ? `add "on ${lacking[0]}" to ${file}`
+          : `set nodes="${copies.flatMap(({ meant }) => meant.map((node) => node.name)).join(' ')}" on the service`,
       ),
     );
   if (idle.length > 0)
     found.push(
       error(
         `DRBD has a copy on ${listed(idle)}, where the service is not allowed to run, so that copy can never take over`,
-        `remove the host from ${file}, or add ${idle[0]} to the failoverdomain`,
+        `remove the host from ${file}, or add ${idle[0]} to the failoverdomain or nodes of the service`,
       ),
     );
   const own = all.find(({ meant }) => meant.some((node) => node.name === here));

@@ -11,8 +11,7 @@ import { type DrbdDefinition, type DrbdHost, hasCopy, parseDefinitions, valuesOf
 import { nodesMeant } from './hosts-check.ts';
 
 export const MOVE_COPIES = 'see "Move the DRBD copies to another node" in docs/runbooks.md';
-export const REPLACE_HOST =
-  'To replace the hardware, keep the node and follow "Replace a host" in docs/runbooks.md';
+export const REPLACE_HOST = 'To replace the hardware, follow "Replace a host" in docs/runbooks.md';
 
 /** A resource that a host defines. */
 export interface CopyHolders {
@@ -21,7 +20,7 @@ export interface CopyHolders {
   readonly nodes: readonly string[];
 }
 
-function resourcesOf(services: readonly ServiceConfig[]): readonly string[] {
+export function resourcesOf(services: readonly ServiceConfig[]): readonly string[] {
   return services
     .flatMap(startOrder)
     .flatMap(({ type, attributes }) => attributes[type === 'drbd' ? 'resource' : 'drbd_resource'] ?? []);

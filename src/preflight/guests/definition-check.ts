@@ -2,7 +2,7 @@
  * Has the local libvirt validate and complete a definition, without changing the guest. libvirt has no dry run, so the
  * text is defined under another name and UUID, read back, and undefined. That copy never starts.
  */
-import { escaped } from '#src/config/edit/add-guest.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import type { Files } from '#src/host/ports.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';

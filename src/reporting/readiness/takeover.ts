@@ -10,6 +10,7 @@ import { repairNetwork } from '#src/conditions/networks.ts';
 import { picket } from '#src/conditions/picket.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { memoryShortage } from '#src/resources/rules/memory.ts';
 import type { NodeRank } from '#src/resources/rules/placement.ts';
@@ -292,9 +293,10 @@ function withDependents(index: ServiceIndex, services: readonly ServiceConfig[])
 
 /** Whether cluster.xml allows the service, or one that it depends on, only on this node. */
 function isBound(survey: Survey, index: ServiceIndex, service: ServiceConfig, node: NodeId): boolean {
-  const domain = survey.config.domains.find(({ name }) => name === service.domain);
+  const { config } = survey;
   if (service.only !== undefined) return service.only === node;
-  if (domain?.restricted === true && domain.members.every((member) => member.node === node)) return true;
+  const allowed = config.nodes.filter(({ id }) => mayRunOn(service, config, id));
+  if (allowed.length < config.nodes.length && allowed.every(({ id }) => id === node)) return true;
   return service.depend.some((id) => {
     const needed = index.find(id);
     return needed !== undefined && isBound(survey, index, needed, node);
@@ -310,7 +312,12 @@ function whyDown(survey: Survey, service: ServiceConfig, ranks: readonly NodeRan
     objections.every(({ kind }) => kind !== 'domain' && kind !== 'only'),
   );
   if (allowed.length === 0)
-    return [{ kind: 'domain', text: `no other node of failover domain ${service.domain} is online` }];
+    return [
+      {
+        kind: 'domain',
+        text: `no other node of ${service.nodes ? id : `failover domain ${service.domain}`} is online`,
+      },
+    ];
   return allowed.flatMap((rank): readonly Cause[] => {
     const { node } = rank;
     const [first] = rank.objections;

@@ -135,6 +135,7 @@ function rulesOf(
   return [
     service.only === undefined ? '' : `the instance of ${service.instanceOf} on ${nodeName(service.only)}`,
     domain === undefined ? '' : domainRule(domain, nodeName),
+    service.nodes === undefined ? '' : `runs only on ${service.nodes.join(', ')}`,
     service.depend.length === 0 ? '' : dependRule(service),
     exclusive[service.exclusive],
     ...apartGroups(service).map((group) => `kept apart from the other services in group ${group}`),

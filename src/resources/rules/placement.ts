@@ -260,7 +260,9 @@ function ownObjections(
 ): readonly Objection[] {
   const isOutside = domain?.restricted === true && preferenceOf(node.id, domain) === OUTSIDE_DOMAIN;
   const isReady = node.member && node.notReady === undefined;
-  if (isReady && !isOutside && service.only === undefined && failure === undefined) return NONE;
+  const isUnlisted = service.nodes?.includes(node.name) === false;
+  if (isReady && !isOutside && !isUnlisted && service.only === undefined && failure === undefined)
+    return NONE;
   if (service.only !== undefined && service.only !== node.id)
     return [{ kind: 'only', message: 'this instance belongs to another node', passing: false }];
   const found: Objection[] = [];
@@ -279,6 +281,12 @@ function ownObjections(
     found.push({
       kind: 'domain',
       message: `not in restricted failover domain ${domain.name}`,
+      passing: false,
+    });
+  else if (isUnlisted)
+    found.push({
+      kind: 'domain',
+      message: `not among the service's nodes (${service.nodes?.join(', ')})`,
       passing: false,
     });
   if (failure !== undefined && now < failure.retryAt) {

@@ -2,7 +2,7 @@
 import { FIRST_GENERATION, usableSize, volumeAt } from './lvm.ts';
 import { type Programs, refuse } from './program.ts';
 import { connectedReplicas, replicaOf, resize } from './replication.ts';
-import { type Host, isOpen, peerOf, type World } from './state.ts';
+import { type Host, hostsWith, isOpen, type World } from './state.ts';
 
 function parseResource(text: string) {
   const field = (pattern: RegExp): string => pattern.exec(text)?.[1] ?? refuse('Parse error');
@@ -81,7 +81,7 @@ function status(world: World, host: Host, name: string): string {
   const local = `${name} role:${resource.role}\n  disk:${metadata.disk}\n`;
   if (resource.network === 'StandAlone') return local;
   if (resource.network === 'Connecting') return `${local}  peer connection:Connecting\n`;
-  const peer = replicaOf(world, peerOf(world, host), name);
+  const peer = replicaOf(world, hostsWith(world, host, name).find((one) => one !== host) ?? host, name);
   const direction = metadata.disk === 'UpToDate' ? 'SyncSource' : 'SyncTarget';
   return `${local}  peer role:${peer.resource.role}\n    replication:${metadata.disk === peer.metadata.disk ? 'Established' : direction} peer-disk:${peer.metadata.disk}\n`;
 }

@@ -1,7 +1,7 @@
 /** Models the DRBD 8.4 kernel module: the handshake, the resync and the online verification. */
 import { usableSize, volumeAt } from './lvm.ts';
 import { refuse } from './program.ts';
-import type { Host, Metadata, Resource, Volume, World } from './state.ts';
+import { type Host, hostsWith, type Metadata, type Resource, type Volume, type World } from './state.ts';
 
 const BYTES_PER_MS = (64 << 20) / 1_000;
 
@@ -19,7 +19,7 @@ export function replicaOf(world: World, host: Host, name: string): Replica {
 }
 
 export function connectedReplicas(world: World, name: string): readonly Replica[] {
-  const both = world.hosts.map((host) => replicaOf(world, host, name));
+  const both = hostsWith(world, world.hosts[0], name).map((host) => replicaOf(world, host, name));
   return both.every(({ resource }) => resource.network === 'Connected') ? both : refuse('Need a connection');
 }
 
@@ -46,9 +46,11 @@ export function resize(both: readonly Replica[], isAssumedClean = false): void {
 
 export function replicate(world: World, elapsed = 0): void {
   for (const name of new Set(world.hosts.flatMap(({ resources }) => [...resources.keys()]))) {
-    const [a, b] = world.hosts
+    const all = world.hosts
       .filter(({ resources }) => (resources.get(name)?.network ?? 'StandAlone') !== 'StandAlone')
       .map((host) => replicaOf(world, host, name));
+    const [a, b] = all.filter(({ host }) => hostsWith(world, world.hosts[0], name).includes(host));
+    for (const one of all) if (one !== a && one !== b) one.resource.network = 'Connecting';
     if (a === undefined || b === undefined || !canConnect(world, a.resource, b.resource)) {
       for (const one of [a, b])
         if (one) Object.assign(one.resource, { network: 'Connecting', verified: undefined });
@@ -60,8 +62,10 @@ export function replicate(world: World, elapsed = 0): void {
   }
 }
 
-function canConnect({ isLinkUp, blocked }: World, a: Resource, b: Resource): boolean {
-  const isBlocked = blocked !== undefined && a.addresses.some((address) => address.startsWith(blocked));
+function canConnect({ isLinkUp, blocked, unplugged }: World, a: Resource, b: Resource): boolean {
+  const isBlocked = [blocked, unplugged].some(
+    (prefix) => prefix && a.addresses.some((address) => address.startsWith(prefix)),
+  );
   return isLinkUp && !isBlocked && String(a.addresses) === String(b.addresses) && a.secret === b.secret;
 }
 

@@ -133,7 +133,7 @@ export async function run(world: World, planner: Planner, faults: Faults = {}): 
   const absent = config.nodes.filter(({ name }) => name === world.away);
   const nodes = config.nodes
     .filter((node) => !absent.includes(node))
-    .map((node) => createNode(node, remote(world.hosts[node.id === 1 ? 0 : 1])));
+    .map((node) => createNode(node, remote(world.hosts[node.id - 1] ?? world.hosts[1])));
   const local = nodes[0] ?? fail('there are no nodes');
   const client = createClient(world, (text) => admit(local.name, text));
   const result = await planner({

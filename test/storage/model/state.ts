@@ -1,4 +1,4 @@
-/** The state of two modeled hosts. It is plain data, so tests can clone and compare it. */
+/** The state of the modeled hosts. It is plain data, so tests can clone and compare it. */
 export const GIB: number = 2 ** 30;
 
 /** A label stands for the data of a volume or image. */
@@ -90,7 +90,7 @@ export interface Host {
 }
 
 export interface World {
-  hosts: [Host, Host];
+  hosts: [Host, Host, ...Host[]];
   sharedGroup?: Group | undefined;
   sharedFiles: Host['files'];
   clusterXml: string;
@@ -107,6 +107,8 @@ export interface World {
   isLinkUp: boolean;
   /** The network in which a firewall blocks DRBD, such as `192.0.2.`. */
   blocked?: string;
+  /** The address whose cable is not connected. */
+  unplugged?: string;
   /** The largest ping that passes between the hosts. */
   longestPing?: number;
   /** The speed that the network cards report, in Mbit/s. */
@@ -136,6 +138,12 @@ export function bareHost(name: string): Host {
 
 export function peerOf({ hosts }: World, host: Host): Host {
   return hosts[0] === host ? hosts[1] : hosts[0];
+}
+
+/** The hosts that have the resource up with the same addresses as this one, including itself. */
+export function hostsWith({ hosts }: World, host: Host, name: string): readonly Host[] {
+  const key = ({ resources }: Host): string => String(resources.get(name)?.addresses);
+  return hosts.length === 2 ? hosts : hosts.filter((one) => key(one) === key(host));
 }
 
 export function putFile(files: Host['files'], path: string, content: string, mode = 0o644): void {

@@ -4,7 +4,7 @@ import { crc32 } from 'node:zlib';
 import { usableSize, volumeAt } from './lvm.ts';
 import { type Call, type Programs, refuse } from './program.ts';
 import { replicaOf } from './replication.ts';
-import { filesFor, GIB, type Host, type Medium, peerOf, putFile, type World } from './state.ts';
+import { filesFor, GIB, type Host, hostsWith, type Medium, peerOf, putFile, type World } from './state.ts';
 
 /** Opens a file or device. `media` are the copies that a write reaches. */
 export function openDisk(
@@ -19,7 +19,7 @@ export function openDisk(
   }
   const { resource, metadata } = replicaOf(world, host, name);
   if (resource.role !== 'Primary') refuse(`${path}: Wrong medium type`);
-  const hosts = resource.network === 'Connected' ? world.hosts : [host];
+  const hosts = resource.network === 'Connected' ? hostsWith(world, host, name) : [host];
   return { size: metadata.size, media: hosts.map((one) => replicaOf(world, one, name).volume) };
 }
 
@@ -48,8 +48,9 @@ export const SYSTEM_QUERIES: Programs = {
     ]);
   },
   'ip route': ({ has }) => (has('get') ? '[{"dev":"eno2"}]' : '[{"dst":"default","dev":"br0"}]'),
-  ping: ({ world, value }) =>
-    Number(value('-s')) <= (world.longestPing ?? Infinity) || refuse('100% packet loss'),
+  ping: ({ world, value, last }) =>
+    (Number(value('-s')) <= (world.longestPing ?? Infinity) && last !== world.unplugged) ||
+    refuse('100% packet loss'),
   cksum: (call) => `${crc32(fileAt(call, call.last).content)} 0 ${call.last}\n`,
   stat: (call) =>
     call.operands

@@ -1,12 +1,13 @@
 /** Divides a saved cluster.xml into the elements that a recovery adds, and those that the operator must set up again. */
+
 import type { Cluster } from '#src/apps/storage/node.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
-import { escaped } from '#src/config/edit/add-guest.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { CONFIG_FILE } from '../manifest.ts';
 import { RESTIC_PREFIX } from '../restic/location.ts';

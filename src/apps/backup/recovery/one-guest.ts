@@ -1,11 +1,12 @@
 /** The restore of one guest within a recovery. It never changes the disks of a guest that is in cluster.xml. */
+
 import { STARTING } from '#src/apps/storage/designs/design.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import type { Plan, Step } from '#src/apps/storage/plan.ts';
 import { applyEdit, shutdownStep, waitUntilStarted } from '#src/apps/storage/services.ts';
 import { listed } from '#src/conditions/format.ts';
-import { escaped } from '#src/config/edit/add-guest.ts';
 import { guestsOf } from '#src/config/guests.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { editCluster } from '#src/config/xml/edit.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { planGuestRestore, type RestoreRequest } from '../restore/guest-restore.ts';

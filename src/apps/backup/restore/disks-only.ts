@@ -1,11 +1,13 @@
 /** `picket guest restore --disks-only`, for any hypervisor. It changes neither libvirt nor cluster.xml. */
+
 import { withDisks, withoutDisks } from '#src/apps/storage/copies/definition.ts';
 import type { SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
-import { type Inventory, nodesOfDomain } from '#src/apps/storage/inventory.ts';
-import { fail, namesOf } from '#src/apps/storage/node.ts';
+import type { Inventory } from '#src/apps/storage/inventory.ts';
+import { namesOf } from '#src/apps/storage/node.ts';
 import { onEach, type Plan } from '#src/apps/storage/plan.ts';
+import { localNodesIn } from '#src/apps/storage/scope.ts';
 import { listed } from '#src/conditions/format.ts';
 import { commandLine } from '#src/conditions/step.ts';
 import { guestsOf } from '#src/config/guests.ts';
@@ -34,9 +36,8 @@ export async function planDisksOnly(
   const service = inventory.config.services.find(
     ({ id }) => id === guestsOf(inventory.config).get(name)?.service,
   );
-  const nodes = nodesOfDomain(inventory, request.domain ?? service?.domain);
-  if (!nodes.includes(inventory.local))
-    fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  const scope = request.domain === undefined ? (service ?? {}) : request;
+  const nodes = localNodesIn(inventory, scope);
   const given = await givenPaths(inventory, name, [identity, 'disks-only'], sources, request);
   const { layout } = given;
   const paths = new Map(layout.disks.map((disk) => [disk.target, disk.name]));

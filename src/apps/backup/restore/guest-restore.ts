@@ -1,4 +1,5 @@
 /** `picket guest restore`: a rollback if the guest exists, a clone with `--as`, and otherwise a recovery. */
+
 import {
   isKvm,
   parseAnyDefinition,
@@ -11,10 +12,11 @@ import { sharedResources } from '#src/apps/storage/designs/design.ts';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
-import { type Inventory, nodesOfDomain, takeInventory } from '#src/apps/storage/inventory.ts';
+import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import type { Plan, Step } from '#src/apps/storage/plan.ts';
 import { progressMeter } from '#src/apps/storage/progress.ts';
+import { nodesIn, placed } from '#src/apps/storage/scope.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
@@ -72,6 +74,7 @@ const REPEATED_OPTIONS = [
   'as',
   'definition',
   'pool',
+  'peer',
   'link',
   'domain',
   'connect',
@@ -161,16 +164,19 @@ export async function planGuestRestore(
     fail(
       `${name} exists, and keeps its settings in cluster.xml. Omit --domain and --set, and use: picket config edit`,
     );
+  function newSettings(): RestoredSettings {
+    const own = restoredSettings(cluster.config, manifest.service, request, isClone);
+    const { domain: _, ...wanted } = request;
+    return given
+      ? own
+      : { ...own, nodes: placed(inventory, { ...wanted, ...own }, layout.disks[0]?.name).nodes };
+  }
   const settings: RestoredSettings =
     present === undefined
-      ? restoredSettings(cluster.config, manifest.service, request, isClone)
-      : {
-          ...(present.service.domain !== undefined && { domain: present.service.domain }),
-          warnings: [],
-          hostAccess: [],
-        };
+      ? newSettings()
+      : { domain: present.service.domain, nodes: present.service.nodes, warnings: [], hostAccess: [] };
 
-  const nodes = nodesOfDomain(inventory, settings.domain);
+  const nodes = nodesIn(inventory, settings);
   const guarded = guardedConsoles(present === undefined ? '' : await presentDefinition(inventory, present));
   const consoles =
     request.definition === undefined

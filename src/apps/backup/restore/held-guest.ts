@@ -3,17 +3,18 @@
  * survive an interruption. Its `<service>` remains, for the status and for the services that depend on it. A standalone
  * `<vm>` gets an empty service as a placeholder.
  */
-import { attributesOf, guestPlaces } from '#src/config/edit/add-disk.ts';
-import { escaped } from '#src/config/edit/add-guest.ts';
+
+import { guestPlaces } from '#src/config/edit/add-disk.ts';
 import { type Hold, heldComment, heldGuests } from '#src/config/edit/held-guests.ts';
 import type { ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
+import { attributesOf, escaped } from '#src/config/xml/attributes.ts';
 import { type Edit, type EditedText, editCluster, removal } from '#src/config/xml/edit.ts';
 import { type ElementPlace, elementPlaces } from '#src/config/xml/places.ts';
 
 type Result = EditedText | { readonly problem: string };
 
-export type GuestService = Pick<ServiceConfig, 'id' | 'kind' | 'domain' | 'depend'>;
+export type GuestService = Pick<ServiceConfig, 'id' | 'kind' | 'domain' | 'nodes' | 'depend'>;
 
 export type Holder = Omit<Hold, 'service'>;
 
@@ -31,12 +32,13 @@ export function heldService(text: string, guest: string): GuestService | undefin
   const body = released.text.replace(/^\uFEFF/, '');
   const { service } = guestPlaces(body, elementPlaces(body), guest) ?? {};
   if (service === undefined) return undefined;
-  const { domain, depend } = attributesOf(body, service);
+  const { domain, nodes, depend } = attributesOf(body, service);
   const kind = service.name === 'vm' ? 'vm' : 'service';
   return {
     id: `${kind}:${nameAt(body, service)}`,
     kind,
     domain: domain || undefined,
+    nodes: nodes ? splitWords(nodes) : undefined,
     depend: splitWords(depend),
   };
 }

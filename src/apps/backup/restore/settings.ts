@@ -36,7 +36,10 @@ export function restoredSettings(
   isClone: boolean,
 ): RestoredSettings {
   const { domain: assigned, ...overrides } = given.attributes ?? {};
-  const inherited = Object.entries(stored.attributes).filter(([key]) => !Object.hasOwn(overrides, key));
+  // The nodes follow from the new disks.
+  const inherited = Object.entries(stored.attributes).filter(
+    ([key]) => key !== 'nodes' && !Object.hasOwn(overrides, key),
+  );
   const isDropped = ([key, value]: readonly [string, string]): boolean =>
     NEVER.includes(key) ||
     // A backup has no secrets.

@@ -3,6 +3,7 @@
  * after a reboot, and only for those can a survivor prove that its copy is current (S6). In the guest's own service, a
  * fault of these disks would prevent its failover.
  */
+
 import { removeService } from '#src/apps/setup/remove-service.ts';
 import { stemOf } from '#src/apps/storage/copies/layout.ts';
 import { type Disk, hasTag, OWNED } from '#src/apps/storage/designs/design.ts';
@@ -11,9 +12,11 @@ import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import type { Step } from '#src/apps/storage/plan.ts';
 import { applyEdit, type Edit } from '#src/apps/storage/services.ts';
 import { listed } from '#src/conditions/format.ts';
-import { addToRm, diskElements, escaped } from '#src/config/edit/add-guest.ts';
+import { addToRm, diskElements } from '#src/config/edit/add-guest.ts';
 import { SNAPSHOT_SERVICE } from '#src/config/edit/held-guests.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import type { Scope } from '#src/config/services/may-run.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { editCluster } from '#src/config/xml/edit.ts';
 import { sameJson } from '#src/host/json.ts';
 
@@ -28,13 +31,16 @@ export function idleResources(disks: readonly Disk[]): readonly string[] {
 }
 
 /** Leaves exactly these resources in the service, or removes it if there are none. */
-export function idleEdit(guest: string, resources: readonly string[], domain?: string): Edit {
+export function idleEdit(guest: string, resources: readonly string[], { domain, nodes }: Scope): Edit {
   const id = idleService(guest);
+  const limits = Object.entries({ domain, nodes: nodes?.join(' ') }).flatMap(([key, value]) =>
+    value === undefined ? [] : ` ${key}="${escaped(value)}"`,
+  );
   return (text) => {
     const without = removeService(text, id);
     if (resources.length === 0) return 'problem' in without ? editCluster(text, () => []) : without;
     return addToRm('problem' in without ? text : without.text, [
-      `<service name="${id.slice('service:'.length)}" autostart="0"${domain === undefined ? '' : ` domain="${escaped(domain)}"`}>`,
+      `<service name="${id.slice('service:'.length)}" autostart="0"${limits.join('')}>`,
       ...diskElements(resources.toSorted()).map((line) => `  ${line}`),
       '</service>',
     ]);
@@ -46,7 +52,7 @@ export function idleSteps(
   cluster: Cluster,
   guest: string,
   resources: readonly string[],
-  domain?: string,
+  scope: Scope = {},
 ): readonly Step[] {
   const id = idleService(guest);
   const service = cluster.config.services.find((one) => one.id === id);
@@ -61,7 +67,7 @@ export function idleSteps(
           ? `Remove ${id} from cluster.xml`
           : `Keep ${listed(resources)} replicated in the disabled ${id}`,
       run: () =>
-        applyEdit(cluster, `the snapshot of ${guest} has changed`, idleEdit(guest, resources, domain)),
+        applyEdit(cluster, `the snapshot of ${guest} has changed`, idleEdit(guest, resources, scope)),
     },
   ];
 }

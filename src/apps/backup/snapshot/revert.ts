@@ -2,6 +2,7 @@
  * `picket guest revert`: the switch of a rollback, between the two sets of a snapshot. Both sets are recorded before the
  * guest leaves cluster.xml, so an interrupted switch can be finished in either direction.
  */
+
 import { withAbsentNodes } from '#src/apps/storage/absent-nodes.ts';
 import { parseDefinition, withDisks, withoutDisks } from '#src/apps/storage/copies/definition.ts';
 import { readFirmwareFiles } from '#src/apps/storage/copies/firmware-files.ts';
@@ -15,9 +16,10 @@ import { requireComplete } from '#src/apps/storage/disk-create.ts';
 import { planAddition } from '#src/apps/storage/guest-addition.ts';
 import { serviceOf } from '#src/apps/storage/guest-disks.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
-import { type Inventory, nodesOfDomain, takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
+import { type Inventory, takeInventory, usersOf } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail, namesOf } from '#src/apps/storage/node.ts';
 import type { Plan, Report, Step } from '#src/apps/storage/plan.ts';
+import { localNodesIn, nodesIn } from '#src/apps/storage/scope.ts';
 import {
   type DiskSet,
   deletionAdvice,
@@ -182,7 +184,7 @@ async function newSwitch(
   const { own = [], others = [] } = Object.groupBy(dataDisks(inactive.definition), ({ target }) =>
     targets.includes(target) ? 'own' : 'others',
   );
-  const nodes = nodesOfDomain(inventory, service.domain);
+  const nodes = nodesIn(inventory, service);
   const consoles = await withLocalConsoles(
     nodes,
     saved,
@@ -262,9 +264,7 @@ async function planSwitch(
 ): Promise<Plan> {
   const { client } = inventory;
   const { name, service, isHeld } = present;
-  const allowed = nodesOfDomain(inventory, service.domain);
-  if (!allowed.includes(inventory.local))
-    fail(`run this command on one of the guest's nodes: ${namesOf(allowed)}`);
+  localNodesIn(inventory, service);
   const archive = `${mediaDirectory(name)}/before-revert`;
   const domain = withoutConflicts(inventory, { verb: 'restore', domain: domainOf(arriving) });
   const released = disksOf(inventory, leaving).filter(
@@ -306,7 +306,7 @@ async function planSwitch(
         ],
     args: [REVERT, name, ...(undo ? ['--undo'] : []), ...(force ? ['--force'] : [])],
     shutdown: boundedShutdown(inventory, name, service.id, shutdownTimeout),
-    whileHeld: idleEdit(name, idleResources(released), service.domain),
+    whileHeld: idleEdit(name, idleResources(released), service),
     afterShutdown: [{ text: 'Save the present firmware state on all nodes', run: saveState }],
   });
   const inactiveTargets = dataDisks(arriving.definition)
@@ -318,12 +318,12 @@ async function planSwitch(
     ...rollback.beforeCopy,
     ...added.flatMap(({ activation }) => activation),
     ...rollback.steps,
-    ...idleSteps(inventory, name, idleResources(released), service.domain),
+    ...idleSteps(inventory, name, idleResources(released), service),
     ...replacementSteps(inventory, {
       domain,
       firmware: decodeFirmware(arriving),
       archive,
-      settings: { force, ...(service.domain !== undefined && { domain: service.domain }) },
+      settings: { force, domain: service.domain, nodes: service.nodes },
       service: rollback.service,
     }),
     {
@@ -341,7 +341,7 @@ async function planSwitch(
     `Its disks have ${stateText(record.time, !undo, arriving)}.`,
     `Its previous disks are kept: ${listed(keptDisks)}. To switch back to them, run: picket guest revert ${name}${undo ? '' : ' --undo'}`,
   ];
-  return withAbsentNodes(inventory, service.domain, `the guest ${name}`, {
+  return withAbsentNodes(inventory, service, `the guest ${name}`, {
     steps,
     warnings: [...warnings, ...rollback.warnings, ...findings],
     result: () => ({ ...addition.result(notes), changed: true, keptDisks }),

@@ -1,4 +1,5 @@
 /** `picket guest snapshot`: copies one point in time of a guest to new disks. It is usable only once its record is `ready`. */
+
 import { parseDefinition } from '#src/apps/storage/copies/definition.ts';
 import { onNewDisks } from '#src/apps/storage/copies/guest-copy.ts';
 import { stemOf } from '#src/apps/storage/copies/layout.ts';
@@ -6,15 +7,10 @@ import { type Disk, INCOMPLETE } from '#src/apps/storage/designs/design.ts';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import { diskName, planDisks } from '#src/apps/storage/guest-disks.ts';
 import { convertImage } from '#src/apps/storage/images/convert.ts';
-import {
-  choosePool,
-  type Inventory,
-  nodesOfDomain,
-  requireDisk,
-  takeInventory,
-} from '#src/apps/storage/inventory.ts';
+import { choosePool, type Inventory, requireDisk, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
 import { type Plan, type Report, runAll, type Step } from '#src/apps/storage/plan.ts';
+import { localNodesIn } from '#src/apps/storage/scope.ts';
 import {
   deletionAdvice,
   diskId,
@@ -55,7 +51,7 @@ export async function planSnapshot(
   cluster: Cluster,
   name: string,
   source: SnapshotSource,
-  request: Omit<Placement, 'domain'>,
+  request: Pick<Placement, 'pool' | 'link'>,
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const { clock, local } = inventory;
@@ -67,9 +63,7 @@ export async function planSnapshot(
   const { stored = fail(`the cluster has no definition of ${name}. Start the guest once, and try again`) } =
     present;
   parseDefinition(Buffer.from(stored), `the definition of ${name}`);
-  const { domain } = present.service;
-  const nodes = nodesOfDomain(inventory, domain);
-  if (!nodes.includes(local)) fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  const nodes = localNodesIn(inventory, present.service);
 
   const preview = await source.preview();
   const own = dataDisks(stored).flatMap((drive) => diskAt(inventory, drive.source)?.name ?? []);
@@ -96,7 +90,13 @@ export async function planSnapshot(
   const marked = inventory.disks.map((disk) =>
     leftovers.includes(disk) ? { ...disk, tags: disk.tags.map((tags) => [...tags, INCOMPLETE]) } : disk,
   );
-  const disks = await planDisks({ ...inventory, disks: marked }, nodes, wanted, { ...request, pool }, false);
+  const disks = await planDisks(
+    { ...inventory, disks: marked },
+    nodes,
+    wanted,
+    { ...request, pool, domain: present.service.domain, nodes: present.service.nodes },
+    false,
+  );
   requirePlaceFor(present.service, disks.service);
 
   let record: SnapshotRecord = {
@@ -153,7 +153,7 @@ export async function planSnapshot(
       undo: async () => runAll((await planSnapshotDelete(cluster, name)).steps),
     },
     { text: 'Save the definition and the firmware state on all nodes', run: store, commits: true },
-    ...idleSteps(inventory, name, disks.service.drbd, domain),
+    ...idleSteps(inventory, name, disks.service.drbd, present.service),
   ];
   return {
     steps,
@@ -182,7 +182,7 @@ function existingSnapshot(
   return {
     steps: [
       ...recordSteps(inventory, name, record, 'Save the existing snapshot on all nodes'),
-      ...idleSteps(inventory, name, idleResources(disksOf(inventory, record.inactive)), service.domain),
+      ...idleSteps(inventory, name, idleResources(disksOf(inventory, record.inactive)), service),
     ],
     result: () => ({ ok: false, message }),
   };

@@ -1,8 +1,9 @@
 /** Exports one point in time of a running guest, with a pull-mode backup job of libvirt. */
+
 import { readHandoverNote } from '#src/agents/vm/handover-note.ts';
 import { type Drive, drivesOf } from '#src/apps/storage/managed-guest.ts';
 import { fail } from '#src/apps/storage/node.ts';
-import { escaped } from '#src/config/edit/add-guest.ts';
+import { escaped } from '#src/config/xml/attributes.ts';
 import { readTree } from '#src/config/xml/tree.ts';
 import { type Millis, readTextOrEmpty } from '#src/host/ports.ts';
 import { type BackupRecord, bootTime, JOB_SOCKET } from '#src/libvirt/backup-record.ts';

@@ -1,9 +1,10 @@
 /** The future cluster nodes and their witness, each with a root shell that is local or connected over SSH. */
 
-import { type HostInventory, readInventory } from '#src/apps/setup/inventory.ts';
+import { type HostInventory, PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
 import type { WitnessFacts } from '#src/apps/setup/witness-host.ts';
-import type { NodeConfig } from '#src/config/model.ts';
+import type { ClusterConfig, NodeConfig } from '#src/config/model.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
+import { type CopyHolders, copyHolders } from '#src/preflight/drbd/stranded-copies.ts';
 
 export interface SetupHost {
   readonly name: string;
@@ -91,4 +92,9 @@ export async function withShells<P extends { readonly open: OpenShell }, T>(
   } finally {
     for (const shell of shells) shell.close();
   }
+}
+
+export async function holdersOn(shell: Shell, config: ClusterConfig): Promise<readonly CopyHolders[]> {
+  const { stdout } = await shell.run(`${PATH_LINE}timeout 30 drbdadm dump-xml 2>/dev/null`, 60_000);
+  return copyHolders(stdout, config);
 }

@@ -15,6 +15,7 @@ import { user } from '#src/apps/cli/shared/user.ts';
 import { isProblem, readHost } from '#src/apps/setup/answers.ts';
 import type { TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
+import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
 import { commonRouter, heartbeatNetworks } from '#src/apps/setup/networks.ts';
@@ -30,13 +31,7 @@ import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
-import {
-  type CopyHolders,
-  copyHolders,
-  droppedCopies,
-  REPLACE_HOST,
-  removalRefusal,
-} from '#src/preflight/drbd/stranded-copies.ts';
+import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
@@ -44,7 +39,7 @@ import { fencingSummary, powerLossLines, withoutSecrets } from './fencing-summar
 import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
-import { reachHost, routeTo, type SetupHost, withShells } from './hosts.ts';
+import { holdersOn, reachHost, routeTo, type SetupHost, withShells } from './hosts.ts';
 import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
@@ -94,6 +89,10 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     const isListed = findNode(config.nodes, name) !== undefined;
     if (isListed && (session.client === undefined || !(await isHalfAdded(client, fresh))))
       throw new CliError(`${name} is already a cluster node`);
+    const hosts = await hostsOf(
+      config.nodes.filter((one) => one.name !== name),
+      ports,
+    );
     let edited = isListed ? { text, diff: [] } : unfinished;
     let secrets: readonly HostFile[] = [];
     if (edited === undefined || findNode(good(edited.text).nodes, name) === undefined) {
@@ -102,17 +101,14 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       if (missing.length > 0)
         throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
       const node = { name, ips: addressesOf(config, fresh), ...fencing.of(name) };
-      edited = valid(addNode(text, config, node));
+      edited = await withNode(session, hosts, node);
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);
     const file = fileOf(edited.text);
-    const hosts = await hostsOf(
-      config.nodes.filter((one) => one.name !== name),
-      ports,
-    );
     if (shell === undefined) throw new CliError(`copying the files to ${name} requires SSH access as root`);
     if (options.json !== true) for (const line of powerLossLines(grown, [name])) printError(line);
+    for (const line of wiringLines(grown, name)) ports.report(line);
     const driver = options.bmcWatchdog === false ? undefined : await timerDriver(config, hosts);
     const watchdogs = driver === undefined ? [] : planBmcWatchdogs(driver, grown, [fresh], ports.report);
     return applyChange(session, {
@@ -139,6 +135,34 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       },
     });
   });
+}
+
+/** Limits the services to the nodes of their DRBD copies, unless a node runs a release that would reject that attribute. */
+async function withNode(
+  session: Session,
+  hosts: readonly DaemonHost[],
+  node: NodeAnswers,
+): Promise<EditedText> {
+  const { client, config, text, digest: base, operation, options, ports } = session;
+  const holders = (await Promise.all(hosts.map(({ shell }) => holdersOn(shell, config)))).flat();
+  const [plain, limited] = [valid(addNode(text, config, node)), valid(addNode(text, config, node, holders))];
+  if (limited.text === plain.text || client === undefined || base === undefined) return limited;
+  const request = { text: limited.text, base, who: user(), why: '', dryRun: true, ...operation?.fields };
+  if ((await runSteps(client, options, () => client.rolling.applyConfig(request))).state !== 'refused')
+    return limited;
+  ports.report(
+    'The services are not limited to the nodes of their DRBD copies. Once all nodes are upgraded, see: picket doctor',
+  );
+  return plain;
+}
+
+function wiringLines({ heartbeat, replicationLink, nodes }: ClusterConfig, name: string): readonly string[] {
+  if (nodes.length !== 3 || replicationLink === undefined || heartbeat.links.length < 2) return [];
+  return [
+    `If link ${replicationLink} is a direct cable, it cannot reach ${name}, and status reports it as down there.`,
+    `  To keep three nodes, connect that link to a second switch. Until then, a failure of the first switch isolates ${name}.`,
+    `  To replace a server, keep the cable, and run next: picket node rebuild ${name} --replaces NODE`,
+  ];
 }
 
 /** An interrupted command may have activated the new file without starting the node, or an operator has only started it. */
@@ -208,11 +232,6 @@ export function nodeRemoveCommand(
     });
   };
   return inSession(client, `node remove ${name}`, options, remove, setupPorts);
-}
-
-async function holdersOn(shell: Shell, config: ClusterConfig): Promise<readonly CopyHolders[]> {
-  const { stdout } = await shell.run(`${PATH_LINE}timeout 30 drbdadm dump-xml 2>/dev/null`, RESTART_WITHIN);
-  return copyHolders(stdout, config);
 }
 
 function inSession(
@@ -343,7 +362,11 @@ function missingOptions({ yes, dryRun }: ChangeOptions, { asker }: SetupPorts): 
 function addressesOf({ nodes, heartbeat: { links } }: ClusterConfig, fresh: SetupHost): readonly string[] {
   const [model] = nodes;
   const ips = links.map((link) => model?.addresses.find((address) => address.link === link)?.ip ?? '');
-  const networks = valid(heartbeatNetworks([{ name: model?.name ?? '', ips, inventory: undefined }, fresh]));
+  const networks = heartbeatNetworks([{ name: model?.name ?? '', ips, inventory: undefined }, fresh]);
+  if (isProblem(networks))
+    throw new CliError(
+      `${networks.problem}\n  Every node requires an address on each link: ${listed(links)}. Configure it on ${fresh.name}, even if the cable is not connected yet.\n  A direct cable connects only two nodes, so a lasting third node requires a second switch. See "Add a node" in docs/maintenance.md`,
+    );
   return networks.map((network) => network.ips[1] ?? '');
 }
 

@@ -25,9 +25,10 @@ import { formatProblem } from '#src/config/reading/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
+import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { askFor } from './ask.ts';
 import { applyConfigText, currentConfig, good, isAgreed, type Standing } from './change.ts';
-import { type OpenShell, withShells } from './hosts.ts';
+import { holdersOn, type OpenShell, withShells } from './hosts.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 import { gatherParts, readKind, type ServiceOptions, serviceName } from './service-options.ts';
 
@@ -81,7 +82,11 @@ async function add(
   const found = await gatherParts(kind, serviceName(name), options, await offersOf(shell), asker);
   const parts = await withDevice(found, shell);
   if (parts.address !== undefined) await refuseAddress(parts.address, shell);
-  const edited = addToRm(standing.text, serviceLines(name, parts, options.domain));
+  const { config } = standing;
+  const { domain } = options;
+  const holders = parts.drbd === undefined ? [] : await holdersOn(shell, config);
+  const nodes = missingLimit(config, { domain }, [parts.drbd ?? ''], holders);
+  const edited = addToRm(standing.text, serviceLines(name, parts, domain, nodes));
   if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);
   good(edited.text);
   const output = options.json === true ? (): void => {} : print;

@@ -62,12 +62,16 @@ export function declareStorage(program: Command, end: End): void {
       '--accept-outdated <resource...>',
       "use the peer's copy of these resources even if it may lack the latest writes",
     )
+    .option(
+      '--replaces <node>',
+      'move the DRBD copies of that node to this one, while the guests keep running',
+    )
     .option('--no-ssh-keys', NO_SSH_KEYS)
     .addOption(
       new Option(
         '--pending',
         'wait until the node has rejoined, and copy only the disks and CD images that were created without it',
-      ).conflicts(['device', 'acceptOutdated']),
+      ).conflicts(['device', 'acceptOutdated', 'replaces']),
     )
     .action(async (node: string, options: RebuildRequest, command: Command) => {
       if (options.pending === true) {
@@ -75,7 +79,11 @@ export function declareStorage(program: Command, end: End): void {
         await end(command, (client) => waitForNode(client, node).then(() => 0));
       }
       const { planNodeRebuild } = await import('#src/apps/storage/node-rebuild.ts');
-      await run(command, (cluster) => planNodeRebuild(cluster, node, options));
+      await run(
+        command,
+        (cluster) => planNodeRebuild(cluster, node, options),
+        options.replaces === undefined ? 'change' : 'change-degraded',
+      );
     });
 
   planned(
@@ -154,9 +162,10 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     .argument('<name>', 'name of the new disk', newName)
     .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
     .addOption(
-      new Option('--attach <guest>', 'attach the disk to this guest, even while it is running').conflicts(
+      new Option('--attach <guest>', 'attach the disk to this guest, even while it is running').conflicts([
         'domain',
-      ),
+        'peer',
+      ]),
     )
     .action(async (name: string, options: DiskOptions, command: Command) => {
       const { attach } = options;

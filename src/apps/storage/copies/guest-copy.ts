@@ -6,6 +6,7 @@
  * the cluster discards the state that it has stored. The disks have a tag until the guest has started, which
  * distinguishes the repetition of an interrupted command from a new one.
  */
+
 import { guestsOf } from '#src/config/guests.ts';
 import { readTree, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { errorMessage } from '#src/host/ports.ts';
@@ -15,9 +16,10 @@ import { sharedResources } from '../designs/design.ts';
 import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '../guest-addition.ts';
 import { type GuestDisks, planDisks } from '../guest-disks.ts';
-import { type Inventory, nodesOfDomain } from '../inventory.ts';
+import type { Inventory } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
+import { localNodesIn, nodesIn } from '../scope.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
   type FirmwareFiles,
@@ -71,15 +73,13 @@ export function savedDefinition(archive: string): string {
 export async function planGuestCopy(inventory: Inventory, copy: GuestCopy): Promise<Plan> {
   const { verb, layout, settings, service } = copy;
   const name = textAt(copy.domain, 'name');
-  const nodes = nodesOfDomain(inventory, settings.domain);
-  if (!nodes.includes(inventory.local))
-    fail(`run this command on one of the guest's nodes: ${namesOf(nodes)}`);
+  const nodes = localNodesIn(inventory, settings);
   const domain = withoutConflicts(inventory, copy);
   const isDefined = layout.finished.length > 0;
   const managed = guestsOf(inventory.config).get(name)?.service;
   const disks = copy.disks ?? (await planDisks(inventory, nodes, layout.disks, settings, isDefined));
   const replicated = (plan: Plan): Plan =>
-    copy.disks === undefined ? withAbsentNodes(inventory, settings.domain, `the guest ${name}`, plan) : plan;
+    copy.disks === undefined ? withAbsentNodes(inventory, settings, `the guest ${name}`, plan) : plan;
   const addition = planAddition(inventory, name, disks, settings, managed ?? service?.id);
   const untag = (): Promise<void> => disks.setTag(layout.startingTag, false);
   const ending: readonly Step[] = [
@@ -144,7 +144,7 @@ export function replacementSteps(
 ): readonly Step[] {
   const { domain, settings, service } = copy;
   const name = textAt(domain, 'name');
-  const nodes = nodesOfDomain(inventory, settings.domain);
+  const nodes = nodesIn(inventory, settings);
   const files = placedFiles(domain, copy.firmware);
   const hasFirmware = Object.values(firmwarePathsOf(domain)).some((path) => path !== undefined);
   return [

@@ -9,9 +9,10 @@ import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings } from '../guest-addition.ts';
 import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
-import { attachmentsOf, type Inventory, nodesOfDomain, takeInventory, usersOf } from '../inventory.ts';
+import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
 import type { Plan, Step } from '../plan.ts';
+import { nodesIn, placed } from '../scope.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import { derivedUuid, element, parseDefinition, readDefinition, withChild } from './definition.ts';
 import { type FirmwareFiles, readFirmwareFiles } from './firmware-files.ts';
@@ -116,15 +117,13 @@ export async function planGuestImport(
     .filter(({ device, kind }) => device !== 'cdrom' && kind !== 'none');
   const { cpu } = request;
   const { absent = [] } = inventory;
+  const settings = placed(inventory, request, layout.disks[0]?.name);
   return planGuestCopy(stale.inventory, {
     verb: 'import',
-    domain:
-      cpu === undefined
-        ? domain
-        : await withCpu(local, nodesOfDomain(inventory, request.domain), domain, cpu),
+    domain: cpu === undefined ? domain : await withCpu(local, nodesIn(inventory, settings), domain, cpu),
     layout: isDefined ? layout : { ...layout, finished: [] },
     firmware,
-    settings: request,
+    settings,
     archive,
     remedy: `To change the definition, ${file === undefined && originals.length > 0 ? `run: virsh edit ${name}` : `edit ${file === undefined ? saved : source}`}`,
     beforeCopy: isDefined ? [] : [...stale.steps, hold],

@@ -1,7 +1,9 @@
 /** The interface of the three storage designs. */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
 import { startOrder } from '#src/config/resources/order.ts';
+import type { Scope } from '#src/config/services/may-run.ts';
 import type { Cluster, Node } from '../node.ts';
 import type { Report, Step } from '../plan.ts';
 import type { DrbdState } from '../tools/drbd.ts';
@@ -70,8 +72,8 @@ export interface NewDisk {
   readonly tags: readonly string[];
   /** The nodes that need the disk. */
   readonly nodes: readonly SurveyedNode[];
-  /** The failover domain of these nodes, which may also include absent ones. */
-  readonly domain?: string | undefined;
+  /** It selects these nodes, and possibly absent ones. */
+  readonly scope?: Scope;
   /** The heartbeat link that DRBD replicates over. */
   readonly link?: string | undefined;
   /** Whether DRBD allows two permanent Primaries. */

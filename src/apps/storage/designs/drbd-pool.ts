@@ -46,13 +46,13 @@ export function drbdPools(survey: Survey): readonly Pool[] {
 async function create(survey: Survey, group: string, disk: NewDisk): ReturnType<Pool['create']> {
   const { local, clock } = survey;
   const { name, size, nodes, fill } = disk;
-  const absent = absentNodes(survey, disk.domain);
+  const absent = absentNodes(survey, disk.scope ?? {});
   const [peer] = absent;
   const tags = peer === undefined ? disk.tags : [...disk.tags, SINGLE, PENDING];
   const id = `${group}/${name}`;
   if (nodes.length + absent.length !== 2)
     fail(
-      'a DRBD disk has two copies. Add a restricted failover domain with two nodes (picket config edit), and select it with --domain',
+      `a DRBD disk has two copies, but this one would be required on ${namesOf([...nodes, ...absent])}. Set nodes on the service to two of them with: picket config edit`,
     );
   if (!nodes.some((node) => node.id === local.id))
     fail(`run this command on one of the disk's nodes: ${namesOf([...nodes, ...absent])}`);

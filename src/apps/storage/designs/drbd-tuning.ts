@@ -16,9 +16,7 @@ export async function planTuning(
   ips: readonly string[],
   isShared: boolean,
 ): Promise<ReturnType<typeof resyncOptions>> {
-  const speeds = await settled(nodes.map((node, index) => linkSpeedTo(portsOf(node), ips[1 - index] ?? '')));
-  const known = speeds.filter((speed) => speed !== undefined);
-  const { disk, net } = resyncOptions(known.length === 0 ? USUAL_SPEED : Math.min(...known));
+  const { disk, net } = resyncOptions(await speedOf(nodes, ips.toReversed()));
   // Settings in the resource's file would override the operator's own.
   const common = (await local.text(`${DRBD_DIRECTORY}/global_common.conf`)) ?? '';
   const isUnset = (option: string): boolean =>
@@ -31,6 +29,13 @@ export async function planTuning(
     disk: hasOwnController ? [] : disk.filter(isUnset).filter(isSuitable),
     net: [...net.filter(isUnset), ...timeouts],
   };
+}
+
+/** The lowest speed in Mbit/s from a node to its address in `peers`. */
+export async function speedOf(nodes: readonly Node[], peers: readonly string[]): Promise<number> {
+  const speeds = await settled(nodes.map((node, index) => linkSpeedTo(portsOf(node), peers[index] ?? '')));
+  const known = speeds.filter((speed) => speed !== undefined);
+  return known.length === 0 ? USUAL_SPEED : Math.min(...known);
 }
 
 function portsOf(node: Node): LinkSpeedPorts {
