@@ -2,6 +2,7 @@
  * The real Https. Every connection makes a full handshake, because a resumed TLS session presents no certificate. No CA
  * certificates are loaded until a device needs them.
  */
+
 import { constants } from 'node:crypto';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { createConnection, isIP, isIPv6, type Socket } from 'node:net';
@@ -20,11 +21,10 @@ import {
   type Millis,
   type Untrusted,
 } from '#src/host/ports.ts';
+import { SYSTEM_BUNDLES } from './https-port.ts';
 
 /** The largest response body, in MiB. Parsing a much larger one would delay the heartbeats. */
 const BODY_LIMIT_MIB = 1;
-/** The CA bundles of Debian and Red Hat. Node's own access to them blocks the thread. */
-const SYSTEM_BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 /** Old BMCs lack secure renegotiation, and may drop the large ClientHello of a post-quantum key exchange. */
 const COMPATIBLE = {
   minVersion: 'TLSv1.2',

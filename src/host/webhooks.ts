@@ -2,20 +2,42 @@
  * The real Webhooks. They use node:http instead of fetch, whose HTTP client would stay in the memory of a daemon that
  * sends a periodic ping.
  */
-import { request as httpRequest, type RequestOptions } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { readFile } from 'node:fs/promises';
+import { Agent as HttpAgent, request as httpRequest, type RequestOptions } from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { createSecureContext, getCACertificates, type SecureContext } from 'node:tls';
 import type { Millis, PostOutcome, Webhooks } from '#src/host/ports.ts';
+import { SYSTEM_BUNDLES } from './https-port.ts';
 
-export function createWebhooks(): Webhooks {
+/** `env` can name a proxy, as for curl, and another CA bundle in SSL_CERT_FILE. */
+export function createWebhooks(env: NodeJS.ProcessEnv = process.env): Webhooks {
+  let trusted: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
+
+  /** The bundle is read each time, so that a new CA requires no restart. */
+  async function agentFor(url: string): Promise<HttpAgent> {
+    if (!/^\s*https:/i.test(url)) return new HttpAgent({ proxyEnv: env });
+    let pem = '';
+    for (const path of [env['SSL_CERT_FILE'] ?? [], SYSTEM_BUNDLES].flat())
+      pem ||= await readFile(path, 'latin1').catch(() => '');
+    if (trusted?.pem !== pem)
+      trusted = { pem, secureContext: createSecureContext({ ca: [...getCACertificates('default'), pem] }) };
+    return new HttpsAgent({ proxyEnv: env, secureContext: trusted.secureContext });
+  }
+  const request: typeof send = (url, timeout, options, body) =>
+    agentFor(url).then(
+      (agent) => send(url, timeout, { ...options, agent }, body),
+      (error: unknown) => ({ kind: 'failed', reason: reasonOf(error) }),
+    );
+
   return {
     post: (url, body, timeout, headers) =>
-      send(
+      request(
         url,
         timeout,
         { method: 'POST', headers: { 'content-type': 'application/json', ...headers } },
         body,
       ),
-    get: (url, timeout) => send(url, timeout, { method: 'GET' }),
+    get: (url, timeout) => request(url, timeout, { method: 'GET' }),
   };
 }
 
@@ -49,5 +71,6 @@ function send(text: string, timeout: Millis, options: RequestOptions, body?: str
 
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return reasonOf(error.errors[0]);
-  return (error instanceof Error ? error.message : String(error)).trim();
+  // The error of a proxy quotes its URL, including the password.
+  return (error instanceof Error ? error.message : String(error)).replaceAll(/[^\s/]+@/g, '').trim();
 }

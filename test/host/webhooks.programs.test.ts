@@ -1,11 +1,15 @@
 /** The real Webhooks against servers on loopback. */
+
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, type Server } from 'node:http';
-import { createServer as createTlsServer, globalAgent } from 'node:https';
-import type { AddressInfo } from 'node:net';
+import { createServer as createTlsServer } from 'node:https';
+import { type AddressInfo, connect } from 'node:net';
+import { pipeline } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { createWebhooks } from '#src/host/webhooks.ts';
+import { tempDirectory } from '#test/api/serve.ts';
 import { selfSigned } from '#test/fencing/support/management.ts';
 
 const { post, get } = createWebhooks();
@@ -60,9 +64,41 @@ test('the certificate of the server is verified', async () => {
     kind: 'failed',
     reason: expect.stringMatching(/^self-signed certificate/),
   });
-  globalAgent.options.ca = tls.cert;
-  onTestFinished(() => {
-    globalAgent.options.ca = undefined;
-  });
-  expect(await get(url, TIMEOUT)).toEqual({ kind: 'answered', status: 200 });
+  const bundle = `${tempDirectory()}/bundle.pem`;
+  const own = createWebhooks({ SSL_CERT_FILE: bundle });
+  expect(await own.get(url, TIMEOUT)).toMatchObject({ kind: 'failed' });
+  writeFileSync(bundle, tls.cert);
+  expect(await own.get(url, TIMEOUT)).toEqual({ kind: 'answered', status: 200 });
+});
+
+test('a proxy is used unless no_proxy lists the host, and its password is not reported', async () => {
+  const tls = await selfSigned();
+  const SSL_CERT_FILE = `${tempDirectory()}/bundle.pem`;
+  writeFileSync(SSL_CERT_FILE, tls.cert);
+  const url = await listen(
+    createTlsServer(tls, (_request, response) => response.end()),
+    'https',
+  );
+  let tunnels = 0;
+  const server = createServer((_request, response) => response.writeHead(202).end()).on(
+    'connect',
+    (request, socket) => {
+      if (request.headers['proxy-authorization'] !== `Basic ${btoa('user:right')}`)
+        return void socket.end('HTTP/1.1 407 Denied\r\n\r\n');
+      tunnels++;
+      const target = connect(Number(new URL(url).port), '127.0.0.1', () =>
+        socket.write('HTTP/1.1 200 OK\r\n\r\n'),
+      );
+      pipeline(socket, target, socket, () => {});
+    },
+  );
+  const { host } = new URL(await listen(server));
+  const through = (password: string, no_proxy = '') => {
+    const proxy = `http://user:${password}@${host}`;
+    return createWebhooks({ SSL_CERT_FILE, https_proxy: proxy, http_proxy: proxy, no_proxy }).get;
+  };
+  expect([await through('right')(url, TIMEOUT), tunnels]).toEqual([{ kind: 'answered', status: 200 }, 1]);
+  expect(await through('right')(url.replace('https', 'http'), TIMEOUT)).toMatchObject({ status: 202 });
+  expect(await through('S3CRET', '127.0.0.1')(url, TIMEOUT)).toMatchObject({ status: 200 });
+  expect(JSON.stringify(await through('S3CRET')(url, TIMEOUT))).toMatch(/^(?!.*S3CRET).*407/);
 });

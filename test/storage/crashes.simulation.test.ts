@@ -2,7 +2,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
 import { parseRecord } from '#src/apps/storage/snapshot-record.ts';
 import {
   CDROMS,
@@ -53,7 +52,7 @@ import {
 interface Case {
   readonly name: string;
   /** The hosts are bare if there is no design. */
-  readonly design?: DesignName;
+  readonly design?: (typeof DESIGNS)[number];
   readonly prepare?: (world: World) => unknown;
   readonly command: Planner;
   /** The only existing disk whose data may change. */
@@ -70,7 +69,7 @@ interface Case {
 
 const hasGrown = ({ hosts }: World): boolean => Math.floor((hosts[0].running.get('web') ?? 0) / GIB) === 3;
 
-function casesOf(design: DesignName): readonly Case[] {
+function casesOf(design: (typeof DESIGNS)[number]): readonly Case[] {
   const copies = (content: string): readonly string[] => (design === 'drbd' ? [content, content] : [content]);
   const storage = { drbd: [], gfs2: ['gfs2', 'gfs2'], clvm: ['LVM2_member', 'LVM2_member'] }[design];
   const web = copies('data of web');

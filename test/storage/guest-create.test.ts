@@ -1,7 +1,9 @@
 /** The drives and the cloud-init data of a new guest. test/integration/guest-commands runs the real virt-install. */
+
 import { describe, expect, test } from 'vitest';
 import { freeTarget } from '#src/apps/storage/guest-drives.ts';
 import { parsePublicKeys } from '#src/apps/storage/guest-ssh-keys.ts';
+import { plainText } from '#src/config/text-file.ts';
 import { parseDomain } from '#src/libvirt/domain-xml.ts';
 import { CDROMS, diskCreate, guestCreate, guestRemove, IMAGE } from './commands.ts';
 import { OVMF } from './model/libvirt.ts';
@@ -111,7 +113,7 @@ describe('a file of public keys', () => {
     ['UTF-16', Buffer.from(`\ufeff${KEY}\r\n`, 'utf16le'), [KEY]],
     ['options', Buffer.from(`no-pty,command="a b" ${KEY}`), [`no-pty,command="a b" ${KEY}`]],
   ])('may have %s', (_what, data, keys) => {
-    expect(parsePublicKeys('f', data)).toEqual(keys);
+    expect(parsePublicKeys('f', plainText(data))).toEqual(keys);
   });
 
   test.each([
@@ -124,7 +126,7 @@ describe('a file of public keys', () => {
     ['secret', 'f:1: '],
     ['\n', 'f contains no SSH public key'],
   ])('is refused if it contains %j', (text, message) => {
-    const parse = () => parsePublicKeys('f', Buffer.from(text));
+    const parse = () => parsePublicKeys('f', text);
     expect(parse).toThrow(message);
     expect(parse).not.toThrow('secret');
   });

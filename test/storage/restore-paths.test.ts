@@ -36,7 +36,7 @@ test('without a pool, the error names the option for each disk', async () => {
 test.each([
   ['/nfs/other.raw', true, 'already exists'],
   ['/missing/web.raw', true, 'is not a directory'],
-  ['/etc/web.raw', true, 'do not share /etc'],
+  ['/etc/web.raw', true, '/etc is not the same directory'],
   ['/dev/san/full', false, 'specify --overwrite'],
   ['/dev/san/small', true, 'Specify a larger device'],
   ['/dev/san/missing', true, 'is not a block device'],

@@ -10,7 +10,7 @@ import { replicaOf, replicate } from './model/replication.ts';
 import { type Outcome, run } from './model/run.ts';
 import { bareHost, GIB, type Host, type Medium, putFile, type Volume, type World } from './model/state.ts';
 
-export const DESIGNS: readonly DesignName[] = ['drbd', 'gfs2', 'clvm'];
+export const DESIGNS = ['drbd', 'gfs2', 'clvm'] as const;
 
 const nodeXml = (id: number): string => `<clusternode name="node${id}" nodeid="${id}">
     <address link="lan" ip="192.0.2.${id}"/><address link="cable" ip="198.51.100.${id}"/>

@@ -1,8 +1,11 @@
 /** Adds and removes `<alert>` in the text of a cluster.xml. */
+
 import { targetsOf } from '#src/config/alerts.ts';
 import { elementLines, type XmlText } from '#src/config/import/xml-text.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import { type EditedText, editCluster, insertionAfter, removal } from '#src/config/xml/edit.ts';
+import { attributeEdit } from '#src/config/xml/attributes.ts';
+import { type Edit, type EditedText, editCluster, insertionAfter, removal } from '#src/config/xml/edit.ts';
+import type { ElementPlace } from '#src/config/xml/places.ts';
 import type { Problem } from './answers.ts';
 
 /** The element follows the last `<alert>`, or else the section before `<rm>`, which can be long. */
@@ -16,8 +19,31 @@ export function addAlert(text: string, attributes: NonNullable<XmlText['attribut
   });
 }
 
-/** `config` is the parsed `text`. A target without the attribute `name` can only be found by its position. */
 export function removeAlert(text: string, config: ClusterConfig, name: string): EditedText | Problem {
+  return editAlert(text, config, name, (body, place) => [removal(body, place)]);
+}
+
+/** An undefined value keeps the attribute. */
+export function updateAlert(
+  text: string,
+  config: ClusterConfig,
+  name: string,
+  attributes: Readonly<Record<string, string | undefined>>,
+): EditedText | Problem {
+  return editAlert(text, config, name, (body, place) =>
+    Object.entries(attributes).flatMap(
+      ([key, value]) => (value !== undefined && attributeEdit(body, place, key, value)) || [],
+    ),
+  );
+}
+
+/** `config` is the parsed `text`. A target without the attribute `name` can only be found by its position. */
+function editAlert(
+  text: string,
+  config: ClusterConfig,
+  name: string,
+  edits: (body: string, place: ElementPlace) => readonly Edit[],
+): EditedText | Problem {
   return editCluster(text, (body, places) => {
     const { alerts = [], pings = [] } = Object.groupBy(
       places.filter(({ path }) => path.length === 2 && path[1] === 'alert'),
@@ -25,6 +51,6 @@ export function removeAlert(text: string, config: ClusterConfig, name: string): 
         /\sping\s*=\s*["']\s*[^\s"']/.test(body.slice(start, inside)) ? 'pings' : 'alerts',
     );
     const found = [...alerts, ...pings][targetsOf(config).findIndex((target) => target.name === name)];
-    return found === undefined ? { problem: `there is no <alert> named ${name}` } : [removal(body, found)];
+    return found === undefined ? { problem: `there is no <alert> named ${name}` } : edits(body, found);
   });
 }

@@ -7,7 +7,7 @@ import { errorMessage } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
-import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
+import { existingDisk, hasSize, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
 import { diskXml, freeTarget, serialOf } from './guest-drives.ts';
 import {
@@ -32,7 +32,6 @@ import {
 } from './managed-guest.ts';
 import { type Cluster, fail } from './node.ts';
 import type { Plan, Step } from './plan.ts';
-import { MIB } from './values.ts';
 
 type Creation = Pick<Placement, 'pool' | 'link'> & { readonly size: number };
 
@@ -152,10 +151,7 @@ async function planDisk(
         tags: [tag],
       });
     }
-    // A disk is slightly larger than requested, because volumes consist of whole extents.
-    const isFinished =
-      usesOf(inventory, guest, existing).length > 0 &&
-      Math.abs(existing.size - size) <= size * 0.001 + 8 * MIB;
+    const isFinished = usesOf(inventory, guest, existing).length > 0 && hasSize(existing, size);
     if (!isFinished && !reservationsOf(existing).includes(tag))
       fail(
         `disk ${name} already exists. Choose another name, or attach it with its data: picket disk attach ${name} ${guest.name}`,

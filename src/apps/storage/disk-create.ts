@@ -14,8 +14,9 @@ import {
 import { deletion } from './disk-remove.ts';
 import { choosePool, findDisk, type Inventory, requireUnused, takeInventory } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
-import { type Plan, runAll, type Step, success } from './plan.ts';
+import { type IfNeeded, type Plan, runAll, type Step, success } from './plan.ts';
 import { nodesIn, placed } from './scope.ts';
+import { MIB, sizeText } from './values.ts';
 
 export interface Placement extends Scope {
   readonly pool?: string;
@@ -29,9 +30,19 @@ export type PlannedDisk = DiskHandle & { readonly steps: readonly Step[] };
 export async function planDiskCreate(
   cluster: Cluster,
   name: string,
-  request: Placement & { readonly size: number },
+  request: Placement & IfNeeded & { readonly size: number },
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
+  const existing = request.ifNeeded === true ? findDisk(inventory, name) : undefined;
+  if (existing !== undefined && !isIncomplete(existing)) {
+    if (!hasSize(existing, request.size) || (request.pool ?? existing.pool) !== existing.pool)
+      fail(
+        `disk ${name} already exists with ${sizeText(existing.size)} in ${existing.pool}. To enlarge it, use: picket disk grow`,
+      );
+    const ignored = (['domain', 'peer', 'link'] as const).filter((option) => request[option] !== undefined);
+    const warnings = ignored.map((option) => `--${option} is not applied to an existing disk.`);
+    return { steps: [], warnings, result: success(`Disk ${name} is available as ${existing.path}`) };
+  }
   const { size, pool, link, ...scope } = placed(inventory, request);
   const nodes = nodesIn(inventory, scope);
   const { steps, path } = await newDisk(inventory, choosePool(inventory, pool), {
@@ -44,6 +55,11 @@ export async function planDiskCreate(
   });
   const result = success(`Disk ${name} is available as ${path}`);
   return withAbsentNodes(cluster, scope, `the disk ${name}`, { steps, result });
+}
+
+/** A disk is slightly larger than requested, because volumes consist of whole extents. */
+export function hasSize(disk: Disk, size: number): boolean {
+  return Math.abs(disk.size - size) <= size * 0.001 + 8 * MIB;
 }
 
 export async function newDisk(inventory: Inventory, pool: Pool, disk: NewDisk): Promise<PlannedDisk> {

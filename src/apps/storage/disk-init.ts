@@ -88,8 +88,13 @@ export async function planDiskInit(
     ...groupSteps,
     ...(design === 'drbd' ? [] : await sharedStorage(inventory, nodes, request)),
   ];
+  const isCreated = design !== 'drbd' && steps.every(({ changesNothing }) => changesNothing);
+  const ignored = (['size', 'link'] as const).filter((option) => isCreated && request[option] !== undefined);
   return {
     steps,
+    warnings: ignored.map(
+      (option) => `--${option} is not applied, because the shared storage already exists.`,
+    ),
     result: success(
       'The storage is ready. Next, run: picket guest create NAME --memory SIZE --disk SIZE --image FILE',
     ),
@@ -102,7 +107,9 @@ function devicePaths({ nodes }: Cluster, devices: readonly string[]): ReadonlyMa
   for (const device of devices) {
     const [, given, path = ''] =
       /^(?:([^=/]+)=)?(\/dev\/.+)$/.exec(device) ??
-      fail(`${device} is not a device. Specify a path such as /dev/sdb, or NODE=/dev/sdb`);
+      fail(
+        `${device} is not a device. Specify a path such as /dev/sdb, NODE=/dev/sdb, or the absolute path of a shared directory`,
+      );
     const name =
       given === undefined ? '' : (findNode(nodes, given)?.name ?? fail(`there is no node ${given}`));
     if (paths.has(name)) fail('specify one device for each node. You can add more later with vgextend');
@@ -136,6 +143,7 @@ async function sharedStorage(
   const id = `service:${STORAGE}`;
   const start = {
     text: `Wait until ${MOUNTPOINT} is mounted on both nodes`,
+    changesNothing: true as const,
     run: () => waitUntilStarted(inventory, id),
   };
   if (isCreated && !hasTag(existing, tag))

@@ -1,12 +1,18 @@
 /** `picket disk remove`. */
 import { type Disk, hasTag, INCOMPLETE, isIncomplete, OWNED } from './designs/design.ts';
-import { requireDisk, requireUnused, takeInventory } from './inventory.ts';
+import { findDisk, requireDisk, requireUnused, takeInventory } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
-import { type Plan, type Step, success } from './plan.ts';
+import { type IfNeeded, type Plan, type Step, success } from './plan.ts';
 import { sizeText } from './values.ts';
 
-export async function planDiskRemove(cluster: Cluster, name: string): Promise<Plan> {
+export async function planDiskRemove(
+  cluster: Cluster,
+  name: string,
+  { ifNeeded = false }: IfNeeded = {},
+): Promise<Plan> {
   const inventory = await takeInventory(cluster);
+  if (ifNeeded && findDisk(inventory, name) === undefined && !inventory.unavailable?.size)
+    return { steps: [], result: success(`There is no disk ${name}`) };
   const disk = requireDisk(inventory, name);
   requireUnused(inventory, disk);
   const steps = await deletion(disk);

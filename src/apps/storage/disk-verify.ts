@@ -51,6 +51,7 @@ export async function planDiskVerify(cluster: Cluster, names: readonly string[])
     else
       steps.push({
         text: `Compare the copies of ${name} on ${namesOf(copies)}`,
+        changesNothing: true,
         run: async (report) => disks.push(await verify(cluster, resource, source, report)),
       });
   }

@@ -26,7 +26,8 @@ import { copiedMedium, type Medium, mediaDirectory, planMedia, sizeOfFile } from
 import { type CloudInit, planSeed } from './guest-seed.ts';
 import { takeInventory } from './inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from './node.ts';
-import { type Plan, type Step, success } from './plan.ts';
+import type { IfNeeded, Plan, Step } from './plan.ts';
+import { planRepetition } from './repeated-guest.ts';
 import { localNodesIn, placed } from './scope.ts';
 import { sizeText } from './values.ts';
 
@@ -35,6 +36,7 @@ export interface GuestRequest
     DiskRequest,
     CloudInit,
     Installer,
+    IfNeeded,
     Pick<GuestAddCommand, 'attributes' | 'force'> {
   /** Absolute paths on the local node. The guest boots from the first CD while its disk is empty. */
   readonly cdrom?: string;
@@ -50,13 +52,16 @@ export async function planGuestCreate(cluster: Cluster, name: string, given: Gue
   const isOwn = defined.length > 0 && defined.every(({ xml }) => isCreatedBy(xml, marker));
   if (!isOwn && (managed !== undefined || defined.length > 0))
     fail(
-      `guest ${name} already exists. Choose another name${managed === undefined ? `, or remove it with: picket guest remove ${name}` : ''}`,
+      `guest ${name} already exists${managed === undefined ? '' : ', and was not created with these options'}. Choose another name${managed === undefined ? `, or remove it with: picket guest remove ${name}` : ''}`,
     );
   if (managed !== undefined)
-    return {
-      steps: [],
-      result: success(`Guest ${name} has already been created; see picket why ${managed.service}`),
-    };
+    return planRepetition(
+      inventory,
+      name,
+      managed,
+      given,
+      `Guest ${name} has already been created; see picket why ${managed.service}`,
+    );
   const request = placed(inventory, given, typeof given.disk === 'string' ? given.disk : name);
   const nodes = localNodesIn(inventory, request);
 

@@ -1,4 +1,5 @@
 /** `picket guest remove`. Disks are deleted last, and only those that the operator has named. */
+
 import { removeService } from '#src/apps/setup/remove-service.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -15,7 +16,7 @@ import {
   usersOf,
 } from './inventory.ts';
 import { type Cluster, fail, filesAt, namesOf } from './node.ts';
-import { onEach, type Plan, runAll, type Step, success } from './plan.ts';
+import { type IfNeeded, onEach, type Plan, runAll, type Step, success } from './plan.ts';
 import { applyEdit, checkEdit, shutdownStep } from './services.ts';
 import { deletionAdvice } from './snapshot-record.ts';
 
@@ -23,6 +24,7 @@ export async function planGuestRemove(
   cluster: Cluster,
   name: string,
   deleteDisks: readonly string[],
+  { ifNeeded = false }: IfNeeded = {},
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const { config, guests, nodes } = inventory;
@@ -42,6 +44,8 @@ export async function planGuestRemove(
       ),
     ),
   ];
+  if (ifNeeded && !exists && doomed.length === 0)
+    return { steps: [], result: success(`There is no guest ${name}`) };
   if (!exists && (doomed.length === 0 || (await filesAt(cluster.local, saved)).length === 0))
     fail(`there is no guest ${name}; see picket guest list`);
   const running = defined.find(({ isRunning }) => isRunning);

@@ -10,9 +10,7 @@ const FIELDS: readonly (readonly [family: RegExp, count: number])[] = [
   [/^sk-ecdsa-/, 4],
 ];
 
-export function parsePublicKeys(path: string, data: Uint8Array): readonly string[] {
-  const encoding = { 255: 'utf-16le', 254: 'utf-16be' }[data[0] ?? 0] ?? 'utf-8';
-  const text = new TextDecoder(encoding).decode(data);
+export function parsePublicKeys(path: string, text: string): readonly string[] {
   if (/PRIVATE KEY|^PuTTY-User-Key-File/m.test(text))
     fail(`${path} contains a private key. Specify the public key, whose name usually ends in .pub`);
   if (text.includes('BEGIN SSH2 PUBLIC KEY'))

@@ -1,4 +1,5 @@
 /** Finds the pools, disks and guests of the cluster. */
+
 import { blockDevice } from '#src/agents/mapped/block-device.ts';
 import { guestsOf } from '#src/config/guests.ts';
 import { startOrder } from '#src/config/resources/order.ts';
@@ -13,6 +14,7 @@ import {
   servicesWith,
   sharedResources,
 } from './designs/design.ts';
+import { directoryStorage } from './designs/directory.ts';
 import { drbdStorage } from './designs/drbd.ts';
 import { gfs2Storage } from './designs/gfs2.ts';
 import { type Cluster, fail, namesOf } from './node.ts';
@@ -43,9 +45,13 @@ export async function takeInventory(cluster: Cluster): Promise<Inventory> {
   ]);
   const local = nodes.find(({ id }) => id === cluster.local.id) ?? fail('this node is not a member');
   const survey = { ...cluster, nodes, local, guests: lists.flat() };
-  const all = [clvmStorage(survey), await gfs2Storage(survey), await drbdStorage(survey)];
+  const [drbd, directories] = [await drbdStorage(survey), await directoryStorage(survey)];
+  // Volume groups of the same name form a DRBD pool, even if they only hold the nodes' systems.
+  const others = drbd.pools.some(({ isOwned }) => isOwned) ? [drbd, directories] : [directories, drbd];
+  const all = [clvmStorage(survey), await gfs2Storage(survey), ...others];
   return {
     ...survey,
+    ...directories,
     devices,
     snapshots,
     pools: all.flatMap(({ pools }) => pools),
@@ -69,7 +75,14 @@ export function findDisk({ disks }: Inventory, name: string): Disk | undefined {
 }
 
 export function requireDisk(inventory: Inventory, name: string): Disk {
-  return findDisk(inventory, name) ?? fail(`there is no disk ${name}; see picket disk list`);
+  return (
+    findDisk(inventory, name) ??
+    fail(
+      [`there is no disk ${name}; see picket disk list`, ...(inventory.unavailable?.values() ?? [])].join(
+        '\n',
+      ),
+    )
+  );
 }
 
 export function attachmentsOf({ node, disks }: Guest, disk: Disk): Guest['disks'] {
@@ -121,7 +134,7 @@ export function requireUnused(
   if (snapshot !== undefined && !isIncomplete(disk))
     fail(`disk ${disk.name} belongs to the snapshot of ${snapshot.guest}. ${deletionAdvice(snapshot.guest)}`);
   // Only a guest's definition refers to a file, and picketd may have its only copy.
-  if (disk.design === 'gfs2' && !isIncomplete(disk))
+  if (['gfs2', 'directory'].includes(disk.design) && !isIncomplete(disk))
     for (const name of guestsOf(inventory.config).keys()) requireDefined(inventory, name);
   const guest = guests.find((name) => name !== except.guest);
   const service = services.find((id) => id !== except.service);
@@ -133,18 +146,21 @@ export function requireUnused(
     );
 }
 
-/** By default, a shared volume group is preferred to GFS2, and GFS2 to a DRBD resource for each disk. */
+/** By default, a shared volume group is preferred to GFS2, GFS2 to a DRBD resource for each disk, and that to a directory. */
 export function choosePool(inventory: Inventory, wanted: string | undefined): Pool {
   const { pools, local } = inventory;
   const [first] = pools;
+  const mayBeMeant = (name: string): boolean =>
+    wanted === undefined ? first?.design === 'directory' || !first?.isOwned : wanted === name;
+  for (const [name, problem] of inventory.unavailable ?? []) if (mayBeMeant(name)) fail(problem);
   const shared = sharedResources(inventory).find(({ type }) => ['clvm', 'gfs2'].includes(type));
-  if (wanted === undefined && shared !== undefined && (first?.design ?? 'drbd') === 'drbd')
+  if (wanted === undefined && shared !== undefined && ['drbd', 'directory'].includes(first?.design ?? 'drbd'))
     fail(
       `${shared.depend} provides no pool on ${local.name}; see picket why ${shared.depend}. To use other storage, specify --pool`,
     );
   if (first === undefined)
     fail(
-      'the cluster has no storage for disks yet. To set up an empty disk of each node, run: picket disk init DEVICE',
+      'the cluster has no storage for disks yet. To set up an empty disk of each node or a shared directory, run: picket disk init DEVICE|DIRECTORY',
     );
   if (wanted !== undefined)
     return (

@@ -17,6 +17,8 @@ export interface Step {
    * end with the command's connection to the node.
    */
   readonly isLong?: true;
+  /** The step only tests or waits. */
+  readonly changesNothing?: true;
   /** Reverts this step if it or a later one fails. */
   readonly undo?: () => Promise<unknown>;
   /** Once this step has begun, the earlier ones are no longer reverted. */
@@ -34,6 +36,11 @@ export interface Plan {
   result(): { readonly ok: boolean; readonly message: string };
 }
 
+export interface IfNeeded {
+  /** The command succeeds if the state is already as requested. */
+  readonly ifNeeded?: boolean;
+}
+
 export function success(message: string): Plan['result'] {
   return () => ({ ok: true, message });
 }
@@ -43,7 +50,7 @@ export function onEach<N extends Node>(
   nodes: readonly N[],
   text: string,
   run: (node: N, report: Report) => Promise<unknown>,
-  more: Pick<Step, 'undo' | 'isLong'> = {},
+  more: Pick<Step, 'undo' | 'isLong' | 'changesNothing'> = {},
 ): readonly Step[] {
   const runEach: Step['run'] = (report) =>
     settled(nodes.map((node) => run(node, (line) => report(`${node.name}: ${line}`))));

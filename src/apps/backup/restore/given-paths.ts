@@ -2,6 +2,7 @@
  * The disks of `picket guest restore --disk`, which are in no pool.
  * Anything may have written to such a path after an interruption, so it is copied again unless the guest is defined with it.
  */
+
 import { basename, dirname } from 'node:path';
 import type { Layout, SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { RESERVED, STARTING, sharedResources } from '#src/apps/storage/designs/design.ts';
@@ -9,6 +10,7 @@ import { digestOf, type GuestDisks } from '#src/apps/storage/guest-disks.ts';
 import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { fail, fileSystemAt, type Node, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
 import { type Step, settled } from '#src/apps/storage/plan.ts';
+import { requireSharedDirectory } from '#src/apps/storage/shared-directory.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { zeroVolume } from '#src/apps/storage/zeroing.ts';
 import { listed } from '#src/conditions/format.ts';
@@ -159,12 +161,13 @@ async function passes(node: Node, ...test: readonly string[]): Promise<boolean> 
 }
 
 async function prepareFile(
-  { local, random, absent = [] }: Inventory,
+  inventory: Inventory,
   nodes: readonly Node[],
   destination: Destination,
   reserve: Step,
   overwrite: boolean,
 ): Promise<Preparation> {
+  const { local, absent = [] } = inventory;
   const { path, size, isReserved } = destination;
   let exists = false;
   const directory = dirname(path);
@@ -180,18 +183,7 @@ async function prepareFile(
   const { type, free } = await fileSystemAt(local, directory);
   if (absent.length > 0 && !SHARED.includes(type))
     fail(`${directory} is on ${type}, which ${namesOf(absent)} cannot share. ${remedy}`);
-  async function requireShared(): Promise<void> {
-    // NFS clients cache that a name does not exist, so the name is new.
-    const probe = `${directory}/.picket-${Buffer.from(random.bytes(8)).toString('hex')}`;
-    await local.write(probe, '', 0o600);
-    try {
-      for (const node of nodes)
-        if (!(await passes(node, '-e', probe)))
-          fail(`${local.name} and ${node.name} do not share ${directory}. ${remedy}`);
-    } finally {
-      await local.run(['rm', '-f', probe]);
-    }
-  }
+  const requireShared = (): Promise<void> => requireSharedDirectory(inventory, nodes, directory, remedy);
   async function create(): Promise<void> {
     await local.write(path, '', 0o600);
     await local.run(['truncate', '--size', String(size), path]);

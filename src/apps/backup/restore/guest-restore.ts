@@ -328,11 +328,11 @@ export async function planGuestRestore(
 }
 
 function requirePool(inventory: Inventory, sources: readonly SourceDisk[]): void {
-  if (inventory.pools.length > 0) return;
+  if (inventory.pools.length > 0 || inventory.unavailable?.size) return;
   const shared = sharedResources(inventory).find(({ type }) => ['clvm', 'gfs2'].includes(type));
   const cause =
     shared === undefined
-      ? 'the cluster has no storage for disks yet. To set up an empty disk of each node, run: picket disk init DEVICE'
+      ? 'the cluster has no storage for disks yet. To set up an empty disk of each node or a shared directory, run: picket disk init DEVICE|DIRECTORY'
       : `${shared.depend} provides no pool on ${inventory.local.name}; see picket why ${shared.depend}`;
   fail(
     `${cause}\nTo restore to shared devices or to new files in a shared directory, specify: ${diskOptions(sources)}`,

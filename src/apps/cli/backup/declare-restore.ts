@@ -1,4 +1,5 @@
 /** Declares `picket guest restore` and `picket guest import`. */
+
 import { type Command, InvalidArgumentError } from 'commander';
 import type { RecoveryRequest } from '#src/apps/backup/recovery/plan.ts';
 import type { RestoreRequest } from '#src/apps/backup/restore/guest-restore.ts';
@@ -6,6 +7,7 @@ import type { Backup } from '#src/apps/backup/store.ts';
 import type { ImportRequest } from '#src/apps/storage/copies/guest-import.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
+import { IF_NEEDED } from '../shared/subcommand.ts';
 import { each, file, newName, planned, type Run, repeated, withPlacement } from '../storage/options.ts';
 import type { Planner } from '../storage/run-plan.ts';
 
@@ -130,6 +132,7 @@ export function declareRestore(guest: Command, run: Run): void {
     .option('--cpu <model>', 'replace the CPU model; "common" selects the best that all nodes support')
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
+    .option(...IF_NEEDED)
     .option('--force', FORCE)
     .action(async (source: string, options: ImportRequest & GuestAddOptions, command: Command) => {
       const request = { ...options, attributes: guestAttributes(options) };

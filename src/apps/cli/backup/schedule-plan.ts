@@ -1,4 +1,5 @@
 /** `picket guest schedule`: tests the settings on all nodes, installs them there, and enables the timers. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import { openStore } from '#src/apps/backup/open.ts';
 import { RESTIC_PREFIX } from '#src/apps/backup/restic/location.ts';
@@ -7,6 +8,7 @@ import { currentPeriod } from '#src/apps/backup/schedule.ts';
 import { localPath, parseIncremental, parseRate, SERVICE, TIMER } from '#src/apps/backup/settings.ts';
 import { type Cluster, copyFile, fail, type Node } from '#src/apps/storage/node.ts';
 import { onEach, type Plan, type Step, settled } from '#src/apps/storage/plan.ts';
+import { requireSharedDirectory } from '#src/apps/storage/shared-directory.ts';
 import { sizeText } from '#src/apps/storage/values.ts';
 import { BACKUP_SETTINGS } from '#src/config/backup-recipes.ts';
 import { parseVariables, type Variables, withVariables } from '#src/config/environment-file.ts';
@@ -76,8 +78,10 @@ export async function planSchedule(
   return {
     steps: [
       ...secrets,
-      ...onEach(nodes, `Test ${target} and the SSH logins`, (node) => test(node, text)),
-      ...requireShared(local, nodes, localPath(target)),
+      ...onEach(nodes, `Test ${target} and the SSH logins`, (node) => test(node, text), {
+        changesNothing: true,
+      }),
+      ...requireShared(cluster, localPath(target)),
       ...changes,
       // This also records the schedule, and ends a warning about a node's earlier settings.
       ...onEach(changed ? nodes : [], 'Start the backups that are due', (node) =>
@@ -225,21 +229,11 @@ async function test(node: Node, text: string): Promise<void> {
     );
 }
 
-/** An unmounted mount point passes the other tests. */
-function requireShared(local: Node, nodes: readonly Node[], directory: string | undefined): readonly Step[] {
-  async function run(): Promise<void> {
-    const probe = (await local.run(['mktemp', `--tmpdir=${directory}`, '.picket-test-XXXXXXXX'])).trimEnd();
-    try {
-      for (const node of nodes)
-        if ((await node.attempt(['test', '-e', probe])).code !== 0)
-          fail(
-            `${directory} is not the same directory on ${local.name} and ${node.name}. Mount the same file system on all nodes`,
-          );
-    } finally {
-      await local.run(['rm', '-f', probe]);
-    }
-  }
-  return directory === undefined ? [] : [{ text: `Verify that all nodes share ${directory}`, run }];
+function requireShared(cluster: Cluster, directory: string | undefined): readonly Step[] {
+  if (directory === undefined) return [];
+  const run = () =>
+    requireSharedDirectory(cluster, cluster.nodes, directory, 'Mount the same file system on all nodes');
+  return [{ text: `Verify that all nodes share ${directory}`, changesNothing: true, run }];
 }
 
 async function install(node: ScheduledNode, text: string): Promise<void> {

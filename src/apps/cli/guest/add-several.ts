@@ -5,18 +5,22 @@ import type { GuestAddResult, SeveralGuestsResult } from '#src/api/types/guest-c
 import { parseFlag } from '#src/config/reading/attribute-values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { isConfirmed } from '../fencing/commands.ts';
+import { unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
 import { print, printError } from '../shared/terminal.ts';
-import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings } from './add.ts';
+import { type GuestAddOptions, guestAddRequest, guestAttributes, showFindings, stillNeeded } from './add.ts';
 
 /** Without names, adds every guest that is not managed yet. Returns exit code 0 if all of them were added. */
 export async function addSeveralGuests(
   client: ControlClient,
-  names: readonly string[],
+  given: readonly string[],
   options: GuestAddOptions,
 ): Promise<number> {
   const { json = false, dryRun = false, yes = false } = options;
   refuseIndividualOptions(options);
+  const names = await stillNeeded(client, given, options);
+  if (given.length > 0 && names.length === 0)
+    return unchanged('These guests are already in cluster.xml', options);
   const { drbd: _, ...request } = await guestAddRequest(client, options);
   if (!json) printError('Checking the guests on all nodes...');
   let outcome = await client.guests.addSeveral({ ...request, names, dryRun: dryRun || !yes });
@@ -40,7 +44,9 @@ export async function addSeveralGuests(
     };
   }
   if (json) {
-    print(JSON.stringify(outcome));
+    print(
+      JSON.stringify({ ...outcome, changed: !dryRun && outcome.results.some(({ result }) => result.ok) }),
+    );
     return outcome.ok ? 0 : 1;
   }
   for (const problem of outcome.problems) printError(oneLine(problem));

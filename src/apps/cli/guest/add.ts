@@ -1,9 +1,13 @@
 /** `picket guest add` for one guest. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { GuestAddCommand, GuestAddResult } from '#src/api/types/guest-commands.ts';
+import { guestsOf } from '#src/config/guests.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { differingSettings } from '#src/config/services/guest-settings.ts';
 import { isConfirmed } from '../fencing/commands.ts';
 import { previewLines } from '../rolling/preview-text.ts';
+import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { CliError, canceled } from '../shared/run.ts';
 import { palette, print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
@@ -18,6 +22,7 @@ export interface GuestAddOptions {
   readonly set?: readonly string[];
   readonly dryRun?: boolean;
   readonly force?: boolean;
+  readonly ifNeeded?: boolean;
   readonly yes?: boolean;
 }
 
@@ -28,6 +33,8 @@ export async function guestAddCommand(
   options: GuestAddOptions,
 ): Promise<number> {
   const { json, dryRun = false, yes = false } = options;
+  if ((await stillNeeded(client, [name], options)).length === 0)
+    return unchanged(`${name} is already in cluster.xml`, options);
   const wanted = { name, ...(await guestAddRequest(client, options)) };
   const plan = await client.guests.add({ ...wanted, dryRun: true });
   // Failed checks are printed only once, below.
@@ -40,7 +47,7 @@ export async function guestAddCommand(
     ? await client.guests.add({ ...wanted, dryRun: false, expect: plan.digest })
     : plan;
   if (json === true) {
-    print(JSON.stringify(result));
+    print(JSON.stringify({ ...result, changed: shouldApply && result.ok }));
     return result.ok ? 0 : 1;
   }
   if (!result.ok) {
@@ -50,6 +57,24 @@ export async function guestAddCommand(
   if (!shouldApply && !dryRun) throw canceled();
   print(result.message);
   return 0;
+}
+
+/** With `--if-needed`, omits the guests that are already as requested. Throws if one has other settings. */
+export async function stillNeeded(
+  client: ControlClient,
+  names: readonly string[],
+  options: GuestAddOptions,
+): Promise<readonly string[]> {
+  if (options.ifNeeded !== true) return names;
+  // Other uses of this module do not need the parser.
+  const { currentConfig } = await import('../setup/change.ts');
+  const { text, config } = await currentConfig(client);
+  const wanted = { domain: options.domain, attributes: guestAttributes(options), drbd: options.diskDrbd };
+  return names.filter((name) => {
+    const guest = guestsOf(config).get(name);
+    if (guest !== undefined) requireSame(`guest ${name}`, differingSettings(text, guest, wanted));
+    return guest === undefined;
+  });
 }
 
 export async function guestAddRequest(

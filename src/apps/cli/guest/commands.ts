@@ -7,7 +7,7 @@ import { oneLine } from '#src/config/safe-text.ts';
 import type { GuestReport } from '#src/preflight/guests/guest-types.ts';
 import { type Cell, columns, type Palette } from '#src/views/columns.ts';
 import { CliError } from '../shared/run.ts';
-import { type End, subcommand } from '../shared/subcommand.ts';
+import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
 import { palette, print, printError, width } from '../shared/terminal.ts';
 import { type GuestAddOptions, guestAddCommand } from './add.ts';
 import { findingLines, linesOf, usableNodes } from './findings.ts';
@@ -38,6 +38,7 @@ export function declareGuest(program: Command, end: End): void {
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set other <vm> attributes, such as migrate_transport=tls')
     .option('--dry-run', 'show the change without applying it')
+    .option(...IF_NEEDED)
     .option('--force', 'ignore failed checks')
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (names: readonly string[], options: GuestAddOptions, command: Command) => {

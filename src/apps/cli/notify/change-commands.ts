@@ -1,15 +1,29 @@
 /** `picket notify add` and `picket notify remove`. */
+
 import type { ControlClient } from '#src/api/client.ts';
 import type { Problem } from '#src/apps/setup/answers.ts';
-import { addAlert, removeAlert } from '#src/apps/setup/edit-alerts.ts';
-import { targetsOf } from '#src/config/alerts.ts';
+import { CLUSTER_FILE } from '#src/apps/setup/cluster-files.ts';
+import { addAlert, removeAlert, updateAlert } from '#src/apps/setup/edit-alerts.ts';
+import { targetsOf, unusedName } from '#src/config/alerts.ts';
+import { MASK } from '#src/config/secrets/secret-parts.ts';
 import type { EditedText } from '#src/config/xml/edit.ts';
-import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from '../setup/change.ts';
+import { createFiles } from '#src/host/files.ts';
+import { sameJson } from '#src/host/json.ts';
+import {
+  applyConfigText,
+  type ChangeOptions,
+  currentConfig,
+  good,
+  isAgreed,
+  type Standing,
+} from '../setup/change.ts';
 import { withoutSecrets } from '../setup/fencing-summary.ts';
 import { withShells } from '../setup/hosts.ts';
 import { createSetupPorts } from '../setup/ports.ts';
+import { readConfig } from '../shared/given-file.ts';
+import { unchanged } from '../shared/if-needed.ts';
 import { CliError } from '../shared/run.ts';
-import { print } from '../shared/terminal.ts';
+import { print, printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 import { type GivenTarget, gatherTarget, type TargetOptions } from './gather-target.ts';
 import { requireTarget } from './list-command.ts';
@@ -25,11 +39,11 @@ export async function notifyAddCommand(
   const taken = new Set(targetsOf(standing.config).map(({ name }) => name));
   return withShells(createSetupPorts(options.json !== true), async (ports) => {
     const attributes = await gatherTarget(given, options, taken, ports);
-    const { name } = attributes;
-    const edited = checked(addAlert(standing.text, attributes));
-    if (standing.client !== undefined) await requireSupport(client, name);
+    const { name, edited, verb } = await planTarget(standing, attributes, options.name);
+    if (edited === undefined) return unchanged(`The target ${name} is already in cluster.xml`, options);
+    if (standing.client !== undefined && verb === 'added') await requireSupport(client, name);
     if (!(await isAgreed(edited, options, ports))) return 0;
-    const why = `alert ${name} was added`;
+    const why = `alert ${name} was ${verb}`;
     if (options.json === true && standing.client !== undefined) return addWithJson(client, edited, name, why);
     const code = await applyConfigText(standing, edited, why, options, ports);
     if (code !== 0 || options.json === true) return code;
@@ -42,6 +56,44 @@ export async function notifyAddCommand(
     if (hasPassed(nodes)) return 0;
     print(`The target stays in cluster.xml. After you have fixed the cause, run: picket notify test ${name}`);
     return 1;
+  });
+}
+
+/** A target with the same destination is updated, because a second one would send every alert twice. */
+async function planTarget(
+  standing: Standing,
+  { name, ...attributes }: Awaited<ReturnType<typeof gatherTarget>>,
+  givenName: string | undefined,
+): Promise<{ readonly name: string; readonly verb: string; readonly edited?: EditedText }> {
+  const full = await textWithSecrets(standing);
+  const present = targetsOf(good(full));
+  const targetIn = (edited: EditedText | Problem, wanted: string) =>
+    targetsOf(good(checked(edited).text)).find((one) => one.name === wanted);
+  const draft = unusedName('new', new Set(present.map((one) => one.name)));
+  const { kind, target } = targetIn(addAlert(full, { ...attributes, name: draft }), draft) ?? {};
+  const same = present.find(
+    (one) => one.kind === kind && one.target === target && (givenName ?? one.name) === one.name,
+  );
+  if (same === undefined) {
+    if (present.some((one) => one.name === name))
+      throw new CliError(
+        `a target named ${name} already exists with another destination. Choose another --name`,
+        2,
+      );
+    return { name, verb: 'added', edited: checked(addAlert(standing.text, { name, ...attributes })) };
+  }
+  const update = (text: string) => updateAlert(text, standing.config, same.name, attributes);
+  const isSame = sameJson(targetIn(update(full), same.name), same);
+  return { name: same.name, verb: 'changed', ...(!isSame && { edited: checked(update(standing.text)) }) };
+}
+
+/** The daemon masks the paths of URLs, and only root can read its file. */
+async function textWithSecrets({ client, text }: Standing): Promise<string> {
+  if (client === undefined || !text.includes(MASK)) return text;
+  const { stored = CLUSTER_FILE } = await client.config.show();
+  return readConfig(createFiles(), stored).catch(() => {
+    printError('Warning: only root can detect whether a URL is already a target');
+    return text;
   });
 }
 
@@ -66,7 +118,7 @@ async function addWithJson(
   const change = await client.config.push({ text, name: 'cluster.xml', who, why });
   const { nodes } = change.ok ? await client.notifyTest({ name }) : { nodes: [] };
   const ok = change.ok && hasPassed(nodes);
-  print(JSON.stringify({ ok, name, change, nodes }));
+  print(JSON.stringify({ ok, changed: change.ok, name, change, nodes }));
   return ok ? 0 : 1;
 }
 
@@ -76,6 +128,8 @@ export async function notifyRemoveCommand(
   options: ChangeOptions,
 ): Promise<number> {
   const standing = await currentConfig(client);
+  if (options.ifNeeded === true && !targetsOf(standing.config).some((one) => one.name === name))
+    return unchanged(`There is no target ${name}`, options);
   requireTarget(standing.config, name);
   const edited = checked(removeAlert(standing.text, standing.config, name));
   return withShells(createSetupPorts(options.json !== true), async (ports) =>

@@ -1,6 +1,6 @@
 /** Declares `picket notify add|test|list|remove`. */
 import type { Command } from 'commander';
-import { type End, subcommand } from '../shared/subcommand.ts';
+import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
 
 export function declareNotify(program: Command, end: End): void {
   const notify = program
@@ -16,7 +16,7 @@ export function declareNotify(program: Command, end: End): void {
     subcommand(
       notify,
       'add [kind] [destination...]',
-      'add and test a target of kind mail, slack, ntfy, json, program or ping',
+      'add or update a target of kind mail, slack, ntfy, json, program or ping, and test it',
     )
       .option('--url-file <file>', 'file with the URL, or - for standard input (default: prompt for it)')
       .option('--token-file <file>', 'file with an access token, or - for standard input')
@@ -59,7 +59,9 @@ export function declareNotify(program: Command, end: End): void {
     },
   );
   confirmed(
-    subcommand(notify, 'remove <name>', 'remove a target from cluster.xml', 'notify remove slack'),
+    subcommand(notify, 'remove <name>', 'remove a target from cluster.xml', 'notify remove slack').option(
+      ...IF_NEEDED,
+    ),
   ).action(async (name: string, _options: unknown, command: Command) => {
     const { notifyRemoveCommand } = await import('./change-commands.ts');
     await end(command, (client) => notifyRemoveCommand(client, name, command.opts()));

@@ -49,7 +49,6 @@ export async function gatherTarget(
       ? await askFor<Kind>(ports.asker, `Kind of target (${KINDS.join(', ')})`, 'mail', readKind)
       : valid<Kind>(readKind(given.kind ?? ''));
   const { name = unusedName(kind, taken), from, severity, remind, interval } = options;
-  if (taken.has(name)) throw new CliError(`a target named ${name} already exists. Choose another --name`, 2);
   const destination =
     kind === 'mail' || kind === 'program'
       ? await gatherLocal(kind, given.destinations, options, ports)

@@ -27,6 +27,7 @@ export interface ChangeOptions {
   readonly json?: boolean;
   readonly dryRun?: boolean;
   readonly yes?: boolean;
+  readonly ifNeeded?: boolean;
 }
 
 export interface Standing {
@@ -76,7 +77,7 @@ export async function isAgreed(
   const { json, dryRun } = options;
   if (json !== true) print(['cluster.xml:', ...diff.map(oneLine), ...effects].join('\n'));
   if (dryRun === true) {
-    if (json === true) print(JSON.stringify({ ok: true, diff, ...details }));
+    if (json === true) print(JSON.stringify({ ok: true, changed: false, diff, ...details }));
     return false;
   }
   await confirmChange(options, asker);
@@ -100,12 +101,14 @@ export async function applyConfigText(
 ): Promise<number> {
   const { client } = standing;
   if (client !== undefined)
-    return changeConfig(client, { message: why, json: json === true }, (author) =>
-      client.config.push({ text, name: 'cluster.xml', ...author }),
-    );
+    return changeConfig(client, { message: why, json: json === true }, async (author) => {
+      const result = await client.config.push({ text, name: 'cluster.xml', ...author });
+      return { ...result, changed: result.ok };
+    });
   const hosts = await replaceFiles(standing, text, ports);
   const succeeded = Object.values(hosts).every((how) => how === 'written' || how === 'same');
-  if (json === true) print(JSON.stringify({ ok: succeeded, hosts }));
+  if (json === true)
+    print(JSON.stringify({ ok: succeeded, changed: Object.values(hosts).includes('written'), hosts }));
   else {
     for (const [node, how] of Object.entries(hosts))
       (succeeded ? print : printError)(`${node}: ${CLUSTER_FILE} ${describeResult(how)}`);

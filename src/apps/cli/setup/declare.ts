@@ -1,6 +1,6 @@
 /** Declares `picket init`, `picket node add|remove`, `picket witness add|remove` and `picket service list|add|remove`. */
 import type { Command } from 'commander';
-import { type End, subcommand } from '#src/apps/cli/shared/subcommand.ts';
+import { type End, IF_NEEDED, subcommand } from '#src/apps/cli/shared/subcommand.ts';
 import type { ChangeOptions } from './change.ts';
 import type { NodeOptions, RemoveOptions } from './node-command.ts';
 import type { InitOptions } from './options.ts';
@@ -100,6 +100,7 @@ export function declareService(program: Command, end: End): void {
   service
     .command('remove <service>')
     .description('remove a service or guest from cluster.xml, after showing what will stop')
+    .option(...IF_NEEDED)
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
@@ -118,6 +119,7 @@ export function declareService(program: Command, end: End): void {
     .option('--fstype <type>', 'file system type, such as ext4 or xfs (default: detected by mount)')
     .option('--drbd <resource>', 'DRBD resource that holds the file system')
     .option('--domain <name>', 'failover domain of the service')
+    .option(...IF_NEEDED)
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
@@ -180,6 +182,7 @@ export function declareNode(program: Command, end: End): void {
     .option('--no-watchdog-fallback', 'do not set up self-fencing on the node')
     .option('--no-bmc-watchdog', "do not load the drivers for the timer of the host's BMC")
     .option('--no-fencing', 'allow a node without a fence device')
+    .option(...IF_NEEDED)
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')
@@ -195,6 +198,7 @@ export function declareNode(program: Command, end: End): void {
     .command('remove <node>')
     .description('remove a node permanently, after moving its services to other nodes')
     .option('--force', 'remove the node even if it has DRBD copies')
+    .option(...IF_NEEDED)
     .option('--dry-run', 'show the change without applying it')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--json', 'print JSON')

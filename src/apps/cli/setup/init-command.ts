@@ -62,7 +62,8 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
   const summary = fencingSummary(plan.config, ports.notes);
   if (options.dryRun === true) {
     const xml = withoutSecrets(plan.files.at(-1)?.text ?? '');
-    if (options.json === true) print(JSON.stringify({ ok: true, file: CLUSTER_FILE, xml, ...summary }));
+    if (options.json === true)
+      print(JSON.stringify({ ok: true, changed: false, file: CLUSTER_FILE, xml, ...summary }));
     return 0;
   }
   await storeDestinations(shell, plan);
@@ -106,6 +107,7 @@ async function setUp(options: InitOptions, ports: SetupPorts): Promise<number> {
     print(
       JSON.stringify({
         ok: succeeded,
+        changed: started.areNew || outcomes.some(({ files }) => Object.values(files).includes('written')),
         file: CLUSTER_FILE,
         hosts: outcomes,
         fences,

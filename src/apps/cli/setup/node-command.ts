@@ -32,6 +32,7 @@ import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
 import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
+import { unchanged } from '../shared/if-needed.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
 import { type ChangeOptions, currentConfig, good, isAgreed, type Standing } from './change.ts';
@@ -40,6 +41,7 @@ import { awaitMembers } from './finish.ts';
 import { joinHost } from './gather.ts';
 import { gatherFencing } from './gather-fencing.ts';
 import { holdersOn, reachHost, routeTo, type SetupHost, withShells } from './hosts.ts';
+import { ignoredOptionLines } from './ignored-options.ts';
 import type { FencingOptions } from './options.ts';
 import { createSetupPorts, type SetupPorts } from './ports.ts';
 
@@ -87,8 +89,13 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     const fresh = await joinHost(valid(readHost(host)), ports);
     const { name, shell } = fresh;
     const isListed = findNode(config.nodes, name) !== undefined;
-    if (isListed && (session.client === undefined || !(await isHalfAdded(client, fresh))))
-      throw new CliError(`${name} is already a cluster node`);
+    if (isListed && (session.client === undefined || !(await isHalfAdded(client, fresh)))) {
+      if (options.ifNeeded !== true) throw new CliError(`${name} is already a cluster node`);
+      return unchanged(
+        [`${name} is already a cluster node`, ...ignoredOptionLines(options, config, false)].join('\n'),
+        options,
+      );
+    }
     const hosts = await hostsOf(
       config.nodes.filter((one) => one.name !== name),
       ports,
@@ -183,6 +190,8 @@ export function nodeRemoveCommand(
   const remove = async (session: Session): Promise<number> => {
     const { config, text, ports } = session;
     const node = findNode(config.nodes, name);
+    if (node === undefined && options.ifNeeded === true)
+      return unchanged(`${name} is not a cluster node`, options);
     if (node === undefined)
       throw new CliError(
         `unknown node ${name}. The cluster nodes are ${listed(config.nodes.map((one) => one.name))}`,
@@ -282,7 +291,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
     for (const host of hosts) await place(host, [file]);
     const message =
       'All files were copied. Picket is not running on this host. Run systemctl enable --now picket on every node';
-    print(options.json === true ? JSON.stringify({ ok: true, ...detailsOf() }) : message);
+    print(options.json === true ? JSON.stringify({ ok: true, changed: true, ...detailsOf() }) : message);
     return 0;
   }
   const { node } = await client.status();
@@ -325,6 +334,7 @@ async function applyChange(session: Session, change: NodeChange): Promise<number
   if (result.state === 'done' && !isStarted) await change.start?.();
   return reportResult(result, options, {
     code: result.state === 'done' ? 'SUCCESS' : 'FAIL',
+    changed: result.state === 'done',
     ...detailsOf(checked),
   });
 }

@@ -1,14 +1,17 @@
 /** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
 
+import { createReadStream } from 'node:fs';
 import { metadataReader } from '#src/apps/setup/device-options.ts';
 import { localProbe, type Probe } from '#src/apps/setup/probe.ts';
 import { type TryPorts, testFromHere } from '#src/apps/setup/try-device.ts';
+import { readTextFile } from '#src/config/text-file.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
+import { errorCode, hostError } from '#src/host/host-error.ts';
 import { createHttps } from '#src/host/https.ts';
-import { type Files, NO_LOG, type Random } from '#src/host/ports.ts';
+import { NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
@@ -25,7 +28,6 @@ export interface SetupPorts extends GatherDeps {
 /** If `mayAsk` is false, there are no prompts, even on a terminal. */
 export function createSetupPorts(mayAsk: boolean): SetupPorts {
   const asker = mayAsk ? terminalAsker() : undefined;
-  const files = createFiles();
   const agentPorts = { ...createTryPorts(), log: NO_LOG };
   const notes: string[] = [];
   return {
@@ -34,7 +36,7 @@ export function createSetupPorts(mayAsk: boolean): SetupPorts {
     probe: localProbe(agentPorts),
     metadata: cached(metadataReader(agentPorts)),
     // Standard input can be read only once, but it may hold the password of several nodes.
-    readSecret: cached((path) => readSecret(files, path)),
+    readSecret: cached(readSecret),
     report(text) {
       notes.push(text.trim());
       printError(text);
@@ -58,10 +60,20 @@ export function createProbe(): Probe {
 }
 
 /** The first line of a file; `-` is standard input. */
-async function readSecret(files: Files, path: string): Promise<string> {
-  const data = await files.read(path === '-' ? '/dev/stdin' : path);
-  if (data === undefined) throw new CliError(`${path} does not exist`);
-  const [line = ''] = new TextDecoder().decode(data).split(/\r?\n/, 1);
+async function readSecret(path: string): Promise<string> {
+  // A socket on standard input, as from Ansible or sshd, cannot be opened by its path.
+  const chunks = (path === '-' ? process.stdin : createReadStream(path))[Symbol.asyncIterator]();
+  const next = (): Promise<Uint8Array> =>
+    chunks.next().then(
+      ({ value = new Uint8Array() }) => value,
+      (error: unknown) => {
+        throw errorCode(error) === 'ENOENT'
+          ? new CliError(`${path} does not exist`)
+          : hostError(error, `read ${path}`);
+      },
+    );
+  const text = await readTextFile(path, next).finally(() => chunks.return?.());
+  const [line = ''] = text.split(/[\r\n]/, 1);
   if (line === '') throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} is empty`);
   return line;
 }

@@ -23,9 +23,12 @@ import type { ClusterConfig } from '#src/config/model.ts';
 import { isSameHost } from '#src/config/node-names.ts';
 import { formatProblem } from '#src/config/reading/report.ts';
 import { oneLine } from '#src/config/safe-text.ts';
+import { differingAttributes } from '#src/config/services/guest-settings.ts';
+import { find, readTree, type XmlNode } from '#src/config/xml/tree.ts';
 import { createFiles } from '#src/host/files.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
+import { requireSame, unchanged } from '../shared/if-needed.ts';
 import { askFor } from './ask.ts';
 import { applyConfigText, currentConfig, good, isAgreed, type Standing } from './change.ts';
 import { holdersOn, type OpenShell, withShells } from './hosts.ts';
@@ -81,6 +84,16 @@ async function add(
   const shell = open();
   const found = await gatherParts(kind, serviceName(name), options, await offersOf(shell), asker);
   const parts = await withDevice(found, shell);
+  const present = find(readTree(standing.text), 'rm', 'service').find(
+    ({ attributes }) => attributes['name'] === name,
+  );
+  if (present !== undefined && options.ifNeeded === true) {
+    requireSame(
+      `service ${name}`,
+      differingParts(present, readTree(serviceLines(name, parts, options.domain).join(''))),
+    );
+    return unchanged(`service:${name} is already in cluster.xml`, options);
+  }
   if (parts.address !== undefined) await refuseAddress(parts.address, shell);
   const { config } = standing;
   const { domain } = options;
@@ -108,6 +121,17 @@ async function add(
     if (why !== undefined) throw new CliError(`the change was not applied: ${oneLine(why)}`);
   }
   return applyConfigText(standing, edited, `service ${name} was added`, options, ports);
+}
+
+/** Resources and attributes that an operator has added are no difference. */
+function differingParts(present: XmlNode, wanted: XmlNode | undefined): readonly string[] {
+  const all = (node: XmlNode): readonly XmlNode[] => [node, ...node.children.flatMap(all)];
+  return (wanted === undefined ? [] : all(wanted)).flatMap(({ name, attributes }) => {
+    const candidates = all(present)
+      .filter((one) => one.name === name)
+      .map((one) => differingAttributes(one.attributes, attributes));
+    return candidates.toSorted((a, b) => a.length - b.length)[0] ?? `it has no <${name}>`;
+  });
 }
 
 /** Gets the device of a DRBD resource from drbdadm. */

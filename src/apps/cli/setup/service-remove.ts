@@ -7,6 +7,7 @@ import { print } from '#src/apps/cli/shared/terminal.ts';
 import { removeService } from '#src/apps/setup/remove-service.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { noSuchService } from '#src/config/services/no-service.ts';
+import { unchanged } from '../shared/if-needed.ts';
 import { applyConfigText, type ChangeOptions, currentConfig, good, isAgreed } from './change.ts';
 import { withShells } from './hosts.ts';
 import { createSetupPorts } from './ports.ts';
@@ -21,6 +22,7 @@ export async function serviceRemoveCommand(
   const { services } = standing.config;
   const ids = name.includes(':') ? [name] : [`service:${name}`, `vm:${name}`];
   const id = ids.find((one) => services.some((service) => (service.instanceOf ?? service.id) === one));
+  if (id === undefined && options.ifNeeded === true) return unchanged(`There is no service ${name}`, options);
   if (id === undefined) throw new CliError(noSuchService(ids[0] ?? name, services));
   const edited = removeService(standing.text, id);
   if ('problem' in edited) throw new CliError(`cannot edit cluster.xml: ${edited.problem}`);

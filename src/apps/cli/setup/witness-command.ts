@@ -86,6 +86,7 @@ export function witnessAddCommand(
       throw new CliError(`${witness.why}. ${witness.remedy}`);
     for (const note of notes) ports.report(note);
     const details = {
+      changed: false,
       witness: address,
       diff: edited.diff,
       powerLoss: assessPowerLoss(next),
@@ -108,6 +109,7 @@ export function witnessAddCommand(
     const problems = result.state === 'done' ? await unarmedWatchdogs(next, () => client.status()) : [];
     if (result.state === 'done' && problems.length === 0 && next.nodes.some(hasSelfMethod))
       show('To verify that the watchdog resets each host, run: picket drill NODE --watchdog');
+    details.changed = change.plan !== undefined && result.state === 'done';
     if (problems.length === 0) return reportResult(result, options, details);
     const message = `${result.message}, but self-fencing does not work yet`;
     return reportResult({ state: 'refused', message, problems }, options, details);
@@ -137,6 +139,7 @@ export function witnessRemoveCommand(client: ControlClient, options: WitnessOpti
       planned(client, edited, base, { ...options, message: 'the witness was removed' }, 'witness remove');
     let change = await plan(first.diff.length > 0 ? first : second, active);
     const details = {
+      changed: false,
       witness: address ?? null,
       diff: [...first.diff, ...second.diff],
       powerLoss: assessPowerLoss(next),
@@ -160,7 +163,7 @@ export function witnessRemoveCommand(client: ControlClient, options: WitnessOpti
     }
     const result = await change.apply();
     if (result.state === 'done' && address !== undefined) await stopWitness(session, address);
-    return reportResult(result, options, details);
+    return reportResult(result, options, { ...details, changed: result.state === 'done' });
   });
 }
 

@@ -9,3 +9,9 @@ export function subcommand(parent: Command, usage: string, summary: string, exam
   const command = parent.command(usage).description(summary).option('--json', 'print JSON');
   return example === undefined ? command : command.addHelpText('after', `\nExample:\n  picket ${example}`);
 }
+
+/** For the setup commands that refuse a repetition. */
+export const IF_NEEDED = [
+  '--if-needed',
+  'succeed without a change if the cluster is already as requested',
+] as const;

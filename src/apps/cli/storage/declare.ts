@@ -1,5 +1,7 @@
 /** Declares `picket disk`, `picket guest create|cdrom|remove`, `picket node rebuild` and `picket drbd resolve|set-link`. */
+
 import { type Command, Option } from 'commander';
+import type { DirectoryRequest } from '#src/apps/storage/directory-init.ts';
 import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { NewSize } from '#src/apps/storage/disk-grow.ts';
 import type { InitRequest } from '#src/apps/storage/disk-init.ts';
@@ -10,7 +12,7 @@ import { declareRestore } from '../backup/declare-restore.ts';
 import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';
 import { CliError } from '../shared/run.ts';
-import { type End, subcommand } from '../shared/subcommand.ts';
+import { type End, IF_NEEDED, subcommand } from '../shared/subcommand.ts';
 import type { Access } from './access.ts';
 import { each, file, LINK, newName, planned, type Run, repeated, size, withPlacement } from './options.ts';
 import type { ResolveOptions } from './resolve-command.ts';
@@ -121,10 +123,15 @@ export function declareStorage(program: Command, end: End): void {
 type DiskOptions = Placement & { readonly size: number; readonly attach?: string };
 
 function declareDisk(disk: Command, run: Run, end: End): void {
-  planned(disk, 'init', 'set up an empty disk of each node as storage for guests', 'disk init /dev/sdb')
+  planned(
+    disk,
+    'init',
+    'set up an empty disk of each node, or a shared directory, as storage for guests',
+    'disk init /dev/sdb',
+  )
     .argument(
       '[device...]',
-      'empty disk or partition (NODE=PATH for a single node); omit it if the volume group exists',
+      'empty disk or partition (NODE=PATH for a single node), or a directory that all nodes mount; omit it if the volume group exists',
     )
     .addOption(
       new Option('--design <name>', 'a DRBD device for each guest, files on GFS2, or a shared volume group')
@@ -139,7 +146,21 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     )
     .option('--link <name>', LINK)
     .option('--no-ssh-keys', NO_SSH_KEYS)
-    .action(async (devices: readonly string[], options: InitRequest, command: Command) => {
+    .option('--no-lock-check', "accept a directory on which QEMU's locks do not reach the other nodes")
+    .action(async (devices: readonly string[], options: InitRequest & DirectoryRequest, command: Command) => {
+      const directory = devices.find((path) => /^\/(?!dev\/)./.test(path));
+      if (directory !== undefined) {
+        if (
+          devices.length > 1 ||
+          ['design', 'vg', 'size', 'link'].some((name) => command.getOptionValueSource(name) === 'cli')
+        )
+          throw new CliError(
+            'a directory cannot be combined with devices, --design, --vg, --size or --link',
+            2,
+          );
+        const { planDirectoryInit } = await import('#src/apps/storage/directory-init.ts');
+        return run(command, (cluster) => planDirectoryInit(cluster, file(directory), options));
+      }
       if (options.design === 'drbd' && (options.size ?? options.link) !== undefined)
         throw new CliError('--size and --link require --design gfs2 or clvm', 2);
       const { planDiskInit } = await import('#src/apps/storage/disk-init.ts');
@@ -161,6 +182,7 @@ function declareDisk(disk: Command, run: Run, end: End): void {
   withPlacement(planned(disk, 'create', 'create an empty replicated disk', 'disk create data0 --size 100G'))
     .argument('<name>', 'name of the new disk', newName)
     .requiredOption('--size <size>', 'size of the disk, such as 20G', size)
+    .option(...IF_NEEDED)
     .addOption(
       new Option('--attach <guest>', 'attach the disk to this guest, even while it is running').conflicts([
         'domain',
@@ -212,12 +234,12 @@ function declareDisk(disk: Command, run: Run, end: End): void {
     await run(command, (cluster) => planDiskVerify(cluster, names), 'read');
   });
 
-  planned(disk, 'remove <disk>', 'delete an unused disk and its data', 'disk remove data0').action(
-    async (name: string, _options: unknown, command: Command) => {
+  planned(disk, 'remove <disk>', 'delete an unused disk and its data', 'disk remove data0')
+    .option(...IF_NEEDED)
+    .action(async (name: string, _options: unknown, command: Command) => {
       const { planDiskRemove } = await import('#src/apps/storage/disk-remove.ts');
-      await run(command, (cluster) => planDiskRemove(cluster, name));
-    },
-  );
+      await run(command, (cluster) => planDiskRemove(cluster, name, command.opts()));
+    });
 }
 
 type CreateOptions = Omit<GuestRequest, 'disk' | 'cdrom'> &
@@ -273,7 +295,10 @@ function declareGuest(guest: Command, run: Run): void {
       ).conflicts(['image', 'pxe']),
     )
     .option('--extra-args <text>', 'kernel parameters for the installer of --location')
-    .option('--no-image-check', 'accept an image that is not recognized or appears incomplete')
+    .option(
+      '--no-image-check',
+      'accept an image or cloud-init file that is not recognized or appears damaged',
+    )
     .addOption(
       new Option('--use-disk <name>', 'use an existing disk and its data; repeatable')
         .argParser(repeated)
@@ -316,6 +341,7 @@ function declareGuest(guest: Command, run: Run): void {
   withPlacement(create)
     .option('--alive <check>', 'liveness check: agent, tcp:ADDRESS:PORT or ping:ADDRESS')
     .option('--set <name=value...>', 'set attributes in cluster.xml, such as priority=10')
+    .option(...IF_NEEDED)
     .option('--force', 'create the guest even if a node lacks the memory or fails another check')
     .action(async (name: string, extra: readonly string[], options: CreateOptions, command: Command) => {
       const request = guestRequest(options, extra);
@@ -355,6 +381,7 @@ function declareGuest(guest: Command, run: Run): void {
     'guest remove web0 --delete-disk web0',
   )
     .option('--delete-disk <name>', 'also delete this disk of the guest; repeatable', repeated)
+    .option(...IF_NEEDED)
     .action(
       async (
         name: string,
@@ -362,7 +389,7 @@ function declareGuest(guest: Command, run: Run): void {
         command: Command,
       ) => {
         const { planGuestRemove } = await import('#src/apps/storage/guest-remove.ts');
-        await run(command, (cluster) => planGuestRemove(cluster, name, deleteDisk));
+        await run(command, (cluster) => planGuestRemove(cluster, name, deleteDisk, command.opts()));
       },
     );
 }

@@ -6,7 +6,7 @@ import { type SnapshotRecord, snapshotWith } from '#src/apps/storage/snapshot-re
 import { sizeText } from '#src/apps/storage/values.ts';
 import { oneLine } from '#src/config/safe-text.ts';
 import { columns } from '#src/views/columns.ts';
-import { palette, print, width } from '../shared/terminal.ts';
+import { palette, print, printError, width } from '../shared/terminal.ts';
 
 export async function listDisks(cluster: Cluster, json: boolean): Promise<number> {
   const inventory = await takeInventory(cluster);
@@ -61,7 +61,8 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
         )}`,
       );
   }
-  return cluster.nodes.length === cluster.config.nodes.length ? 0 : 1;
+  for (const problem of inventory.unavailable?.values() ?? []) printError(oneLine(problem));
+  return cluster.nodes.length === cluster.config.nodes.length && !inventory.unavailable?.size ? 0 : 1;
 }
 
 function stateOf(record: SnapshotRecord | undefined): string {

@@ -40,7 +40,7 @@ export function planned(parent: Command, usage: string, summary: string, example
 
 export function withPlacement(command: Command): Command {
   return command
-    .option('--pool <name>', 'volume group or GFS2 mount point for the disk; see picket disk list')
+    .option('--pool <name>', 'volume group or directory for the disk; see picket disk list')
     .option('--domain <name>', 'failover domain')
     .option('--peer <node>', "node for the second DRBD copy (default: the peer of this node's other disks)")
     .option('--link <name>', LINK);

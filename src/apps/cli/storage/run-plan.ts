@@ -83,7 +83,7 @@ export async function runPlan(
   ].join('\n');
   if (steps.length > 0) {
     if (dryRun) {
-      print(json === true ? JSON.stringify({ ok: true, dryRun, steps, warnings }) : shown);
+      print(json === true ? JSON.stringify({ ok: true, changed: false, dryRun, steps, warnings }) : shown);
       return 0;
     }
     if (yes === true) printError(shown);
@@ -101,9 +101,10 @@ export async function runPlan(
     const over = new AbortController();
     void watch?.(over);
     await execute(plan, (line) => printError(line), beforeStep, over.signal).finally(() => over.abort());
-  }
+  } else if (json !== true) for (const text of warnings) printError(`Warning: ${oneLine(text)}`);
   const result = plan.result();
-  print(json === true ? JSON.stringify({ ...result, dryRun, steps, warnings }) : result.message);
+  const changed = plan.steps.some(({ changesNothing }) => !changesNothing);
+  print(json === true ? JSON.stringify({ changed, ...result, dryRun, steps, warnings }) : result.message);
   return result.ok ? 0 : 1;
 }
 

@@ -1,5 +1,5 @@
 /** Reads the definition of a guest that is copied, and points it to the new disks. */
-import { decodeText } from '#src/config/xml/decode.ts';
+import { plainText } from '#src/config/text-file.ts';
 import { find, parseTree, textAt, type XmlNode, XmlSyntaxError } from '#src/config/xml/tree.ts';
 import { diskOf } from '#src/libvirt/domain-xml.ts';
 import { checksum } from '#src/wire/checksum.ts';
@@ -39,7 +39,7 @@ export function parseAnyDefinition(data: Uint8Array, origin: string): XmlNode {
   if (data.length > LARGEST) invalid('it is too large');
   let root: XmlNode | undefined;
   try {
-    const text = decodeText(data).replace(/^\uFEFF/, '');
+    const text = plainText(data);
     root = parseTree(text, (_, { length }) => length < DEEPEST || invalid('it is nested too deeply'));
   } catch (error) {
     if (!(error instanceof XmlSyntaxError)) throw error;

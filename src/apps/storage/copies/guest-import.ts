@@ -11,7 +11,8 @@ import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
 import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
-import type { Plan, Step } from '../plan.ts';
+import type { IfNeeded, Plan, Step } from '../plan.ts';
+import { planRepetition } from '../repeated-guest.ts';
 import { nodesIn, placed } from '../scope.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import { derivedUuid, element, parseDefinition, readDefinition, withChild } from './definition.ts';
@@ -26,7 +27,7 @@ import {
 import { inspectOriginal, isCopied, type OriginalDisk, requireIdle, writeMarks } from './import-disks.ts';
 import { type Layout, layoutOf } from './layout.ts';
 
-export type ImportRequest = GuestSettings & Placement & { readonly cpu?: string };
+export type ImportRequest = IfNeeded & GuestSettings & Placement & { readonly cpu?: string };
 
 const archiveOf = (name: string): string => `${mediaDirectory(name)}/before-import`;
 
@@ -43,11 +44,14 @@ export async function planGuestImport(
   const [archive, saved] = [archiveOf(name), savedDefinition(archiveOf(name))];
   const defined = inventory.guests.filter((guest) => guest.name === name);
   const originals = defined.filter((guest) => !hasUnfinishedDisk(inventory, guest));
-  const service = guestsOf(inventory.config).get(name)?.service;
-  if (service !== undefined && originals.length === defined.length) {
+  const managed = guestsOf(inventory.config).get(name);
+  const service = managed?.service;
+  if (managed !== undefined && originals.length === defined.length) {
     const isOnPool = inventory.disks.some(
       (disk) => hasTag(disk, OWNED) && usersOf(inventory, disk).guests.includes(name),
     );
+    if (isOnPool && request.ifNeeded === true)
+      return planRepetition(inventory, name, managed, request, `Guest ${name} has already been imported`);
     fail(
       `${name} is already in cluster.xml (${service})${isOnPool ? ', and already has disks that Picket created; see picket disk list' : `. To move it to new disks, first shut it down and release it: picket disable ${service} && picket service remove ${service}`}`,
     );

@@ -1,4 +1,4 @@
-/** The interface of the three storage designs. */
+/** The interface of the storage designs. */
 
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import type { ClusterConfig, ResourceConfig, ServiceConfig } from '#src/config/model.ts';
@@ -10,7 +10,7 @@ import type { DrbdState } from '../tools/drbd.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import type { LvmState } from '../tools/lvm.ts';
 
-export type DesignName = 'drbd' | 'clvm' | 'gfs2';
+export type DesignName = 'drbd' | 'clvm' | 'gfs2' | 'directory';
 
 /** The tag of everything that Picket has created. Nothing else is ever overwritten or removed. */
 export const OWNED = 'picket';
@@ -83,7 +83,7 @@ export interface NewDisk {
 }
 
 export interface Pool {
-  /** A volume group or a mount point. */
+  /** A volume group or a directory. */
   readonly name: string;
   readonly design: DesignName;
   readonly free: number;
@@ -95,6 +95,8 @@ export interface Pool {
 export interface Storage {
   readonly pools: readonly Pool[];
   readonly disks: readonly Disk[];
+  /** The cause and the remedy for each pool that is missing from `pools`. */
+  readonly unavailable?: ReadonlyMap<string, string>;
 }
 
 export function hasTag({ tags }: Pick<Disk, 'tags'>, tag: string): boolean {

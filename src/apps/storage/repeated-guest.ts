@@ -1,0 +1,31 @@
+/** The plan of `picket guest create` or `import` for a guest that it has already added. */
+import type { KeptGuest } from '#src/config/guests.ts';
+import { differenceText, differingSettings } from '#src/config/services/guest-settings.ts';
+import type { Placement } from './disk-create.ts';
+import type { GuestSettings } from './guest-addition.ts';
+import { type Inventory, usersOf } from './inventory.ts';
+import { fail } from './node.ts';
+import { type IfNeeded, type Plan, success } from './plan.ts';
+
+export async function planRepetition(
+  inventory: Inventory,
+  name: string,
+  guest: KeptGuest,
+  request: GuestSettings & Placement & IfNeeded,
+  message: string,
+): Promise<Plan> {
+  const { pool, peer } = request;
+  const nodes = inventory.config.services.find(({ id }) => id === guest.service)?.nodes;
+  const pools = inventory.disks
+    .filter((disk) => usersOf(inventory, disk).guests.includes(name))
+    .map((disk) => disk.pool);
+  const differences = [
+    ...differingSettings((await inventory.client.config.show()).text, guest, request),
+    ...(pool === undefined || pools.includes(pool) ? [] : [`it has no disk in the pool ${pool}`]),
+    ...(peer !== undefined && nodes?.includes(peer) === false ? [`it has no copy on ${peer}`] : []),
+  ];
+  if (differences.length === 0) return { steps: [], result: success(message) };
+  const text = differenceText(`guest ${name}`, differences);
+  // Without the option, released versions have exited with 0.
+  return request.ifNeeded === true ? fail(text) : { steps: [], warnings: [text], result: success(message) };
+}

@@ -1,0 +1,29 @@
+/** The hosts of the reference pair, with a shared directory in place of their disks. */
+import { readFile, writeFile } from 'node:fs/promises';
+import { assembleGuest, guestDisk } from '#test/lab/guest/guest.ts';
+import { installLibvirtAndSsh, wireHosts } from '#test/lab/pair/namespace-hosts.ts';
+import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
+
+export const NAS = '/srv/nas';
+export const WITH_LOCKS = '--multithreaded --enable-lock-forwarding';
+
+/** Each host has its own FUSE mount, whose type Picket treats as shared. */
+export function mountLines({ lab }: SystemdHosts, options = WITH_LOCKS, source = 'nas', path = NAS): string {
+  return `mkdir -p ${lab.shared}/${source} ${path}; [ -e /dev/fuse ] || mknod /dev/fuse c 10 229
+    systemd-run --quiet bindfs -f ${options} -o subtype=glusterfs,attr_timeout=0,entry_timeout=0 ${lab.shared}/${source} ${path}
+    until mountpoint -q ${path}; do sleep 0.1; done`;
+}
+
+/** The counting guest's image is tick.raw in the lab's shared directory. */
+export async function createNasHosts(): Promise<SystemdHosts> {
+  const hosts = await createSystemdHosts(async (lab) => {
+    await wireHosts(lab);
+    await writeFile(
+      `${lab.shared}/tick.raw`,
+      guestDisk(await readFile(await assembleGuest(lab.directory)), {}),
+    );
+  });
+  await installLibvirtAndSsh(hosts);
+  for (const node of hosts.lab.nodes) await hosts.shell(node, `mkdir -p /var/lib/libvirt/images ${NAS}`);
+  return hosts;
+}
