@@ -47,7 +47,7 @@
 
     - name: Add the targets of alerts
       ansible.builtin.command:
-        argv: "{{ ['picket', 'notify', 'add', '--yes', '--json'] + item }}"
+        argv: "{{ ['picket', 'notify', 'add', '--if-needed', '--yes', '--json'] + item }}"
       loop: "{{ alerts }}"
       register: result
       changed_when: *changed

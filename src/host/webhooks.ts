@@ -14,17 +14,17 @@ export function createWebhooks(env: NodeJS.ProcessEnv = process.env): Webhooks {
   let trusted: { readonly pem: string; readonly secureContext: SecureContext } | undefined;
 
   /** The bundle is read each time, so that a new CA requires no restart. */
-  async function agentFor(url: string): Promise<HttpAgent> {
+  async function agentFor(url: string, timeout: Millis): Promise<HttpAgent> {
     if (!/^\s*https:/i.test(url)) return new HttpAgent({ proxyEnv: env });
     let pem = '';
     for (const path of [env['SSL_CERT_FILE'] ?? [], SYSTEM_BUNDLES].flat())
       pem ||= await readFile(path, 'latin1').catch(() => '');
     if (trusted?.pem !== pem)
       trusted = { pem, secureContext: createSecureContext({ ca: [...getCACertificates('default'), pem] }) };
-    return new HttpsAgent({ proxyEnv: env, secureContext: trusted.secureContext });
+    return new HttpsAgent({ proxyEnv: env, timeout, secureContext: trusted.secureContext });
   }
   const request: typeof send = (url, timeout, options, body) =>
-    agentFor(url).then(
+    agentFor(url, timeout).then(
       (agent) => send(url, timeout, { ...options, agent }, body),
       (error: unknown) => ({ kind: 'failed', reason: reasonOf(error) }),
     );
@@ -60,6 +60,8 @@ function send(text: string, timeout: Millis, options: RequestOptions, body?: str
       response.destroy();
     });
     request.on('error', fail);
+    // A request that waits for a proxy's tunnel does not react to the signal.
+    signal.addEventListener('abort', fail);
     // A server that switches protocols causes neither a response nor an error.
     request.on('close', () => fail('the server closed the connection'));
     request.end(body);
@@ -72,5 +74,5 @@ function send(text: string, timeout: Millis, options: RequestOptions, body?: str
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return reasonOf(error.errors[0]);
   // The error of a proxy quotes its URL, including the password.
-  return (error instanceof Error ? error.message : String(error)).replaceAll(/[^\s/]+@/g, '').trim();
+  return (error instanceof Error ? error.message : String(error)).replace(/(?<=\/\/|URL: ).*@/s, '').trim();
 }

@@ -64,7 +64,7 @@ test('the certificate of the server is verified', async () => {
     kind: 'failed',
     reason: expect.stringMatching(/^self-signed certificate/),
   });
-  const bundle = `${tempDirectory()}/bundle.pem`;
+  const bundle = `${await tempDirectory()}/bundle.pem`;
   const own = createWebhooks({ SSL_CERT_FILE: bundle });
   expect(await own.get(url, TIMEOUT)).toMatchObject({ kind: 'failed' });
   writeFileSync(bundle, tls.cert);
@@ -73,7 +73,7 @@ test('the certificate of the server is verified', async () => {
 
 test('a proxy is used unless no_proxy lists the host, and its password is not reported', async () => {
   const tls = await selfSigned();
-  const SSL_CERT_FILE = `${tempDirectory()}/bundle.pem`;
+  const SSL_CERT_FILE = `${await tempDirectory()}/bundle.pem`;
   writeFileSync(SSL_CERT_FILE, tls.cert);
   const url = await listen(
     createTlsServer(tls, (_request, response) => response.end()),
@@ -101,4 +101,12 @@ test('a proxy is used unless no_proxy lists the host, and its password is not re
   expect(await through('right')(url.replace('https', 'http'), TIMEOUT)).toMatchObject({ status: 202 });
   expect(await through('S3CRET', '127.0.0.1')(url, TIMEOUT)).toMatchObject({ status: 200 });
   expect(JSON.stringify(await through('S3CRET')(url, TIMEOUT))).toMatch(/^(?!.*S3CRET).*407/);
+});
+
+test('a proxy that does not respond, or whose URL is invalid, is a failure', async () => {
+  const silent = createServer().on('connect', (request) => void request.socket.unref());
+  const { host } = new URL(await listen(silent));
+  const through = (https_proxy: string) => createWebhooks({ https_proxy }).get('https://127.0.0.1:9/', 200);
+  expect(await through(`http://${host}`)).toMatchObject({ kind: 'failed' });
+  expect(JSON.stringify(await through(`http://user:S3CRET/x@${host}`))).toMatch(/^(?!.*S3CRET).*failed/);
 });

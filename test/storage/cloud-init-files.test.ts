@@ -14,7 +14,7 @@ test.each([
   '',
   USER.replaceAll('\n', '\r\n'),
   `\n${USER}password: again\n`,
-  '#cloud-config\n---\npackages: [\n  a,\n  b\n]\nruncmd:\n- [wget, -O, -, x]\n',
+  '#cloud-config\n---\npackages: [\n  a,\n  b\n]\nruncmd:\n- [wget, -O, -, x]\n- [tar, xf, -]\n- "printf a:\t"\n',
   '#cloud-config\nwrite_files:\n- content: |\n    all:\tx\n    \techo\n  mode: !!str 644\n',
   '#!/bin/sh\n\techo a: b: c\n',
   '## template: jinja\n#cloud-config\nhostname: {{ v1.id }}\n',

@@ -1,8 +1,9 @@
 /** Three hosts: `picket node add`'s limits, new disks, and `picket node rebuild --replaces`. */
-import type { DesignName } from '#src/apps/storage/designs/design.ts';
+
 import { expect, test } from 'vitest';
 import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
+import type { DesignName } from '#src/apps/storage/designs/design.ts';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
 import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
 import { diskAttach, guestCreate } from './commands.ts';
@@ -46,8 +47,11 @@ function expectReplaced(world: World): void {
   expect([...world.hosts[0].running.keys()].sort()).toEqual(['db', 'web']);
 }
 
-/** The old copy must never be able to connect in place of the new one. */
-function expectOnePeer({ hosts: [source, old] }: World): void {
+/** Neither node must be able to connect in place of the other. */
+function expectOnePeer({ hosts: [source, old, fresh] }: World): void {
+  for (const name of old.resources.keys())
+    if (String(source.resources.get(name)?.addresses).includes('100.2:'))
+      expect(fresh?.files.has(`/etc/drbd.d/${name}.res`)).toBe(false);
   for (const [name, { addresses, secret }] of old.resources)
     if (String(addresses) !== String(source.resources.get(name)?.addresses))
       expect(secret).not.toBe(source.resources.get(name)?.secret);
@@ -142,10 +146,10 @@ test("the new node takes the old one's place in a domain, without admitting a gu
   expect(removed).not.toMatch(/node2| nodes=/);
 });
 
-test('a copy that may be newer is not given up', async () => {
+test.each([true, false])('a copy that may be newer is not given up (connected: %s)', async (isConnected) => {
   const world = await withThirdHost();
   disable(world, 'service:db');
-  cutLink(world);
+  if (!isConnected) cutLink(world);
   world.stale = ['node1'];
   expect((await run(world, replace)).message).toContain('may lack writes of node2');
   expect(world.hosts[1].resources.size).toBe(3);
@@ -172,5 +176,13 @@ test('a new node without room, and shared storage, are refused before any change
   expect(await run(shared, replace)).toMatchObject({
     changes: [],
     message: expect.stringContaining('Replace a host'),
+  });
+});
+
+test('a node is not removed while a service may run only there', async () => {
+  const { clusterXml } = await withThirdHost();
+  const text = clusterXml.replace('nodes="node1 node2"', 'nodes="node3"');
+  expect(removeNode(text, configOf(text), 'node3')).toMatchObject({
+    problem: expect.stringContaining('service:db'),
   });
 });

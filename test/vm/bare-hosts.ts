@@ -116,11 +116,17 @@ export async function createBareHosts({
 }
 
 /** Repeats the command, as Picket advises, if libvirt or picketd missed a timeout. That happens on a busy emulated host. */
-function patiently(lab: VmLab, node: string, argv: readonly string[], attempts = 3): Promise<string> {
-  return lab.must(node, argv, { timeout: WAIT_MS }).catch((error: Error) => {
+function patiently(
+  lab: VmLab,
+  node: string,
+  argv: readonly string[],
+  timeout = WAIT_MS,
+  attempts = 3,
+): Promise<string> {
+  return lab.must(node, argv, { timeout }).catch((error: Error) => {
     if (attempts === 1 || !/(libvirt on .*|picketd) (does|did) not respond/.test(error.message)) throw error;
     console.log(error.message);
-    return patiently(lab, node, argv, attempts - 1);
+    return patiently(lab, node, argv, timeout, attempts - 1);
   });
 }
 
@@ -129,8 +135,13 @@ export function shell(lab: VmLab, node: string, script: string): Promise<string>
 }
 
 /** Runs a single command on n1 as an operator who can log in to n2, which root on n1 cannot do yet. */
-export function asOperator(lab: VmLab, command: string): Promise<string> {
-  return patiently(lab, 'n1', ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`]);
+export function asOperator(lab: VmLab, command: string, timeout = WAIT_MS): Promise<string> {
+  return patiently(
+    lab,
+    'n1',
+    ['ssh-agent', 'bash', '-ec', `ssh-add -q /shared/operator; ${command}`],
+    timeout,
+  );
 }
 
 /** An emulated host also meets this deadtime on a busy machine. */

@@ -52,7 +52,7 @@ test('n3 replaces n2 and takes over its cable, without a restart or a lost write
   const early = records();
   const command = `picket node rebuild ${SPARE} --replaces n2 --device ${DEVICE} --yes`;
   const log = () => readFile(`${lab.shared}/rebuild.log`, 'utf8').catch(() => '');
-  const rebuild = asOperator(lab, `${command} >/shared/rebuild.log 2>&1`).catch(String);
+  const rebuild = asOperator(lab, `${command} >/shared/rebuild.log 2>&1`, 3 * WAIT_MS).catch(String);
   const prompt = async () => (await log()).match(/Move the cable of link|^picket: /m) ?? undefined;
   await until('the request to move the cable', prompt, 2 * WAIT_MS, log, 2_000);
   await writes();

@@ -59,6 +59,11 @@ export function removeNode(
   const limits = config.services.flatMap(({ id, instanceOf = id, nodes: names }) =>
     names === undefined ? [] : [[instanceOf, names.filter((one) => !isSameNode(one, name))] as const],
   );
+  const [bound] = limits.find(([, names]) => names.length === 0) ?? [];
+  if (bound !== undefined)
+    return {
+      problem: `${bound} may run only on ${name}. First change its attribute nodes with picket config edit, or remove it`,
+    };
   return editCluster(text, (body, places) => {
     const named = (place: ElementPlace, wanted: string): boolean =>
       nameOf(body, place)?.toLowerCase() === wanted.toLowerCase();

@@ -43,7 +43,7 @@ export function usableContent(name: SeedFile, path: string, data: Buffer): Uint8
 
 function yamlProblem(text: string): { readonly index: number; readonly text: string } | undefined {
   // cloud-init's parser accepts a lone hyphen in brackets, and refuses a tab before a value. No position changes.
-  const adapted = text.replaceAll('-,', '_,').replaceAll(/:\t./g, ': @');
+  const adapted = text.replaceAll(/-(?=[,\]])/g, '_').replaceAll(/:\t[\w\t /]/g, ': @');
   try {
     const documents = loadAll(adapted, null, { json: true }).filter(
       (one) => one !== null && one !== undefined,

@@ -24,7 +24,7 @@ export async function planDirectoryInit(
 ): Promise<Plan> {
   const { local, nodes, random } = cluster;
   const requireMounts = () => settled(nodes.map((node) => requireNetworkMount(node, root)));
-  await requireMounts();
+  const types = await requireMounts();
   const inventory = await takeInventory(cluster);
   if (inventory.pools.some(({ name, design }) => name === root && design === 'gfs2'))
     return { steps: [], result: success(`${root} is already a pool`) };
@@ -73,24 +73,35 @@ export async function planDirectoryInit(
       `Record the pool ${root}`,
       (node) => node.write(recordOf(pool), `${root}\n`),
     ),
-    ...onEach(marked === undefined ? [local] : [], `Write ${markerOf(root)}`, () =>
-      requireMounts().then(() => local.write(markerOf(root), `${pool.id}\n`)),
-    ),
+    ...onEach(marked === undefined ? [local] : [], `Write ${markerOf(root)}`, async () => {
+      await requireMounts();
+      if ((await readMarker(local, root)) !== undefined) fail(`another cluster has just set up ${root}`);
+      await local.write(markerOf(root), `${pool.id}\n`);
+    }),
   ];
   const isOnly = inventory.pools.every(
     ({ name, design, isOwned }) => name === root || (design === 'drbd' && !isOwned),
   );
   return {
     steps,
-    warnings:
-      request.lockCheck === false ? ['Without locks, only fencing prevents a second copy of a guest.'] : [],
+    warnings: [
+      ...(request.lockCheck === false
+        ? ['Without locks, only fencing prevents a second copy of a guest.']
+        : []),
+      ...(types.includes('nfs')
+        ? [
+            'With NFSv3, a guest can stay down until its failed host has booted. Mount the directory with vers=4.1 or later.',
+          ]
+        : []),
+    ],
     result: success(
       `The storage is ready. Next, run: picket guest create NAME --memory SIZE --disk SIZE --image FILE${isOnly ? '' : ` --pool ${root}`}`,
     ),
   };
 }
 
-async function requireNetworkMount(node: Node, root: string): Promise<void> {
+/** Returns the type of the file system. */
+async function requireNetworkMount(node: Node, root: string): Promise<string> {
   // The trailing dot triggers an automount.
   const { code, stdout, stderr } = await node.attempt(['df', '--output=fstype', `${root}/.`], REPLY);
   if (code !== 0)
@@ -102,6 +113,7 @@ async function requireNetworkMount(node: Node, root: string): Promise<void> {
     fail(
       `${root} is on a local file system (${type}) on ${node.name}. Mount the shared one there, and add it to /etc/fstab`,
     );
+  return type;
 }
 
 /** The user and the group, as `UID:GID`. */

@@ -12,7 +12,14 @@ import {
   type Pool,
 } from './designs/design.ts';
 import { deletion } from './disk-remove.ts';
-import { choosePool, findDisk, type Inventory, requireUnused, takeInventory } from './inventory.ts';
+import {
+  choosePool,
+  findDisk,
+  type Inventory,
+  requireAllPools,
+  requireUnused,
+  takeInventory,
+} from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { type IfNeeded, type Plan, runAll, type Step, success } from './plan.ts';
 import { nodesIn, placed } from './scope.ts';
@@ -34,6 +41,7 @@ export async function planDiskCreate(
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
   const existing = request.ifNeeded === true ? findDisk(inventory, name) : undefined;
+  if (request.ifNeeded === true && existing === undefined) requireAllPools(inventory);
   if (existing !== undefined && !isIncomplete(existing)) {
     if (!hasSize(existing, request.size) || (request.pool ?? existing.pool) !== existing.pool)
       fail(

@@ -1,6 +1,6 @@
 /** `picket disk remove`. */
 import { type Disk, hasTag, INCOMPLETE, isIncomplete, OWNED } from './designs/design.ts';
-import { findDisk, requireDisk, requireUnused, takeInventory } from './inventory.ts';
+import { findDisk, requireAllPools, requireDisk, requireUnused, takeInventory } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { type IfNeeded, type Plan, type Step, success } from './plan.ts';
 import { sizeText } from './values.ts';
@@ -11,8 +11,10 @@ export async function planDiskRemove(
   { ifNeeded = false }: IfNeeded = {},
 ): Promise<Plan> {
   const inventory = await takeInventory(cluster);
-  if (ifNeeded && findDisk(inventory, name) === undefined && !inventory.unavailable?.size)
+  if (ifNeeded && findDisk(inventory, name) === undefined) {
+    requireAllPools(inventory);
     return { steps: [], result: success(`There is no disk ${name}`) };
+  }
   const disk = requireDisk(inventory, name);
   requireUnused(inventory, disk);
   const steps = await deletion(disk);

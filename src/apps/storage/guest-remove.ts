@@ -9,6 +9,7 @@ import { isMediaCopy, mediaDirectory } from './guest-media.ts';
 import {
   findDisk,
   type Inventory,
+  requireAllPools,
   requireDefined,
   requireDisk,
   requireUnused,
@@ -44,6 +45,7 @@ export async function planGuestRemove(
       ),
     ),
   ];
+  if (doomed.length < deleteDisks.length) requireAllPools(inventory);
   if (ifNeeded && !exists && doomed.length === 0)
     return { steps: [], result: success(`There is no guest ${name}`) };
   if (!exists && (doomed.length === 0 || (await filesAt(cluster.local, saved)).length === 0))

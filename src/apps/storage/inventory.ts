@@ -74,6 +74,11 @@ export function findDisk({ disks }: Inventory, name: string): Disk | undefined {
   return found[0];
 }
 
+/** Call this before a command relies on the absence of a disk. */
+export function requireAllPools({ unavailable }: Inventory): void {
+  for (const problem of unavailable?.values() ?? []) fail(problem);
+}
+
 export function requireDisk(inventory: Inventory, name: string): Disk {
   return (
     findDisk(inventory, name) ??

@@ -101,16 +101,23 @@ export async function planNodeRebuild(
     replacement === undefined
       ? { batches: [{ steps: nodesSteps(cluster, { services, holders, fresh: node }), jobs }], warnings: [] }
       : await planHandover(cluster, replacement, node, jobs, isCurrent);
+  const settings = await hostSettings(cluster, node, jobs);
+  // picketd connects as soon as it has a resource's file, and could then take the place of the old node.
+  const isLate = ({ resources: names }: (typeof settings)[number]): boolean =>
+    replacement !== undefined && names !== undefined;
   const order = batches.flatMap((batch) => batch.jobs);
   const steps = [
-    ...(request.sshKeys && request.pending !== true ? await planSshTrust(surveyed, node) : []),
+    ...(request.sshKeys && request.pending !== true ? await planSshTrust(nodes, node) : []),
     ...jobs.flatMap((job) => untag(job, SINGLE, `Allow a second copy of ${job.name}`)),
-    ...(await hostSettings(cluster, node, jobs)),
+    ...settings.filter((step) => !isLate(step)),
     ...(await missingGroups(node, jobs, request.device ?? [])),
     // A guest can fail over as soon as its own disk is in sync, which may be hours before the last one.
     ...(await missingMedia(surveyed, node).catch(skip('The CD images cannot be copied'))),
     ...batches.flatMap((batch) => [
       ...batch.steps,
+      ...settings.filter(
+        (step) => isLate(step) && batch.jobs.some(({ name }) => name === step.resources?.[0]),
+      ),
       ...batch.jobs.flatMap((job) => resync(cluster, job, order.slice(order.indexOf(job) + 1), replacement)),
     ]),
   ];

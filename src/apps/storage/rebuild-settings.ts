@@ -12,11 +12,14 @@ import { DRBD_DIRECTORY, installResourceFile } from './tools/drbd.ts';
 /** The resources to rebuild. */
 type Resources = readonly { readonly name: string; readonly source: SurveyedNode }[];
 
+/** `resources` are the names that the step's file defines. */
+type Setting = Step & { readonly resources?: readonly string[] };
+
 export async function hostSettings(
   { config }: Cluster,
   node: SurveyedNode,
   resources: Resources,
-): Promise<readonly Step[]> {
+): Promise<readonly Setting[]> {
   const peer = resources[0]?.source;
   if (peer === undefined) return [];
   const uses = (wanted: string): boolean => servicesWith(config, ({ type }) => type === wanted).length > 0;
@@ -50,8 +53,8 @@ async function commonSettings(peer: Node, node: Node): Promise<readonly Step[]> 
   return [{ text: `Copy ${path} from ${peer.name} to ${node.name}, and keep a backup`, run }];
 }
 
-async function resourceFiles(node: SurveyedNode, resources: Resources): Promise<readonly Step[]> {
-  const steps: Step[] = [];
+async function resourceFiles(node: SurveyedNode, resources: Resources): Promise<readonly Setting[]> {
+  const steps: Setting[] = [];
   for (const [, group] of Map.groupBy(resources, ({ source }) => source.id)) {
     const source = group[0]?.source ?? node;
     const manual = `Write the files in ${DRBD_DIRECTORY} on ${node.name} manually`;
@@ -71,6 +74,7 @@ async function resourceFiles(node: SurveyedNode, resources: Resources): Promise<
       if (needed.length > 0)
         steps.push({
           ...copyStep(source, node, file),
+          resources: needed.map(([, name = '']) => name),
           run: () => installResourceFile(node, file.path, text, file.mode),
         });
     }

@@ -3,7 +3,7 @@ import type { KeptGuest } from '#src/config/guests.ts';
 import { differenceText, differingSettings } from '#src/config/services/guest-settings.ts';
 import type { Placement } from './disk-create.ts';
 import type { GuestSettings } from './guest-addition.ts';
-import { type Inventory, usersOf } from './inventory.ts';
+import { type Inventory, requireAllPools, usersOf } from './inventory.ts';
 import { fail } from './node.ts';
 import { type IfNeeded, type Plan, success } from './plan.ts';
 
@@ -13,8 +13,10 @@ export async function planRepetition(
   guest: KeptGuest,
   request: GuestSettings & Placement & IfNeeded,
   message: string,
+  uncompared: readonly string[] = [],
 ): Promise<Plan> {
   const { pool, peer } = request;
+  if (pool !== undefined) requireAllPools(inventory);
   const nodes = inventory.config.services.find(({ id }) => id === guest.service)?.nodes;
   const pools = inventory.disks
     .filter((disk) => usersOf(inventory, disk).guests.includes(name))
@@ -24,8 +26,13 @@ export async function planRepetition(
     ...(pool === undefined || pools.includes(pool) ? [] : [`it has no disk in the pool ${pool}`]),
     ...(peer !== undefined && nodes?.includes(peer) === false ? [`it has no copy on ${peer}`] : []),
   ];
-  if (differences.length === 0) return { steps: [], result: success(message) };
+  const warnings = [...uncompared, ...(request.link === undefined ? [] : ['--link'])].map(
+    (option) => `${option} is not applied to an existing guest.`,
+  );
+  if (differences.length === 0) return { steps: [], warnings, result: success(message) };
   const text = differenceText(`guest ${name}`, differences);
   // Without the option, released versions have exited with 0.
-  return request.ifNeeded === true ? fail(text) : { steps: [], warnings: [text], result: success(message) };
+  return request.ifNeeded === true
+    ? fail(text)
+    : { steps: [], warnings: [text, ...warnings], result: success(message) };
 }

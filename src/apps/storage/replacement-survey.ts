@@ -58,9 +58,15 @@ export async function surveyReplacement(
   return { old, leaving, nodes, files };
 }
 
-/** Whether the old node is online, and still replicates the resource. */
+/** DRBD 8.4 makes a copy UpToDate when it connects to a peer without a disk, whatever that disk holds. */
+export function lacksDisk(disks: readonly string[]): boolean {
+  return disks.some((disk) => ['Diskless', 'Failed'].includes(disk));
+}
+
+/** Whether the old node is online, and still has a copy of the resource. */
 export function isOnLeaving(replacement: Replacement | undefined, name: string): boolean {
   const { files, leaving } = replacement ?? {};
+  if (leaving?.resources.some((one) => one.name === name && lacksDisk(one.disks))) return false;
   return files?.has(name) === true && leaving?.definitions.some((one) => one.name === name) === true;
 }
 

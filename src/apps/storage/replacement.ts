@@ -23,7 +23,7 @@ import {
 import { type Cluster, fail, filesAt, type Node } from './node.ts';
 import { type Step, waitFor } from './plan.ts';
 import { nodesEdit, nodesSteps } from './rebuild-nodes.ts';
-import { isOnLeaving, type Replacement } from './replacement-survey.ts';
+import { isOnLeaving, lacksDisk, type Replacement } from './replacement-survey.ts';
 import { checkEdit } from './services.ts';
 import { DRBD_DIRECTORY, hostOf, isConnected, isUpToDate, statusOf } from './tools/drbd.ts';
 import { tagVolume } from './tools/lvm.ts';
@@ -154,10 +154,10 @@ function verification(
     const status = await statusOf(source, name);
     if ((await statusOf(leaving, name))?.role === 'Primary')
       return `DRBD ${name} is in use on ${leaving.name}. Stop using it there`;
-    const isProven =
-      isConnected(status) ||
-      status?.role === 'Primary' ||
-      (isManaged && (await isCurrent(name, { ...source, status })));
+    const isProven = isManaged
+      ? await isCurrent(name, { ...source, status })
+      : status?.role === 'Primary' ||
+        (isConnected(status) && !status?.connections.some(({ peerDisks }) => lacksDisk(peerDisks)));
     return isUpToDate(status) && isProven
       ? undefined
       : `the copy of DRBD ${name} on ${source.name} may lack writes of ${leaving.name}. Restore its replication first; see picket disk list`;

@@ -48,6 +48,8 @@ async function trust(from: Node, to: Node): Promise<void> {
   const hostKeys = await to.run(['ssh-keyscan', '-T', '30', ...ips]).catch(explain);
   for (const line of hostKeys.match(/^[^#\n].*/gm) ?? [])
     await addLine(from, `${DIRECTORY}/known_hosts`, line);
+  // The cable of a link may not be connected yet.
+  for (const ip of ips.slice(1)) if ((await from.attempt(login(ip))).code === 0) return;
   await from.run(login(ips[0] ?? '')).catch(explain);
 }
 

@@ -116,7 +116,10 @@ export function edit({
   return { name, domain, drbd, volumes, attributes };
 }
 
-function scopeOf({ nodes }: ClusterConfig, { domain, attributes }: GuestAddCommand): Scope {
+export function scopeOf(
+  { nodes }: ClusterConfig,
+  { domain, attributes }: Pick<GuestAddCommand, 'domain' | 'attributes'>,
+): Scope {
   const names = splitWords(attributes?.['nodes']).map((name) => findNode(nodes, name)?.name ?? name);
   return { domain, nodes: names.length === 0 ? undefined : names };
 }

@@ -43,7 +43,7 @@ import { guestsHere } from '#src/preflight/guests/inventory.ts';
 import { definedBy, type NodeFits, verdictOn, withHostWarnings } from '#src/preflight/guests/verdict.ts';
 import { inspectPaths } from '#src/preflight/paths.ts';
 import { providedFor } from '#src/preflight/provided.ts';
-import { type AddingDeps, addGuestToCluster, errorsIn, withCopyNodes } from './add.ts';
+import { type AddingDeps, addGuestToCluster, errorsIn, scopeOf, withCopyNodes } from './add.ts';
 import { addSeveralToCluster } from './add-several.ts';
 import { changedGuests } from './changed-guests.ts';
 import type { DeviceCheck } from './device-check.ts';
@@ -121,7 +121,15 @@ export function createGuestCommands(deps: GuestCommandsDeps): GuestCommands {
     const { name, memoryKiB, hugePages } = size;
     const shortages = await deps.reports.query(
       'readiness',
-      (part) => part.memoryWarnings(view, { name, memoryKiB, hugePages, domain: added.domain, runsOn }),
+      (part) =>
+        part.memoryWarnings(view, {
+          name,
+          memoryKiB,
+          hugePages,
+          domain: added.domain,
+          nodes: scopeOf(deps.config(), added).nodes,
+          runsOn,
+        }),
       () => undefined,
     );
     // An existing guest is better off with protection, but a planned one should be made smaller.

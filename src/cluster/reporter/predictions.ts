@@ -4,6 +4,7 @@ import type { DomainDefinition } from '#src/libvirt/domain-xml.ts';
 import type { NodeId } from '#src/membership/types.ts';
 
 export interface NewGuest extends Pick<DomainDefinition, 'name' | 'memoryKiB' | 'hugePages'> {
+  readonly nodes?: readonly string[] | undefined;
   readonly domain: string | undefined;
   /** The node on which the guest is already running. */
   readonly runsOn: NodeId | undefined;

@@ -17,8 +17,8 @@ export function serviceNodeEdits(
     .filter(({ path, name }) => path.length === 3 && path[1] === 'rm' && ['service', 'vm'].includes(name))
     .flatMap((place) => {
       const names = wanted.get(`${place.name}:${attributesOf(text, place)['name']}`);
-      if (names === undefined) return [];
+      if (names === undefined || names.length === 0) return [];
       const isNeeded = all.some(({ name }) => !names.includes(name));
-      return attributeEdit(text, place, 'nodes', (isNeeded && names.join(' ')) || undefined) ?? [];
+      return attributeEdit(text, place, 'nodes', isNeeded ? names.join(' ') : undefined) ?? [];
     });
 }

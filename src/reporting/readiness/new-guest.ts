@@ -4,6 +4,7 @@ import type { NewGuest } from '#src/cluster/reporter/predictions.ts';
 import { SERVICE_DEFAULTS } from '#src/config/defaults.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
+import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { NodeId } from '#src/membership/types.ts';
 import { type GuestFinding, warning } from '#src/preflight/guests/guest-types.ts';
 import { memoryShortage, type NodeMemory } from '#src/resources/rules/memory.ts';
@@ -22,6 +23,7 @@ export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestF
     kind: 'vm',
     name,
     domain: domain?.name,
+    nodes: guest.nodes,
     resources: [],
   };
   const needed = Math.ceil(guest.memoryKiB / 1024);
@@ -47,9 +49,7 @@ export function memoryWarnings(survey: Survey, guest: NewGuest): readonly GuestF
       { holders: index.memoryHolders(node), memory: memory(node), overcommit: config.overcommit },
       [id],
     ) === undefined;
-  const allowed = members.filter(
-    (node) => domain?.restricted !== true || domain.members.some((member) => member.node === node),
-  );
+  const allowed = members.filter((node) => mayRunOn(service, config, node));
   const owner = guest.runsOn ?? allowed.find(hasRoom) ?? allowed[0] ?? 0;
   const after: Survey = {
     ...survey,

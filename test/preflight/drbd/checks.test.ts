@@ -188,7 +188,7 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
     'a copy that is missing',
     GOOD_84,
     { nodes: [...NODES, { name: 'node3', ips: ['10.0.0.3'], runs: true }] },
-    'error: the service may run on node3, where DRBD has no copy of web0 (add "on node3" to /etc/drbd.d/web0.res, or exclude the node with a restricted failoverdomain)',
+    'error: the service may run on node3, where DRBD has no copy of web0 (set nodes="node1 node2" on the service)',
   ],
   [
     'an extra copy',
@@ -199,7 +199,7 @@ test.each<[string, string, Partial<DrbdUse>, string]>([
         { name: 'node2', ips: [], runs: false },
       ],
     },
-    'error: DRBD has a copy on node2, where the service is not allowed to run, so that copy can never take over (remove the host from /etc/drbd.d/web0.res, or add node2 to the failoverdomain)',
+    'error: DRBD has a copy on node2, where the service is not allowed to run, so that copy can never take over (remove the host from /etc/drbd.d/web0.res, or add node2 to the failoverdomain or nodes of the service)',
   ],
   [
     'other names and addresses',

@@ -1,7 +1,12 @@
 /** `picket guest snapshot --delete`: deletes the set of disks that the guest does not use. */
 import { type Disk, hasTag, isIncomplete, OWNED } from '#src/apps/storage/designs/design.ts';
 import { deletion, deletionWarning } from '#src/apps/storage/disk-remove.ts';
-import { type Inventory, requireUnused, takeInventory } from '#src/apps/storage/inventory.ts';
+import {
+  type Inventory,
+  requireAllPools,
+  requireUnused,
+  takeInventory,
+} from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail, namesOf } from '#src/apps/storage/node.ts';
 import { type Plan, type Step, success } from '#src/apps/storage/plan.ts';
 import { diskId, type SnapshotRecord, storeSnapshot } from '#src/apps/storage/snapshot-record.ts';
@@ -40,6 +45,7 @@ export async function planSnapshotDelete(cluster: Cluster, name: string, keepDis
   if (record === undefined)
     return { steps: idleSteps(inventory, name, []), result: success(`${name} has no snapshot`) };
   const { state, isReverted, inactive, time } = record;
+  if (!keepDisks && disksOf(inventory, inactive).length < inactive.disks.length) requireAllPools(inventory);
   const doomed = keepDisks ? [] : deletableDisks(inventory, name, record);
   const deletions: Step[] = [];
   for (const disk of doomed) {

@@ -40,7 +40,7 @@ export async function notifyAddCommand(
   return withShells(createSetupPorts(options.json !== true), async (ports) => {
     const attributes = await gatherTarget(given, options, taken, ports);
     const { name, edited, verb } = await planTarget(standing, attributes, options.name);
-    if (edited === undefined) return unchanged(`The target ${name} is already in cluster.xml`, options);
+    if (edited === undefined) return testAgain(standing, name, options);
     if (standing.client !== undefined && verb === 'added') await requireSupport(client, name);
     if (!(await isAgreed(edited, options, ports))) return 0;
     const why = `alert ${name} was ${verb}`;
@@ -57,6 +57,22 @@ export async function notifyAddCommand(
     print(`The target stays in cluster.xml. After you have fixed the cause, run: picket notify test ${name}`);
     return 1;
   });
+}
+
+/** The test may have failed the first time, so it is repeated, unless the command is only to do what is needed. */
+async function testAgain({ client }: Standing, name: string, options: ChangeOptions): Promise<number> {
+  const message = `The target ${name} is already in cluster.xml`;
+  if (client === undefined || options.ifNeeded === true || options.dryRun === true)
+    return unchanged(message, options);
+  const { nodes } = await client.notifyTest({ name });
+  const ok = hasPassed(nodes);
+  const change = { ok: true, code: 'SUCCESS', message, problems: [] };
+  print(
+    options.json === true
+      ? JSON.stringify({ ok, changed: false, name, change, nodes })
+      : [message, ...resultLines(nodes)].join('\n'),
+  );
+  return ok ? 0 : 1;
 }
 
 /** A target with the same destination is updated, because a second one would send every alert twice. */

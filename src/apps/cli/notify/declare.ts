@@ -24,7 +24,8 @@ export function declareNotify(program: Command, end: End): void {
       .option('--name <name>', 'name of the target (default: its kind)')
       .option('--severity <severity>', 'lowest severity to send: warning (default) or critical')
       .option('--remind <time>', 'interval of reminders, or 0 for none (default: 24h)')
-      .option('--interval <time>', 'time between two pings (default: 1min)'),
+      .option('--interval <time>', 'time between two pings (default: 1min)')
+      .option('--if-needed', 'send no test if the target already exists'),
   )
     .addHelpText(
       'after',

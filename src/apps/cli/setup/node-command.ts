@@ -15,7 +15,6 @@ import { user } from '#src/apps/cli/shared/user.ts';
 import { isProblem, readHost } from '#src/apps/setup/answers.ts';
 import type { TimerDriver } from '#src/apps/setup/bmc-watchdog.ts';
 import { CLUSTER_FILE, supportingFiles } from '#src/apps/setup/cluster-files.ts';
-import type { NodeAnswers } from '#src/apps/setup/cluster-text.ts';
 import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import { PATH_LINE, readInventory } from '#src/apps/setup/inventory.ts';
 import { commonRouter, heartbeatNetworks } from '#src/apps/setup/networks.ts';
@@ -31,7 +30,12 @@ import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
-import { droppedCopies, REPLACE_HOST, removalRefusal } from '#src/preflight/drbd/stranded-copies.ts';
+import {
+  type CopyHolders,
+  droppedCopies,
+  REPLACE_HOST,
+  removalRefusal,
+} from '#src/preflight/drbd/stranded-copies.ts';
 import { unchanged } from '../shared/if-needed.ts';
 import { valid } from './ask.ts';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from './bmc-watchdogs.ts';
@@ -108,7 +112,8 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
       if (missing.length > 0)
         throw new CliError(`cannot prompt without a terminal. Missing options: ${missing.join(', ')}`, 2);
       const node = { name, ips: addressesOf(config, fresh), ...fencing.of(name) };
-      edited = await withNode(session, hosts, node);
+      const all = shell === undefined ? hosts : [...hosts, { name, shell }];
+      edited = valid(addNode(text, config, node, await copiesToRecord(session, all)));
       secrets = passwordFiles([node]);
     }
     const grown = good(edited.text);
@@ -144,23 +149,21 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
   });
 }
 
-/** Limits the services to the nodes of their DRBD copies, unless a node runs a release that would reject that attribute. */
-async function withNode(
-  session: Session,
+/** The result is empty if a host has a release that would reject the attribute `nodes`, which came with `--replaces`. */
+async function copiesToRecord(
+  { config, ports }: Session,
   hosts: readonly DaemonHost[],
-  node: NodeAnswers,
-): Promise<EditedText> {
-  const { client, config, text, digest: base, operation, options, ports } = session;
+): Promise<readonly CopyHolders[]> {
   const holders = (await Promise.all(hosts.map(({ shell }) => holdersOn(shell, config)))).flat();
-  const [plain, limited] = [valid(addNode(text, config, node)), valid(addNode(text, config, node, holders))];
-  if (limited.text === plain.text || client === undefined || base === undefined) return limited;
-  const request = { text: limited.text, base, who: user(), why: '', dryRun: true, ...operation?.fields };
-  if ((await runSteps(client, options, () => client.rolling.applyConfig(request))).state !== 'refused')
-    return limited;
-  ports.report(
-    'The services are not limited to the nodes of their DRBD copies. Once all nodes are upgraded, see: picket doctor',
-  );
-  return plain;
+  for (const { name, shell } of holders.length === 0 ? [] : hosts) {
+    const { stdout } = await shell.run(`${PATH_LINE}picket node rebuild --help 2>&1`, RESTART_WITHIN);
+    if (stdout.includes('--replaces')) continue;
+    ports.report(
+      `${name} has an older version of Picket, so the services are not limited to the nodes of their DRBD copies. After its upgrade, see: picket doctor`,
+    );
+    return [];
+  }
+  return holders;
 }
 
 function wiringLines({ heartbeat, replicationLink, nodes }: ClusterConfig, name: string): readonly string[] {

@@ -51,7 +51,14 @@ export async function planGuestImport(
       (disk) => hasTag(disk, OWNED) && usersOf(inventory, disk).guests.includes(name),
     );
     if (isOnPool && request.ifNeeded === true)
-      return planRepetition(inventory, name, managed, request, `Guest ${name} has already been imported`);
+      return planRepetition(
+        inventory,
+        name,
+        managed,
+        request,
+        `Guest ${name} has already been imported`,
+        request.cpu === undefined ? [] : ['--cpu'],
+      );
     fail(
       `${name} is already in cluster.xml (${service})${isOnPool ? ', and already has disks that Picket created; see picket disk list' : `. To move it to new disks, first shut it down and release it: picket disable ${service} && picket service remove ${service}`}`,
     );

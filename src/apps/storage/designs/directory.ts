@@ -33,10 +33,19 @@ export async function recordedPools(nodes: readonly Node[]): Promise<readonly Di
   return [...pools.values()];
 }
 
-/** Returns the ID in the marker, or undefined if that cannot be read. */
+/** Returns the ID in the marker, or undefined if there is none. Throws if that is unknown. */
 export async function readMarker(node: Node, root: string): Promise<string | undefined> {
-  const exit = await node.attempt(['cat', markerOf(root)], REPLY).catch(() => undefined);
-  return exit?.code === 0 ? exit.stdout.trim() : undefined;
+  const { code, stdout, stderr } = await node.attempt(['cat', markerOf(root)], REPLY);
+  if (code === 0) return stdout.trim();
+  return stderr.includes('No such file')
+    ? undefined
+    : fail(
+        `cannot read ${markerOf(root)} on ${node.name}: ${stderr.trim() || 'no reply'}. Check the file server`,
+      );
+}
+
+async function isMounted(node: Node, { root, id }: DirectoryPool): Promise<boolean> {
+  return (await readMarker(node, root).catch(() => undefined)) === id;
 }
 
 function unavailable(node: Node, pool: DirectoryPool): string {
@@ -48,8 +57,8 @@ export async function directoryStorage(survey: Survey): Promise<Storage> {
   const systems: FileSystem[] = [];
   const problems = new Map<string, string>();
   for (const pool of await recordedPools(survey.nodes)) {
-    const { root, id } = pool;
-    if ((await readMarker(node, root)) !== id) {
+    const { root } = pool;
+    if (!(await isMounted(node, pool))) {
       problems.set(root, unavailable(node, pool));
       continue;
     }
@@ -65,9 +74,7 @@ export async function directoryStorage(survey: Survey): Promise<Storage> {
       depend: mount?.depend,
       allocate: (path, _start, end, report) => allocate(node, path, end, report),
       async requireMounted(nodes) {
-        await settled(
-          nodes.map(async (one) => (await readMarker(one, root)) === id || fail(unavailable(one, pool))),
-        );
+        await settled(nodes.map(async (one) => (await isMounted(one, pool)) || fail(unavailable(one, pool))));
       },
       // An NFS client caches the size for up to a minute.
       sizeOn: async (one, path) => Number(await one.run(['stat', '--cached=never', '--format=%s', path])),
