@@ -1,6 +1,8 @@
 /** The hosts of the reference pair, with a shared directory in place of their disks. */
+
 import { readFile, writeFile } from 'node:fs/promises';
 import { assembleGuest, guestDisk } from '#test/lab/guest/guest.ts';
+import { addDisk } from '#test/lab/libvirt.ts';
 import { installLibvirtAndSsh, wireHosts } from '#test/lab/pair/namespace-hosts.ts';
 import { createSystemdHosts, type SystemdHosts } from '#test/lab/systemd-hosts.ts';
 
@@ -18,6 +20,8 @@ export function mountLines({ lab }: SystemdHosts, options = WITH_LOCKS, source =
 export async function createNasHosts(): Promise<SystemdHosts> {
   const hosts = await createSystemdHosts(async (lab) => {
     await wireHosts(lab);
+    // The hosts' boot script requires a disk.
+    await addDisk(lab, 'unused', Buffer.alloc(0), 1 << 20);
     await writeFile(
       `${lab.shared}/tick.raw`,
       guestDisk(await readFile(await assembleGuest(lab.directory)), {}),
