@@ -80,6 +80,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/problem.ts',
     'libvirt/',
     'preflight/disks/',
+    'preflight/drbd/copy-nodes.ts',
     'preflight/drbd/stranded-copies.ts',
     'preflight/guests/',
     'preflight/host-facts.ts',
@@ -139,6 +140,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'fencing/watchdog-suitability.ts',
     'host/watchdog-driver.ts',
     'cluster/fence-devices/',
+    'preflight/drbd/copy-nodes.ts',
+    'preflight/drbd/stranded-copies.ts',
     'preflight/link-use.ts',
   ],
   // Only the CLI imports the storage commands, so they cannot affect a failover.

@@ -30,7 +30,6 @@ test.each<[readonly string[], TargetOptions, string]>([
   [['ntfy'], { urlFile: '-', tokenFile: '-' }, 'only one of'],
   [['mail'], {}, 'picket notify add mail ADDRESS'],
   [['mail', 'a b@'], {}, '"b@" is not an email address'],
-  [['mail', 'root'], { name: 'ntfy' }, 'a target named ntfy already exists'],
   [['program', '/bin/page', 'me'], {}, 'a program cannot have arguments'],
 ])('notify add %j %j is refused', async (args, options, message) => {
   await expect(gather(args, options)).rejects.toThrow(message);

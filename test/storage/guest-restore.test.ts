@@ -439,7 +439,7 @@ describe('a recovery', () => {
     expect(definitionOf(world)).not.toMatch(/0\.0\.0\.0|'lan'/);
     expect([
       definitionOf(world).includes("address='127.0.0.1'"),
-      warnings?.join().includes('no console password'),
+      warnings?.join().includes('password was not saved'),
     ]).toEqual([isChanged, isChanged]);
   });
 

@@ -37,7 +37,8 @@ import {
   succeed,
 } from './worlds.ts';
 
-const prepared = async (design = DESIGNS[0]): Promise<World> => withSnapshot(await populatedWorld(design));
+const prepared = async (design: (typeof DESIGNS)[number] = 'drbd'): Promise<World> =>
+  withSnapshot(await populatedWorld(design));
 const sourcesOf = ({ hosts }: World) =>
   dataDisks(hosts[0].definitions.get('web') ?? '').map(({ source }) => source);
 const recordOn = ({ files }: Host) =>

@@ -20,7 +20,7 @@ function edit(world: World, change: (definition: string) => string): void {
 }
 
 /** The guest has the definition of the backup. */
-async function recovered(design = DESIGNS[0], contents: Contents = {}): Promise<World> {
+async function recovered(design: (typeof DESIGNS)[number] = 'drbd', contents: Contents = {}): Promise<World> {
   const world = await populatedWorld(design);
   await succeed(world, guestRemove('web', 'web'));
   await succeed(world, guestRestore({}, contents));

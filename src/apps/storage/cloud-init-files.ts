@@ -1,5 +1,4 @@
 /** Refuses the files that cloud-init would ignore, because the user could not log in to find out why. No error quotes a file. */
-import { isUtf8 } from 'node:buffer';
 import { loadAll, YAMLException } from 'js-yaml';
 import { plainText } from '#src/config/text-file.ts';
 import { fail } from './node.ts';
@@ -22,7 +21,7 @@ export function usableContent(name: SeedFile, path: string, data: Buffer): Uint8
     fail(
       `${path}:${text.slice(0, index).split('\n').length}: ${problem}. If the guest does not use cloud-init, specify --no-image-check`,
     );
-  if (!isUtf8(data) && text.includes('\uFFFD'))
+  if (text.includes('\uFFFD') && !data.includes('\uFFFD'))
     refuse(
       text.indexOf('\uFFFD'),
       'cloud-init cannot read this line, because it is not in UTF-8. Convert the file, for example with iconv -f latin1 -t utf-8',

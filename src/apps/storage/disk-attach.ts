@@ -2,12 +2,13 @@
  * `picket disk attach` and `picket disk create --attach`. The service gets the disk first, then the stored definition, and
  * the running guest last. The guest can therefore fail over after any step.
  */
+
 import { find, readTree, renderTree } from '#src/config/xml/tree.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
 import { type Disk, isIncomplete, RESERVED } from './designs/design.ts';
-import { existingDisk, hasSize, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
+import { existingDisk, hasSize, newDisk, type PlannedDisk } from './disk-create.ts';
 import { planServiceDisk, requireActivatable } from './disk-service.ts';
 import { diskXml, freeTarget, serialOf } from './guest-drives.ts';
 import {
@@ -32,6 +33,7 @@ import {
 } from './managed-guest.ts';
 import { type Cluster, fail } from './node.ts';
 import type { Plan, Step } from './plan.ts';
+import type { Placement } from './scope.ts';
 
 type Creation = Pick<Placement, 'pool' | 'link'> & { readonly size: number };
 

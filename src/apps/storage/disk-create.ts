@@ -1,6 +1,5 @@
 /** `picket disk create`. A disk is tagged as incomplete until it has its content, and an incomplete disk is created again. */
 
-import type { Scope } from '#src/config/services/may-run.ts';
 import { withAbsentNodes } from './absent-nodes.ts';
 import {
   type Disk,
@@ -22,15 +21,8 @@ import {
 } from './inventory.ts';
 import { type Cluster, fail } from './node.ts';
 import { type IfNeeded, type Plan, runAll, type Step, success } from './plan.ts';
-import { nodesIn, placed } from './scope.ts';
+import { nodesIn, type Placement, placed } from './scope.ts';
 import { MIB, sizeText } from './values.ts';
-
-export interface Placement extends Scope {
-  readonly pool?: string;
-  /** The node for the second copy of a DRBD disk. */
-  readonly peer?: string;
-  readonly link?: string;
-}
 
 export type PlannedDisk = DiskHandle & { readonly steps: readonly Step[] };
 

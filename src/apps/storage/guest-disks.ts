@@ -1,4 +1,5 @@
 /** Plans the disks of a new guest. Each new disk has a tag that reserves it for a repetition of the same command. */
+
 import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { checksum } from '#src/wire/checksum.ts';
 import {
@@ -9,7 +10,7 @@ import {
   RESERVED,
   type SurveyedNode,
 } from './designs/design.ts';
-import { existingDisk, newDisk, type Placement, type PlannedDisk } from './disk-create.ts';
+import { existingDisk, newDisk, type PlannedDisk } from './disk-create.ts';
 import { type DiskDrive, serialOf } from './guest-drives.ts';
 import { imageCopy } from './guest-media.ts';
 import { type Firmware, firmwareOfDisk, firmwareOfImage } from './images/firmware.ts';
@@ -23,6 +24,7 @@ import {
 } from './inventory.ts';
 import { fail } from './node.ts';
 import { type Report, runStep, type Step } from './plan.ts';
+import type { Placement } from './scope.ts';
 import { sizeText } from './values.ts';
 
 export interface DiskRequest extends Placement {

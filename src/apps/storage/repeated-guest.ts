@@ -1,11 +1,12 @@
 /** The plan of `picket guest create` or `import` for a guest that it has already added. */
+
 import type { KeptGuest } from '#src/config/guests.ts';
 import { differenceText, differingSettings } from '#src/config/services/guest-settings.ts';
-import type { Placement } from './disk-create.ts';
 import type { GuestSettings } from './guest-addition.ts';
 import { type Inventory, requireAllPools, usersOf } from './inventory.ts';
 import { fail } from './node.ts';
 import { type IfNeeded, type Plan, success } from './plan.ts';
+import type { Placement } from './scope.ts';
 
 export async function planRepetition(
   inventory: Inventory,

@@ -1,15 +1,21 @@
 /** Determines the nodes of a guest or disk. */
+import type { GuestAddCommand } from '#src/api/types/guest-commands.ts';
 import { listed } from '#src/conditions/format.ts';
 import { findNode } from '#src/config/node-names.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
 import type { Survey, SurveyedNode } from './designs/design.ts';
-import type { Placement } from './disk-create.ts';
-import type { GuestSettings } from './guest-addition.ts';
 import { choosePool, findDisk, type Inventory } from './inventory.ts';
 import { fail, namesOf } from './node.ts';
 import { hostOf } from './tools/drbd.ts';
 import { groupOn } from './tools/lvm.ts';
+
+export interface Placement extends Scope {
+  readonly pool?: string;
+  /** The node for the second copy of a DRBD disk. */
+  readonly peer?: string;
+  readonly link?: string;
+}
 
 /** The online nodes that the scope allows. */
 export function nodesIn({ config, nodes }: Survey, scope: Scope): readonly SurveyedNode[] {
@@ -31,7 +37,7 @@ export function localNodesIn(survey: Survey, scope: Scope): readonly SurveyedNod
  * Limits a new guest or disk to the nodes of its DRBD copies, if the request allows more than two. `disk` is the name of its
  * first disk, which may exist already.
  */
-export function placed<Request extends Placement & GuestSettings>(
+export function placed<Request extends Placement & Pick<GuestAddCommand, 'attributes'>>(
   inventory: Inventory,
   request: Request,
   disk?: string,

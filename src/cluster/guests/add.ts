@@ -11,7 +11,6 @@ import { findNode } from '#src/config/node-names.ts';
 import { splitWords } from '#src/config/reading/attribute-values.ts';
 import { maskSecrets, secretAttributes } from '#src/config/secrets/secrets.ts';
 import { allowsNode, type Scope } from '#src/config/services/may-run.ts';
-import type { AskPorts } from '#src/preflight/ask-host.ts';
 import { missingLimit } from '#src/preflight/drbd/copy-nodes.ts';
 import { copyHoldersHere } from '#src/preflight/drbd/stranded-copies.ts';
 import type { GuestFinding, GuestReport } from '#src/preflight/guests/guest-types.ts';
@@ -126,7 +125,7 @@ export function scopeOf(
 
 /** Limits the guest to the nodes that have its DRBD copies. */
 export async function withCopyNodes(
-  ports: AskPorts,
+  ports: Parameters<typeof copyHoldersHere>[0],
   config: ClusterConfig,
   command: GuestAddCommand,
 ): Promise<GuestAddCommand> {

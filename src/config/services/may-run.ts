@@ -17,5 +17,6 @@ export function allowsNode(
 
 export function mayRunOn(service: ServiceConfig, config: ClusterConfig, id: number): boolean {
   if (service.only !== undefined && service.only !== id) return false;
-  return allowsNode(service, config, { id, name: config.nodes.find((node) => node.id === id)?.name ?? '' });
+  const name = service.nodes && config.nodes.find((node) => node.id === id)?.name;
+  return allowsNode(service, config, { id, name: name ?? '' });
 }

@@ -49,6 +49,8 @@ always('a directory is refused unless all nodes share its files and locks, and Q
 
 always('a guest is imported, grown on the other node, backed up and restored', async () => {
   const { shared } = hosts.lab;
+  // bindfs forwards locks without their owners, so it cannot pass them on in a migration.
+  for (const node of hosts.lab.nodes) await shell(`umount ${NAS}; ${mountLines(hosts, '')}`, node);
   await writeFile(`${shared}/web.console`, '');
   await writeFile(
     `${shared}/web.xml`,
@@ -56,10 +58,11 @@ always('a guest is imported, grown on the other node, backed up and restored', a
   );
   await shell(`virsh define ${shared}/web.xml`);
   const command = 'guest import web --if-needed --set shutdown_timeout=1s';
-  expect(await picket(command)).toMatchObject({ ...CHANGED, disk: `${NAS}/picket/web.raw` });
+  const { node: owner, ...imported } = await picket(command);
+  expect(imported).toMatchObject({ ...CHANGED, disk: `${NAS}/picket/web.raw` });
   expect(await picket(command)).toMatchObject(UNCHANGED);
   expect(await picket(`${command} priority=5`)).toMatchObject(refusal('priority is not set'));
-  await shell('picket migrate vm:web n2 || picket status | grep -q "web.*n2"');
+  if (owner === 'n1') await shell('picket migrate vm:web n2');
   expect(await picket('disk grow web 32M')).toMatchObject(CHANGED);
   expect(await shell('virsh domblkinfo web vda', 'n2')).toMatch(/Capacity: +33554432/);
   await shell(`mkdir /root/backup; picket guest backup web --to /root/backup`);
@@ -82,6 +85,9 @@ always('setup commands succeed without a change, and report a differing option',
     expect([await picket(command), await picket(command)], command).toMatchObject([CHANGED, UNCHANGED]);
   expect(await picket('service add address vip --address 10.77.0.81/24 --if-needed')).toMatchObject(
     refusal('10.77.0.80/24'),
+  );
+  expect(await picket('notify add mail root --name program')).toMatchObject(
+    refusal('program already exists'),
   );
   // The test of these targets fails, but they are added.
   const changes = [];

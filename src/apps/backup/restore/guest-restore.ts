@@ -9,14 +9,13 @@ import {
 import { planGuestCopy, savedDefinition } from '#src/apps/storage/copies/guest-copy.ts';
 import { layoutOf, type SourceDisk } from '#src/apps/storage/copies/layout.ts';
 import { sharedResources } from '#src/apps/storage/designs/design.ts';
-import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { GuestSettings } from '#src/apps/storage/guest-addition.ts';
 import { mediaDirectory } from '#src/apps/storage/guest-media.ts';
 import { type Inventory, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail } from '#src/apps/storage/node.ts';
 import type { Plan, Step } from '#src/apps/storage/plan.ts';
 import { progressMeter } from '#src/apps/storage/progress.ts';
-import { nodesIn, placed } from '#src/apps/storage/scope.ts';
+import { nodesIn, type Placement, placed } from '#src/apps/storage/scope.ts';
 import { listed } from '#src/conditions/format.ts';
 import { oneLine, shortened } from '#src/config/safe-text.ts';
 import { find, readTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';

@@ -1,6 +1,6 @@
 /** Detects whether a process and its programs transfer data. qemu-img reports only each percent, which can take an hour. */
 import { readdirSync, readFileSync } from 'node:fs';
-import { open } from 'node:fs/promises';
+import { open, statfs } from 'node:fs/promises';
 import { MIB } from '#src/apps/storage/values.ts';
 import { type Clock, pause } from '#src/host/ports.ts';
 import { TICK_MS } from './protocol.ts';
@@ -31,6 +31,9 @@ export async function keepProbing(
 ): Promise<void> {
   for (; !over.aborted; await pause(clock, TICK_MS, over)) await probe().then(onReply, onReply);
 }
+
+/** This opens nothing, so the command of --after can unmount the target. */
+export const query = (path: string): Promise<unknown> => statfs(path);
 
 /** A file system on a block device answers queries from memory, so only a write shows that its device responds. */
 export async function touchDurably(clock: Clock, path: string): Promise<void> {

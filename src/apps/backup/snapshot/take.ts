@@ -4,13 +4,12 @@ import { parseDefinition } from '#src/apps/storage/copies/definition.ts';
 import { onNewDisks } from '#src/apps/storage/copies/guest-copy.ts';
 import { stemOf } from '#src/apps/storage/copies/layout.ts';
 import { type Disk, INCOMPLETE } from '#src/apps/storage/designs/design.ts';
-import type { Placement } from '#src/apps/storage/disk-create.ts';
 import { diskName, planDisks } from '#src/apps/storage/guest-disks.ts';
 import { convertImage } from '#src/apps/storage/images/convert.ts';
 import { choosePool, type Inventory, requireDisk, takeInventory } from '#src/apps/storage/inventory.ts';
 import { type Cluster, fail, namesOf, UNLIMITED } from '#src/apps/storage/node.ts';
 import { type Plan, type Report, runAll, type Step } from '#src/apps/storage/plan.ts';
-import { localNodesIn } from '#src/apps/storage/scope.ts';
+import { localNodesIn, type Placement } from '#src/apps/storage/scope.ts';
 import {
   deletionAdvice,
   diskId,

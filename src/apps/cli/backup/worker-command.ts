@@ -1,15 +1,14 @@
 /** `picket backup-helper --worker`: saves guests and removes old backups for `picket guest backup`, on standard input and output. */
-import { readFile, statfs } from 'node:fs/promises';
-import { resolve } from 'node:path';
+
 import { createInterface } from 'node:readline';
 import type { ControlClient } from '#src/api/client.ts';
 import { retryTemporary } from '#src/api/client-error.ts';
 import { type CaptureDeps, captureGuest, previewBackup } from '#src/apps/backup/capture/capture.ts';
 import { openStore } from '#src/apps/backup/open.ts';
-import { runProgram } from '#src/apps/backup/programs.ts';
 import { applyRetention } from '#src/apps/backup/retention/apply.ts';
 import { parsePolicy } from '#src/apps/backup/retention/policy.ts';
-import { createActivityCheck, keepProbing, touchDurably } from '#src/apps/backup/run/activity.ts';
+import { createActivityCheck, keepProbing, query, touchDurably } from '#src/apps/backup/run/activity.ts';
+import { requireMounted, scheduledStore } from '#src/apps/backup/run/own-schedule.ts';
 import {
   TICK_MS,
   type WorkerCalls,
@@ -18,7 +17,7 @@ import {
   type WorkerSettings,
 } from '#src/apps/backup/run/protocol.ts';
 import { CLOSE_MS } from '#src/apps/backup/run/worker.ts';
-import { localPath, readSettings, SERVICE, TIMER } from '#src/apps/backup/settings.ts';
+import { localPath } from '#src/apps/backup/settings.ts';
 import type { BackupStore } from '#src/apps/backup/store.ts';
 import { createClock } from '#src/host/clock.ts';
 import { errorCode } from '#src/host/host-error.ts';
@@ -30,8 +29,6 @@ import { connectTo } from './helper-login.ts';
 
 /** sshd takes hours to detect that the client's host has crashed. */
 const SILENCE_MS: Millis = 60_000;
-/** As in picket-backup.service. */
-const RESTIC_CACHE_DIR = '/var/cache/picket-backup';
 
 function send(message: WorkerMessage): void {
   process.stdout.write(`\n${JSON.stringify(message)}\n`);
@@ -80,7 +77,7 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
 
   return {
     async open(given) {
-      const found = given.to === undefined ? await scheduledStore() : openStore(given.to);
+      const found = given.to === undefined ? await scheduledStore(process.env) : openStore(given.to);
       if (found?.location !== given.location) return false;
       [settings, store] = [given, found];
       return true;
@@ -136,43 +133,6 @@ function createCalls(client: ControlClient, interrupted: AbortSignal): WorkerCal
       const run = { status, dryRun, warn: report, signal: interrupted };
       return applyRetention(store, policy, saved, run).finally(() => over.abort());
     },
-    // An open directory would prevent the command of --after from unmounting the target.
-    watch: () =>
-      keepProbing(clock, () => statfs(localPath(store.location) ?? '/'), showActivity, interrupted),
+    watch: () => keepProbing(clock, () => query(localPath(store.location) ?? '/'), showActivity, interrupted),
   };
-}
-
-async function requireMounted(location: string): Promise<void> {
-  const { TARGET = '', MOUNTPOINT: point } = readSettings();
-  if (!point || resolve(TARGET) !== location) return;
-  // The trailing dot triggers an automount.
-  if ((await runProgram(['mountpoint', '--quiet', '--', `${point}/.`])).code !== 0)
-    throw new CliError(
-      `cannot back up to ${location}: ${point} is not mounted. Mount it, or run picket guest schedule if it has moved`,
-    );
-}
-
-/** On a node without the schedule, the same path may be an empty mount point. */
-async function scheduledStore(): Promise<BackupStore | undefined> {
-  try {
-    if ((await runProgram(['systemctl', 'is-enabled', TIMER])).code !== 0) return undefined;
-    if (await needsUnit()) return undefined;
-    const settings = readSettings();
-    return openStore(settings['TARGET'] ?? '', { ...process.env, RESTIC_CACHE_DIR, ...settings });
-  } catch {
-    // This node's own timer reports invalid settings.
-    return undefined;
-  }
-}
-
-/** A worker that ssh starts lacks the credentials and mounts that a drop-in gives the unit. */
-async function needsUnit(): Promise<boolean> {
-  const paths: string[] = [];
-  await runProgram(['systemctl', 'show', '--value', '--property=DropInPaths', SERVICE], {
-    onLine: (line) => paths.push(...(line.match(/\S+/g) ?? [])),
-  });
-  const texts = await Promise.all(paths.map((path) => readFile(path, 'utf8')));
-  return texts.some((text) =>
-    /^\s*(Environment|ExecStartPre|\w+Credential|Requires|Wants|BindPaths)/m.test(text),
-  );
 }

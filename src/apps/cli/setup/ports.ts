@@ -1,6 +1,5 @@
 /** External access for the setup commands: shells on the hosts, local fence agents and the terminal. */
 
-import { createReadStream } from 'node:fs';
 import { metadataReader } from '#src/apps/setup/device-options.ts';
 import { localProbe, type Probe } from '#src/apps/setup/probe.ts';
 import { type TryPorts, testFromHere } from '#src/apps/setup/try-device.ts';
@@ -9,10 +8,10 @@ import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
 import { createFiles } from '#src/host/files.ts';
-import { errorCode, hostError } from '#src/host/host-error.ts';
 import { createHttps } from '#src/host/https.ts';
 import { NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
+import { openSequential } from '#src/host/sequential-file.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 import { terminalAsker } from './ask.ts';
@@ -61,19 +60,8 @@ export function createProbe(): Probe {
 
 /** The first line of a file; `-` is standard input. */
 async function readSecret(path: string): Promise<string> {
-  // A socket on standard input, as from Ansible or sshd, cannot be opened by its path.
-  const chunks = (path === '-' ? process.stdin : createReadStream(path))[Symbol.asyncIterator]();
-  const next = (): Promise<Uint8Array> =>
-    chunks.next().then(
-      ({ value = new Uint8Array() }) => value,
-      (error: unknown) => {
-        throw errorCode(error) === 'ENOENT'
-          ? new CliError(`${path} does not exist`)
-          : hostError(error, `read ${path}`);
-      },
-    );
-  const text = await readTextFile(path, next).finally(() => chunks.return?.());
-  const [line = ''] = text.split(/[\r\n]/, 1);
+  await using file = openSequential(path);
+  const [line = ''] = (await readTextFile(path, file.next)).split(/[\r\n]/, 1);
   if (line === '') throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} is empty`);
   return line;
 }

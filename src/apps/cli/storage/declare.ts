@@ -2,12 +2,12 @@
 
 import { type Command, Option } from 'commander';
 import type { DirectoryRequest } from '#src/apps/storage/directory-init.ts';
-import type { Placement } from '#src/apps/storage/disk-create.ts';
 import type { NewSize } from '#src/apps/storage/disk-grow.ts';
 import type { InitRequest } from '#src/apps/storage/disk-init.ts';
 import type { CdromRequest } from '#src/apps/storage/guest-cdrom.ts';
 import type { GuestRequest } from '#src/apps/storage/guest-create.ts';
 import type { RebuildRequest } from '#src/apps/storage/node-rebuild.ts';
+import type { Placement } from '#src/apps/storage/scope.ts';
 import { declareRestore } from '../backup/declare-restore.ts';
 import { declareSnapshot } from '../backup/declare-snapshot.ts';
 import { type GuestAddOptions, guestAttributes } from '../guest/add.ts';

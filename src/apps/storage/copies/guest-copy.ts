@@ -13,13 +13,12 @@ import { errorMessage } from '#src/host/ports.ts';
 import { withPasswordsOf } from '#src/preflight/guests/console-passwords.ts';
 import { withAbsentNodes } from '../absent-nodes.ts';
 import { sharedResources } from '../designs/design.ts';
-import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings, planAddition, undefineGuest } from '../guest-addition.ts';
 import { type GuestDisks, planDisks } from '../guest-disks.ts';
 import type { Inventory } from '../inventory.ts';
 import { type Cluster, fail, type Node, namesOf } from '../node.ts';
 import { onEach, type Plan, type Report, type Step, settled } from '../plan.ts';
-import { localNodesIn, nodesIn } from '../scope.ts';
+import { localNodesIn, nodesIn, type Placement } from '../scope.ts';
 import { rewritten, withDisks, withoutAttributes, withoutDiscard, withoutDisks } from './definition.ts';
 import {
   type FirmwareFiles,

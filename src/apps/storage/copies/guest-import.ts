@@ -5,7 +5,6 @@ import { guestsOf } from '#src/config/guests.ts';
 import { find, renderTree, textAt, type XmlNode } from '#src/config/xml/tree.ts';
 import { diskOf, parseDomain } from '#src/libvirt/domain-xml.ts';
 import { hasTag, INCOMPLETE, isIncomplete, OWNED, RESERVED, STARTING } from '../designs/design.ts';
-import type { Placement } from '../disk-create.ts';
 import { defineGuest, type GuestSettings } from '../guest-addition.ts';
 import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
@@ -13,7 +12,7 @@ import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../invent
 import { type Cluster, fail, namesOf } from '../node.ts';
 import type { IfNeeded, Plan, Step } from '../plan.ts';
 import { planRepetition } from '../repeated-guest.ts';
-import { nodesIn, placed } from '../scope.ts';
+import { nodesIn, type Placement, placed } from '../scope.ts';
 import type { Guest } from '../tools/libvirt.ts';
 import { derivedUuid, element, parseDefinition, readDefinition, withChild } from './definition.ts';
 import { type FirmwareFiles, readFirmwareFiles } from './firmware-files.ts';
