@@ -106,6 +106,11 @@ test.each([
   },
 );
 
+test('a third node causes no warning in the file that init creates', () => {
+  const three = added(initialized(2, undefined, false));
+  expect(loadConfig(three, 'cluster.xml', agents).problems).toEqual([]);
+});
+
 test('self-fencing nodes do not become a pair without a witness', () => {
   expect(() => removed(initialized(3, undefined, true), 'c')).toThrow('picket witness add');
 });

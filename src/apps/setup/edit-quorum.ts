@@ -48,10 +48,13 @@ export function quorumEdits(
   };
   const [nodes] = find('clusternodes');
   const undecided = change.hasWitness ? find('witness').filter((one) => !has(one, 'optional')) : [];
-  const addsPing = needsPingTarget && router !== undefined && find('heartbeat/ping').length === 0;
+  const pings = find('heartbeat/ping');
+  const addsPing = needsPingTarget && router !== undefined && pings.length === 0;
   return [
     ...attributeEdits(text, find('cman'), cman),
     ...attributeEdits(text, undecided, witness),
+    // A third vote replaces the ping targets, which would only cause a warning.
+    ...(changesVotes && !needsPingTarget ? pings.map((ping) => removal(text, ping)) : []),
     addsPing ? insertion(text, places, 'heartbeat', [], [`<ping address="${router}"/>`]) : undefined,
     nodes && policy && find('cman').length === 0
       ? insertionBefore(text, nodes, elementLines({ name: 'cman', attributes: { no_quorum_policy: policy } }))

@@ -40,8 +40,6 @@ export function addWitness(
         hasWitness: true,
         ...(selfFencing && { hasSelfFencing: true }),
       }),
-      // The witness replaces the ping targets, which would only cause a warning.
-      ...(isNew ? find('heartbeat/ping').map((ping) => removal(body, ping)) : []),
       ...lastMethods.map((method) => insertionAfter(body, method, [`<method name="${SELF_METHOD}"/>`])),
     ];
   });
