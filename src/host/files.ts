@@ -195,14 +195,35 @@ async function readWhole(path: string): Promise<Uint8Array> {
 async function readStream(path: string): Promise<Uint8Array> {
   const chunks: Buffer[] = [];
   let size = 0;
-  // Standard input may be a socket, which has no path that can be opened.
-  const stream = path === '/dev/stdin' ? process.stdin : createReadStream(path);
-  for await (const chunk of stream as AsyncIterable<Buffer>) {
+  for await (const chunk of chunksOf(path)) {
     chunks.push(chunk);
     size += chunk.length;
     if (size > LONGEST_FILE) throw tooLong(path);
   }
   return Buffer.concat(chunks);
+}
+
+/** Standard input may be a socket, which has no path that can be opened. */
+function chunksOf(path: string): AsyncIterable<Buffer> {
+  return path === '/dev/stdin' ? process.stdin : createReadStream(path);
+}
+
+export interface SequentialFile extends AsyncDisposable {
+  /** Returns no bytes at the end, and undefined if the file does not exist. */
+  next(): Promise<Uint8Array | undefined>;
+}
+
+/** Reads piece by piece, so that the caller can stop at its own limit. */
+export function openSequential(path: string): SequentialFile {
+  const chunks = chunksOf(path)[Symbol.asyncIterator]();
+  return {
+    next: () =>
+      ignoringAbsent(
+        chunks.next().then(({ value = new Uint8Array() }) => value),
+        `read ${path}`,
+      ),
+    [Symbol.asyncDispose]: async () => void (await chunks.return?.()),
+  };
 }
 
 function kindOf(found: Stats): string {

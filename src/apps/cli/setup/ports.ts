@@ -7,11 +7,10 @@ import { readTextFile } from '#src/config/text-file.ts';
 import { createClock } from '#src/host/clock.ts';
 import { createCommands } from '#src/host/commands.ts';
 import { createDatagrams } from '#src/host/datagrams.ts';
-import { createFiles } from '#src/host/files.ts';
+import { createFiles, openSequential } from '#src/host/files.ts';
 import { createHttps } from '#src/host/https.ts';
 import { NO_LOG, type Random } from '#src/host/ports.ts';
 import { createRandom } from '#src/host/random.ts';
-import { openSequential } from '#src/host/sequential-file.ts';
 import { CliError } from '../shared/run.ts';
 import { printError } from '../shared/terminal.ts';
 import { terminalAsker } from './ask.ts';
@@ -60,7 +59,7 @@ export function createProbe(): Probe {
 
 /** The first line of a file; `-` is standard input. */
 async function readSecret(path: string): Promise<string> {
-  await using file = openSequential(path);
+  await using file = openSequential(path === '-' ? '/dev/stdin' : path);
   const [line = ''] = (await readTextFile(path, file.next)).split(/[\r\n]/, 1);
   if (line === '') throw new CliError(`the first line of ${path === '-' ? 'standard input' : path} is empty`);
   return line;
