@@ -6,6 +6,7 @@ import { AS_IN_THE_GUIDE, pairXml, type Wiring } from '#src/sim/pair/config.ts';
 import { FAULTS } from '#src/sim/pair/faults.ts';
 import { UNAFFECTED } from '#src/sim/pair/trial.ts';
 import { readEvents } from '#src/sim/whatif/event-text.ts';
+import { whatIf } from '#src/sim/whatif/question.ts';
 import type { Simulated } from '#src/sim/whatif/result.ts';
 import { simulate, startedCluster } from '#src/sim/whatif/simulate.ts';
 import { USUAL_MIGRATION } from '#src/sim/whatif/usual-times.ts';
@@ -178,6 +179,14 @@ test('a running cluster is reproduced with its guests where they are, whatever i
   expect(services).toMatchObject(
     Array(2).fill({ before: 'beta', after: 'alpha', lost: false, restarted: true }),
   );
+});
+
+test('a pair whose servers were replaced has the same outcome', async () => {
+  const text = realXml({});
+  const replaced = text.replace('nodeid="1"', 'nodeid="3"').replace('nodeid="2"', 'nodeid="7"');
+  const events = ['cut link cable', 'power off node1 at 60s'];
+  const outcomeOf = (xml: string) => whatIf({ text: xml, file: 'cluster.xml' }, events);
+  expect(await outcomeOf(replaced)).toEqual(await outcomeOf(text));
 });
 
 test('DRBD on other nodes than the first two is reported as not simulated', async () => {

@@ -28,7 +28,7 @@ export function linkRoles(config: ClusterConfig): LinkRoles {
   const isSimulated = replication !== undefined && areOnFirstPair(replicated, config);
   const guests = hasGuests ? clientLink(config, stated ?? replication) : undefined;
   const aboutDrbd = !isSimulated
-    ? 'DRBD replication is not simulated, because its services are not confined to the nodes with IDs 1 and 2'
+    ? 'DRBD replication is not simulated, because its services are not confined to the two nodes with the lowest IDs'
     : stated === undefined &&
       `DRBD is assumed to use link ${links.at(-1)}, because no link has role="replication"`;
   const network = guests === undefined ? 'a separate network that never fails' : `link ${links[guests]}`;

@@ -60,7 +60,22 @@ export function loadSimulatedConfig({ text, file }: Pick<Question, 'text' | 'fil
   }
   const large = tooLarge(config);
   if (large !== undefined) throw new WrongQuestion('file', `${file}: ${large}`);
-  return config;
+  return withConsecutiveIds(config);
+}
+
+/** The simulator provides DRBD on the nodes 1 and 2, but a replaced server leaves a gap. The order of the IDs is kept. */
+function withConsecutiveIds(config: ClusterConfig): ClusterConfig {
+  const { nodes, domains, services } = config;
+  const rankOf = (id: number): number => nodes.filter((node) => node.id <= id).length;
+  return {
+    ...config,
+    nodes: nodes.map((node) => ({ ...node, id: rankOf(node.id) })),
+    domains: domains.map((domain) => ({
+      ...domain,
+      members: domain.members.map((member) => ({ ...member, node: rankOf(member.node) })),
+    })),
+    services: services.map((service) => ({ ...service, only: service.only && rankOf(service.only) })),
+  };
 }
 
 function prepare(question: Question): Omit<SimulationOptions, 'events'> {
