@@ -42,17 +42,17 @@ test('the playbook sets up guests, alerts and backups, and its second run change
     },
   };
   await hosts.write('n1', '/root/inventory.json', JSON.stringify(inventory), 0o600);
-  const play = () =>
+  const runPlaybook = () =>
     hosts.shell(
       'n1',
       `HOME=/root LC_ALL=C.UTF-8 ansible-playbook -v -i /root/inventory.json ${ROOT}/examples/ansible/picket.yml 2>&1 </dev/null | cat`,
       { timeout: 400_000 },
     );
-  const first = await play();
+  const first = await runPlaybook();
   expect(first).toMatch(/n1 +: ok=5 +changed=5 +unreachable=0 +failed=0/);
   expect(first).not.toContain(PASSWORD);
   const { configVersion } = await hosts.status('n1');
-  expect(await play()).toMatch(/n1 +: ok=5 +changed=0 +unreachable=0 +failed=0/);
+  expect(await runPlaybook()).toMatch(/n1 +: ok=5 +changed=0 +unreachable=0 +failed=0/);
   expect(await hosts.status('n1')).toMatchObject({
     configVersion,
     services: [{ state: 'started' }, { state: 'started' }],
