@@ -4,7 +4,7 @@ import type { Commands, Millis } from '#src/host/ports.ts';
 /** File systems whose files are the same on every host that mounts them. */
 export const SHARED: readonly string[] = [
   ...['nfs', 'nfs4', 'gfs2', 'ocfs2', 'ceph', 'cifs', 'smb3', 'lustre', 'gpfs', 'afs', 'moosefs'],
-  ...['fuse.glusterfs', 'fuse.ceph', 'fuse.moosefs', 'fuse.lizardfs', 'fuse.quobyte'],
+  ...['fuse.glusterfs', 'fuse.ceph', 'fuse.ceph-fuse', 'fuse.moosefs', 'fuse.lizardfs', 'fuse.quobyte'],
 ];
 
 /**

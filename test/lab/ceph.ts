@@ -3,6 +3,7 @@ import { randomUUID } from 'node:crypto';
 import type { Lab } from './lab.ts';
 
 export const CEPH_PACKAGES = ['ceph-mon', 'ceph-osd', 'ceph-common', 'qemu-block-extra'];
+export const CEPHFS_PACKAGES = ['ceph-mds', 'ceph-fuse'];
 
 export interface Ceph {
   /** Runs `ceph` or `rbd` commands as the administrator. The pool is named `vms`. */
@@ -13,6 +14,10 @@ export interface Ceph {
   setReachable(node: string, isReachable: boolean): Promise<void>;
   /** The `<disk>` element for an image in the pool. */
   disk(image: string): string;
+  /** Starts a metadata server for the CephFS `guests`. */
+  createFileSystem(): Promise<void>;
+  /** Mounts it now and at every boot. This uses ceph-fuse, because the hosts share the kernel of the test. */
+  mount(node: string, path: string): Promise<void>;
 }
 
 /** The host must be running. Ceph stops with it. */
@@ -43,7 +48,9 @@ osd_pool_default_pg_autoscale_mode = off
 osd_crush_chooseleaf_type = 0
 END
     ceph-authtool -C keyring -g -n mon. --cap mon 'allow *'
-    ceph-authtool keyring -g -n client.admin --cap mon 'allow *' --cap osd 'allow *'
+    ceph-authtool keyring -g -n client.admin --cap mon 'allow *' --cap osd 'allow *' --cap mds 'allow *'
+    ceph-authtool keyring -g -n mds.a --cap mon 'allow profile mds' --cap osd 'allow *' --cap mds allow
+    ceph-authtool keyring -g -n client.guests --cap mon 'allow r' --cap osd 'allow rw' --cap mds 'allow rw'
     ceph-authtool keyring -g -n osd.0 --cap mon 'allow profile osd' --cap osd 'allow *'
     ceph-authtool keyring -g -n client.libvirt --cap mon 'profile rbd' --cap osd 'profile rbd pool=vms'
     ceph-authtool keyring -p -n client.libvirt | tr -d '\\n' >${lab.shared}/right.key
@@ -68,6 +75,25 @@ END
     },
     async setReachable(node, isReachable) {
       await admin(`ip route ${isReachable ? 'del' : 'add'} blackhole ${lab.address(node, 'lan0')}`);
+    },
+    async createFileSystem() {
+      await admin(`ceph osd pool create metadata 4; ceph osd pool create data 4; ceph fs new guests metadata data
+        setsid -f ceph-mds -f -i a --mds-data /run/ceph >mds.log 2>&1
+        ceph auth get client.guests -o ${lab.shared}/cephfs.keyring
+        until ceph mds stat | grep -q up:active; do sleep 0.5; done`);
+    },
+    async mount(node, path) {
+      await shell(
+        node,
+        `mkdir -p ${path}; cat >/etc/systemd/system/cephfs.service <<END
+[Service]
+ExecStartPre=-/bin/mknod /dev/fuse c 10 229
+ExecStart=/usr/bin/ceph-fuse -f -c /dev/null -m ${address} --id guests -k ${lab.shared}/cephfs.keyring ${path}
+[Install]
+WantedBy=multi-user.target
+END
+        systemctl enable --now cephfs; timeout 60 sh -c 'until mountpoint -q ${path}; do sleep 0.2; done'`,
+      );
     },
     disk: (image) => `<disk type='network' device='disk'>
       <driver name='qemu' type='raw' cache='none'/>

@@ -69,21 +69,26 @@ async function bootWitness(lab: VmLab): Promise<void> {
   await shell(lab, WITNESS, 'cp /usr/lib/picket/packaging/picket-witness.service /etc/systemd/system');
 }
 
-/** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. Alternatively, `spare` adds a third node, which stays off. */
+type BareHosts = Partial<Record<'kvm' | 'spare' | 'recommended' | 'thirdHost' | 'stock', boolean>> & {
+  readonly diskMiB?: number;
+};
+
+/** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. Alternatively, `thirdHost` adds only that host, and `spare` adds a third node, which stays off. */
 export async function createBareHosts({
   kvm = false,
   spare = false,
   recommended = false,
+  thirdHost = recommended,
   stock = false,
   diskMiB = DISK_MIB,
-} = {}): Promise<VmLab> {
+}: BareHosts = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
     ...GUEST_KINDS.qemu.hardware,
     memory: 2_048,
     disks: [diskMiB],
     localBmc: recommended,
-    witness: recommended,
+    witness: thirdHost,
     spare,
     stock,
     // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
@@ -92,7 +97,7 @@ export async function createBareHosts({
       stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });
   const nodes = spare ? [...HOSTS, SPARE] : HOSTS;
-  const machines = recommended ? [...HOSTS, WITNESS] : nodes;
+  const machines = thirdHost ? [...HOSTS, WITNESS] : nodes;
   await wireSwitch(lab.prefix, nodes);
   await ipBatch(`${lab.prefix}sw`, [
     `addr add ${TEST_ADDRESS}/32 dev bmc`,
@@ -102,7 +107,7 @@ export async function createBareHosts({
   await writeFile(`${lab.shared}/tick.raw`, await GUEST_KINDS.qemu.disk(lab.shared));
   await writeFile(`${lab.shared}/bmc-password`, PASSWORD);
   await cp(`${lab.directory}/user`, `${lab.shared}/operator`);
-  await Promise.all([boot(lab), recommended && bootWitness(lab)]);
+  await Promise.all([boot(lab), thirdHost && bootWitness(lab)]);
   // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
   await Promise.all(lab.nodes.map((node) => shell(lab, node, 'virsh domcapabilities')));
   const peer = stock ? lab.address('n2', 'lan0') : 'n2';

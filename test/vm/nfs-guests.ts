@@ -12,6 +12,7 @@ import { until } from '#test/lab/until.ts';
 import { boot, createVmCluster, lastConsoles, startPicket, statusWhen, WAIT_MS } from './cluster.ts';
 import { GUEST_KINDS } from './guest-kinds.ts';
 import type { VmLab } from './lab.ts';
+import { mountNfs, NFS_EXPORT, NFS_ROOT, serveNfs } from './nfs-server.ts';
 
 export type NfsGuest = 'plain' | 'locked';
 
@@ -29,7 +30,6 @@ export interface NfsGuests {
 
 export const GUESTS: readonly NfsGuest[] = ['plain', 'locked'];
 const SERVER = WITNESS;
-const EXPORT = '/disk/guests';
 /** The lease must outlast the deadtime, the fence and a start, which take more than a minute under emulation. */
 const LEASE_SECONDS = 110;
 const { qemu } = GUEST_KINDS;
@@ -44,11 +44,8 @@ const RM = `  <rm auto_failback="off">
   </rm>`;
 
 /** A file that is open for writing on the server cannot be delegated. */
-const SERVE = `mkdir -p -m 777 ${EXPORT} && install -m 666 /shared/*.raw ${EXPORT}
-  printf '[nfsd]\\nlease-time=${LEASE_SECONDS}\\ngrace-time=10\\n' >/etc/nfs.conf
-  echo '${EXPORT} 10.77.0.0/16(rw,sync,fsid=0,no_root_squash,no_subtree_check)' >/etc/exports
-  systemd-run -p StandardOutput=append:${EXPORT}/locked.raw sleep infinity
-  systemctl start nfs-server`;
+const PREPARE = `mkdir -p -m 777 ${NFS_EXPORT} && install -m 666 /shared/*.raw ${NFS_EXPORT}
+  systemd-run -p StandardOutput=append:${NFS_EXPORT}/locked.raw sleep infinity`;
 
 /** Resolves when both guests run on n1. */
 export async function createNfsGuests(): Promise<NfsGuests> {
@@ -63,23 +60,14 @@ export async function createNfsGuests(): Promise<NfsGuests> {
   const guests = assemble(lab);
   try {
     for (const name of GUESTS) {
-      await writeFile(`${lab.shared}/${name}.xml`, qemu.definition(name, `/srv/nfs/${name}.raw`));
+      await writeFile(`${lab.shared}/${name}.xml`, qemu.definition(name, `${NFS_ROOT}/${name}.raw`));
       await writeFile(`${lab.shared}/${name}.raw`, await qemu.disk(lab.shared));
       await writeFile(`${lab.shared}/${qemu.console(name)}`, '');
     }
     await Promise.all([bootServer(lab), boot(lab)]);
     await Promise.all(
       lab.nodes.map(async (node) => {
-        await lab.must(node, [
-          'mount',
-          '--mkdir',
-          '-t',
-          'nfs',
-          '-o',
-          'vers=4.2',
-          `${lab.address(SERVER, 'lan0')}:/`,
-          '/srv/nfs',
-        ]);
+        await mountNfs(lab, node);
         // On the first query, libvirt starts QEMU to probe its capabilities, which would exceed Picket's timeout here.
         await lab.must(node, ['virsh', 'domcapabilities'], { timeout: WAIT_MS });
         await startPicket(lab, node);
@@ -97,7 +85,8 @@ export async function createNfsGuests(): Promise<NfsGuests> {
 async function bootServer(lab: VmLab): Promise<void> {
   await lab.powerOn(SERVER);
   await lab.reach(SERVER);
-  await lab.must(SERVER, ['sh', '-ec', SERVE]);
+  await lab.must(SERVER, ['sh', '-ec', PREPARE]);
+  await serveNfs(lab, LEASE_SECONDS, 10);
 }
 
 function assemble(lab: VmLab): NfsGuests {

@@ -16,6 +16,8 @@ export interface DirectoryRequest {
 }
 
 const SOCKET = '/run/picket-storage.nbd';
+/** Of the FUSE file systems, libvirt's virFileIsSharedFS recognizes only GlusterFS and Quobyte. */
+const LOCAL_TO_LIBVIRT = /^fuse\.(?!glusterfs|quobyte)/;
 
 export async function planDirectoryInit(
   cluster: Cluster,
@@ -93,6 +95,12 @@ export async function planDirectoryInit(
             'With NFSv3, a guest can stay down until its failed host has booted. Mount the directory with vers=4.1 or later.',
           ]
         : []),
+      ...[...new Set(types)]
+        .filter((type) => LOCAL_TO_LIBVIRT.test(type))
+        .map(
+          (type) =>
+            `libvirt mistakes ${type} for a local file system, and refuses live migrations. Use the kernel's client, or create each guest with --set migrate_unsafe=yes.`,
+        ),
     ],
     result: success(
       `The storage is ready. Next, run: picket guest create NAME --memory SIZE --disk SIZE --image FILE${isOnly ? '' : ` --pool ${root}`}`,
