@@ -71,6 +71,7 @@ async function bootWitness(lab: VmLab): Promise<void> {
 
 type BareHosts = Partial<Record<'kvm' | 'spare' | 'recommended' | 'thirdHost' | 'stock', boolean>> & {
   readonly diskMiB?: number;
+  readonly slowdown?: number;
 };
 
 /** `recommended` adds the hardware of the recommended setup: a host for the witness, and /dev/ipmi0 on both nodes. Alternatively, `thirdHost` adds only that host, and `spare` adds a third node, which stays off. */
@@ -81,6 +82,8 @@ export async function createBareHosts({
   thirdHost = recommended,
   stock = false,
   diskMiB = DISK_MIB,
+  // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
+  slowdown = stock ? 4 : 1,
 }: BareHosts = {}): Promise<VmLab> {
   const lab = await createVmLab({
     password: PASSWORD,
@@ -91,8 +94,7 @@ export async function createBareHosts({
     witness: thirdHost,
     spare,
     stock,
-    // With AppArmor and PAM, a trial start or a login would exceed Picket's fixed timeouts.
-    slowdown: stock ? 4 : 1,
+    slowdown,
     files: (node) =>
       stock && node !== WITNESS ? stockFiles(node) : { ...FILES, interfaces: interfaces(node) },
   });

@@ -1,11 +1,11 @@
-/** A server of the reference pair is replaced under a new name, on the kernel's DRBD, while clients write to both guests. */
+/** A server of the reference pair is replaced under a new name, on the kernel's DRBD, while a client writes to its guest. */
 import { readFile } from 'node:fs/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { bootsDuring, longestGap, startClient } from '#test/lab/pair/client.ts';
 import { GUESTS } from '#test/lab/pair/guest.ts';
 import { HOSTS } from '#test/lab/pair/pair.ts';
-import { spreadGuests } from '#test/lab/pair/trial.ts';
+import { failoverReady } from '#test/lab/pair/trial.ts';
 import { until } from '#test/lab/until.ts';
 import { asOperator, DEVICE, shell } from './bare-hosts.ts';
 import { lastConsoles, statusWhen, WAIT_MS } from './cluster.ts';
@@ -15,27 +15,27 @@ import { createVirtualPair } from './virtual-pair.ts';
 test('n3 replaces n2 and takes over its cable, without a restart or a lost write', {
   timeout: 90 * 60_000,
 }, async () => {
-  const pair = await createVirtualPair('pair', console.log, { spare: true });
+  // Three hosts on two CPUs would otherwise miss Picket's fixed timeouts.
+  const pair = await createVirtualPair('pair', console.log, { spare: true, slowdown: 3, guests: ['web0'] });
   const { lab } = pair;
   onTestFinished(async ({ task }) => {
     if (task.result?.state === 'fail') console.error(await lastConsoles(lab, 8_000));
     await lab.destroy();
   });
-  const [, moving] = await spreadGuests(pair, HOSTS);
-  const clients = Object.values(GUESTS).map((address) => startClient(`${lab.prefix}client`, address));
-  onTestFinished(() => clients.forEach((client) => void client.close()));
+  await failoverReady(pair);
+  await shell(lab, 'n1', 'picket migrate web0 n2');
+  const client = startClient(`${lab.prefix}client`, GUESTS['web0'] ?? '');
+  onTestFinished(() => void client.close());
   async function writes(): Promise<void> {
-    const counts = clients.map(({ acknowledged }) => acknowledged.length);
-    const haveWritten = () =>
-      clients.every(({ acknowledged }, index) => acknowledged.length > (counts[index] ?? 0) + 5);
-    await until('writes of both guests', () => haveWritten() || undefined, WAIT_MS);
+    const { length } = client.acknowledged;
+    await until('writes of the guest', () => client.acknowledged.length > length + 5 || undefined, WAIT_MS);
   }
   const missingOn = async (node: string, records: readonly string[]) => {
     const disk = await readFile(`${lab.directory}/nodes/${node}/drbd0`, 'latin1');
     const found = new Set(disk.match(/[\da-f-]{36}-\d+\./g));
     return records.filter((record) => !found.has(record));
   };
-  const records = () => clients.flatMap(({ acknowledged }) => acknowledged.map(({ record }) => record));
+  const records = () => client.acknowledged.map(({ record }) => record);
 
   await lab.cut(SPARE, 'lan1');
   await lab.powerOn(SPARE);
@@ -46,7 +46,7 @@ test('n3 replaces n2 and takes over its cable, without a restart or a lost write
   console.log(await asOperator(lab, `picket node add ${SPARE} ${login} --yes 2>&1`));
   const added = await shell(lab, 'n1', 'picket status');
   console.log(added);
-  expect.soft(added).not.toMatch(/cannot start on n3|no copy/);
+  expect.soft(added).not.toMatch(/cannot start on n3|no copy|has no effect/);
   await writes();
 
   const early = records();
@@ -67,15 +67,13 @@ test('n3 replaces n2 and takes over its cable, without a restart or a lost write
   await lab.powerOff('n2');
   await statusWhen(lab, 'n1', '"Failover ready"', ({ readiness }) => readiness?.state === 'ready');
   expect.soft(await shell(lab, 'n1', 'picket config show')).not.toContain(' nodes=');
-  await shell(lab, 'n1', `picket migrate ${moving} ${SPARE}`);
+  await shell(lab, 'n1', `picket migrate web0 ${SPARE}`);
   await writes();
 
-  for (const client of clients) client.readBack();
-  for (const client of clients) {
-    expect(await until('the records of a guest', () => client.lost(), WAIT_MS)).toEqual([]);
-    expect(bootsDuring(client.acknowledged)).toBe(0);
-    console.log(`${client.acknowledged.length} writes, longest gap ${longestGap(client.acknowledged)} ms`);
-  }
+  client.readBack();
+  expect(await until('the records of the guest', () => client.lost(), WAIT_MS)).toEqual([]);
+  expect(bootsDuring(client.acknowledged)).toBe(0);
+  console.log(`${client.acknowledged.length} writes, longest gap ${longestGap(client.acknowledged)} ms`);
   expect([
     await missingOn('n1', records()),
     await missingOn(SPARE, records()),

@@ -57,14 +57,20 @@ function pairOf(lab: VmLab): VirtualPair {
   };
 }
 
+interface PairOptions {
+  readonly spare?: boolean;
+  readonly slowdown?: number;
+  readonly guests?: readonly string[];
+}
+
 /** `step` is called after each step of the setup. */
 export async function createVirtualPair(
   setup: Setup,
   step: (what: string) => void = () => {},
-  { spare = false } = {},
+  { spare = false, slowdown = 1, guests = Object.keys(GUESTS) }: PairOptions = {},
 ): Promise<VirtualPair> {
   const recommended = setup === 'witness';
-  const lab = await createBareHosts({ kvm: true, recommended, spare });
+  const lab = await createBareHosts({ kvm: true, recommended, spare, slowdown });
   try {
     step('both hosts have booted');
     // The kernel polls the BMC at the lowest priority, and the guests will compete for the only CPU.
@@ -78,7 +84,7 @@ export async function createVirtualPair(
     step('picket init');
     await asOperator(lab, `picket disk init ${DEVICE} --yes`);
     step('picket disk init');
-    for (const name of Object.keys(GUESTS)) {
+    for (const name of guests) {
       await asOperator(lab, guestCreate(name));
       step(`picket guest create ${name}`);
     }
