@@ -14,7 +14,7 @@ export interface Ceph {
   setReachable(node: string, isReachable: boolean): Promise<void>;
   /** The `<disk>` element for an image in the pool. */
   disk(image: string): string;
-  /** Starts a metadata server for the CephFS `guests`. */
+  /** Starts a metadata server for the CephFS `guests`. Without a manager, only its quota provides the free space. */
   createFileSystem(): Promise<void>;
   /** Mounts it now and at every boot. This uses ceph-fuse, because the hosts share the kernel of the test. */
   mount(node: string, path: string): Promise<void>;
@@ -80,7 +80,9 @@ END
       await admin(`ceph osd pool create metadata 4; ceph osd pool create data 4; ceph fs new guests metadata data
         setsid -f ceph-mds -f -i a --mds-data /run/ceph >mds.log 2>&1
         ceph auth get client.guests -o ${lab.shared}/cephfs.keyring
-        until ceph mds stat | grep -q up:active; do sleep 0.5; done`);
+        until ceph mds stat | grep -q up:active; do sleep 0.5; done
+        mkdir root; [ -e /dev/fuse ] || mknod /dev/fuse c 10 229; ceph-fuse root >fuse.log 2>&1
+        python3 -c 'import os; os.setxattr("root", "ceph.quota.max_bytes", b"900000000")'; umount root`);
     },
     async mount(node, path) {
       await shell(

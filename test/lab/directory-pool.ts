@@ -32,7 +32,7 @@ export interface DirectoryPool {
 export function directoryPool(hosts: PoolHosts): DirectoryPool {
   const { root, shared, sharedOnHosts, deadline, shell, statusWhen } = hosts;
   const picket = async (command: string, more = '') =>
-    JSON.parse(await shell('n1', `picket ${command} --yes --json ${more} || :`));
+    JSON.parse(await shell('n1', `picket ${command} --yes --json ${more}`));
   const linesOf = async (name: string): Promise<readonly ConsoleLine[]> =>
     readConsole(await readFile(`${shared}/${name}.console`, 'utf8'));
   const bootsOf = async (name: string): Promise<number> =>
