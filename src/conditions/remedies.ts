@@ -124,3 +124,10 @@ export function cancelReturns(node: string): Advice {
 export function restoreStorage(node: string): Advice {
   return advise`restore the access of ${node} to the storage, starting with its kernel log: ${run(node, 'journalctl', '-k', '-n', '50')}`;
 }
+
+export function awaitLease(failed: string | undefined): readonly Advice[] {
+  if (failed === undefined) return [];
+  return [
+    advise`wait up to 5 minutes after the fence of ${failed}, because a file server blocks the files of a failed client until its lease expires`,
+  ];
+}

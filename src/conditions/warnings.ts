@@ -13,6 +13,7 @@ import { type NetworkFault, networkFault, repairNetwork, skipProbes } from './ne
 import { picket } from './picket.ts';
 import {
   APPLY_CHANGE,
+  awaitLease,
   correctFile,
   correctFileAndRestart,
   correctPassword,
@@ -33,7 +34,11 @@ type Route = Link & Named<'node' | 'from' | 'to'> & { readonly port: number };
 type ConfigFile = Named<'node' | 'path' | 'applied'> & { readonly version: number };
 type Guest = Named<'guest' | 'node'>;
 type DeadNetwork = Named<'node'> & NetworkFault & { readonly since: Millis };
-type DeadStorage = Named<'node' | 'resource' | 'cause'> & { readonly since: Millis };
+type DeadStorage = Named<'node' | 'resource' | 'cause'> & {
+  readonly since: Millis;
+  /** A node that was fenced when the fault began. */
+  readonly failed?: string | undefined;
+};
 /** See RaidFault. */
 type RaidArray = Named<'node' | 'name' | 'cause'> & {
   readonly state: 'failed' | 'replace' | 'rebuilding' | 'guest';
@@ -866,7 +871,7 @@ export const WARNINGS = {
     meaning: 'Storage that guests use hangs or returns errors on a node that runs none of them.',
     title: ({ node }) => `Guest storage is unavailable on ${node}`,
     impact: ({ node }) => `its guests cannot start on ${node} or migrate there`,
-    render: ({ node }: DeadStorage) => ({ remedies: [restoreStorage(node)] }),
+    render: ({ node, failed }: DeadStorage) => ({ remedies: [...awaitLease(failed), restoreStorage(node)] }),
   },
   'guest.storage-full': {
     severity: 'critical',
@@ -949,12 +954,14 @@ export const WARNINGS = {
       cause,
       guests,
       survivor,
+      failed,
     }: DeadStorage & { guests: readonly string[]; survivor: string | undefined }) => ({
       cause: `${cause}, which affects ${firstOf(guests, 5)}`,
       remedies: [
+        ...awaitLease(failed),
         restoreStorage(node),
         // A guest can neither migrate nor stop reliably while its disks hang.
-        ...(survivor === undefined
+        ...(survivor === undefined || failed !== undefined
           ? []
           : [
               advise`restart the guests on ${survivor} by fencing ${node}, which also interrupts its other services: ${{ ...picket('fence', node), on: survivor }}`,

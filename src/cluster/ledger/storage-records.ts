@@ -6,8 +6,11 @@ import { nameOfNode } from '#src/config/node-names.ts';
 import { mayRunOn } from '#src/config/services/may-run.ts';
 import type { Ledger, NodeId, View } from '#src/membership/types.ts';
 import { type HealthRecord, healthRecord, type StorageFault } from './health-records.ts';
-import { serviceEntry } from './records.ts';
+import { fenceFacts, serviceEntry } from './records.ts';
 import { isFenceable } from './votes.ts';
+
+/** A fault that begins this close to a fence may be caused by the failed host. */
+const NEAR_FENCE_MS = 120_000;
 
 /** The faults of a node with the given boot ID. Older versions report none. */
 export function storageFaults(
@@ -60,10 +63,18 @@ export function storageWarnings({
     return found && isFenceable(config, node, members) ? nameOfNode(config.nodes, found[0]) : undefined;
   }
 
+  /** The node whose files a file server may still block. */
+  function failedClient(storage: string, since: number): string | undefined {
+    const fence = fenceFacts(ledger).findLast(
+      ({ record }) => record.state === 'fenced' && Math.abs(record.began - since) < NEAR_FENCE_MS,
+    );
+    return storage.startsWith('/dev/') ? undefined : fence && nameOfNode(config.nodes, fence.record.node);
+  }
+
   return [...faults].flatMap(([id, there]) =>
     there.map(({ name: resource, why: cause, since, writers, hangs }) => {
       const node = nameOfNode(config.nodes, id);
-      const facts = { node, resource, cause, since };
+      const facts = { node, resource, cause, since, failed: failedClient(resource, since) };
       const guests = writers.filter((service) => {
         const { owner, state } = serviceEntry(ledger, service) ?? {};
         // After a failover, a single file blocks until the failed host's NFS delegation expires. A fence would not help.

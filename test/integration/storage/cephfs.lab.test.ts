@@ -90,16 +90,15 @@ describe.skipIf(
   });
 
   test.for([
-    { settings: "Ceph's defaults", node: 'n3', commands: '' },
+    { settings: "Ceph's defaults", commands: '' },
     {
       settings: 'shorter timeouts',
-      node: 'n2',
       commands: 'ceph fs set guests session_timeout 30; ceph config set osd osd_client_watch_timeout 15',
     },
-  ])('both guests survive a power loss with $settings', async ({ settings, node, commands }) => {
+  ])('both guests survive a power loss with $settings', async ({ settings, commands }) => {
     await ceph.admin(commands);
-    await pool.gather(GUESTS, node);
-    const times = await pool.failOver(GUESTS, () => hosts.lab.powerOff(node));
+    await pool.gather(GUESTS, 'n3');
+    const times = await pool.failOver(GUESTS, () => hosts.lab.powerOff('n3'));
     console.log(`seconds to the first write, ${settings}:`, times);
     await hosts.statusWhen('n1', 'all nodes', ({ view }) => view?.members.length === NODES.length, DEADLINE);
   });
