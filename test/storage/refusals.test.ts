@@ -353,3 +353,11 @@ test('disk init names a remedy if sshd does not listen on the cluster addresses'
     /ssh-keyscan failed on node2.*port 22 of 192.0.2.2 and 198.51.100.2.*--no-ssh-keys/,
   );
 });
+
+test('a repeated disk init changes nothing while a cable is not connected', async () => {
+  const world = bareWorld();
+  world.unplugged = '198.51.100.2';
+  expect(await run(world, diskInit('drbd'))).toMatchObject({ ok: true });
+  expect(world.hosts[0].files.get('/root/.ssh/known_hosts')?.content).toContain(world.unplugged);
+  expect(await run(world, diskInit('drbd'))).toMatchObject({ ok: true, output: [] });
+});

@@ -25,8 +25,7 @@ export async function planSshTrust(nodes: readonly Node[], only?: Node): Promise
   for (const from of nodes) {
     for (const to of nodes) {
       if (from === to || (only !== undefined && from.id !== only.id && to.id !== only.id)) continue;
-      const attempts = await Promise.all(to.addresses.map(({ ip }) => from.attempt(login(ip))));
-      if (attempts.some(({ code }) => code !== 0))
+      if (!(await canLogIn(from, to)))
         steps.push({
           text: `Allow root on ${from.name} to log in to ${to.name} with an SSH key, for live migration`,
           run: () => trust(from, to),
@@ -34,6 +33,21 @@ export async function planSshTrust(nodes: readonly Node[], only?: Node): Promise
     }
   }
   return steps;
+}
+
+/** An address whose cable is not connected requires only its host key, so that a repeated command changes nothing. */
+async function canLogIn(from: Node, to: Node): Promise<boolean> {
+  const results = await Promise.all(
+    to.addresses.map(async ({ ip }) => {
+      const { code, stderr } = await from.attempt(login(ip));
+      if (code === 0) return 'works';
+      const isPrepared =
+        /timed out|No route to host|unreachable/.test(stderr) &&
+        (await from.attempt(['ssh-keygen', '-F', ip])).code === 0;
+      return isPrepared ? 'prepared' : 'fails';
+    }),
+  );
+  return results.includes('works') && !results.includes('fails');
 }
 
 async function trust(from: Node, to: Node): Promise<void> {

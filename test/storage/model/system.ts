@@ -95,12 +95,15 @@ export const SYSTEM_QUERIES: Programs = {
   },
   'systemctl is-enabled': ({ host, last }) => (host.enabledUnits.includes(last) ? 'enabled\n' : refuse('')),
   'ssh-keygen -y': (call) => fileAt(call, call.value('-f')).content,
+  'ssh-keygen -F': (call) =>
+    fileAt(call, '/root/.ssh/known_hosts').content.includes(`${call.last} `) ? '' : refuse(''),
   'ssh-keyscan': ({ host, operands }) =>
     (host.files.has('/etc/ssh/sshd_config.d/port.conf') ? refuse('Connection refused') : operands)
       .filter((one) => one.includes('.'))
       .map((ip) => `${ip} host-key\n`)
       .join(''),
   ssh(call) {
+    if (call.operands.at(-2) === call.world.unplugged) refuse('No route to host');
     const authorized = fileAt({ ...call, host: peerOf(call.world, call.host) }, '/root/.ssh/authorized_keys');
     if (!fileAt(call, '/root/.ssh/known_hosts').content.includes(`${call.operands.at(-2)} `))
       refuse('Host key verification failed');
