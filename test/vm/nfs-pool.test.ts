@@ -23,7 +23,7 @@ beforeAll(async () => {
     shared: lab.shared,
     sharedOnHosts: '/shared',
     deadline: WAIT_MS,
-    shell: (node, lines) => shell(lab, node, lines),
+    shell: (node, lines) => (node === 'n1' ? asOperator(lab, lines) : shell(lab, node, lines)),
     statusWhen: (...args) => statusWhen(lab, ...args),
   });
 });
