@@ -131,7 +131,8 @@ function patiently(
   attempts = 3,
 ): Promise<string> {
   return lab.must(node, argv, { timeout }).catch((error: Error) => {
-    if (attempts === 1 || !/(libvirt on .*|picketd) (does|did) not respond/.test(error.message)) throw error;
+    if (attempts === 1 || !/(libvirt.*|picketd) (does|did) not (respond|answer)/.test(error.message))
+      throw error;
     console.log(error.message);
     return patiently(lab, node, argv, timeout, attempts - 1);
   });
