@@ -3,6 +3,8 @@ import { find, type XmlNode } from '../config/xml/tree.ts';
 
 /** The storage commands keep a guest's CD images in this directory on each node. */
 export const MEDIA_DIRECTORY = '/var/lib/libvirt/images/picket';
+/** The prefix of the files that record a shared directory as a pool. Each contains the path, and `picket node rebuild` copies it. */
+export const POOL_RECORD: string = `${MEDIA_DIRECTORY}/.pool-`;
 
 /** `what` includes the address or the path. */
 export interface HostPath {

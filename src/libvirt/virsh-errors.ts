@@ -68,7 +68,7 @@ const MIGRATION: readonly (readonly [pattern: RegExp, explanation: string])[] = 
   [/operation aborted.*cance(?:l|ll)ed|migration was cance(?:l|ll)ed/, 'the migration was canceled'],
   [
     /Unsafe migration: (.*)/,
-    'libvirt considers the migration unsafe: $1. If all nodes share the disks, set migrate_unsafe="yes"',
+    'libvirt considers the migration unsafe: $1. If all nodes share the disks, set migrate_unsafe="yes" with picket config edit',
   ],
   [
     /already exists with uuid (\S+)/,
@@ -128,7 +128,7 @@ export function isUnreached(stderr: string): boolean {
 const BY_NUMBER: Readonly<Record<number, string>> = {
   [REFUSAL.aborted]: 'the migration was canceled',
   [REFUSAL.unsafe]:
-    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes"',
+    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes" with picket config edit',
   [REFUSAL.otherCpu]: "the target's CPU lacks required features",
 };
 

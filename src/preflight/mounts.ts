@@ -1,6 +1,7 @@
 /** Finds the file systems that should contain a path, but are not mounted. */
 import { isWithin, mountOf, parseMounts, unquoted } from '#src/agents/mapped/mount-table.ts';
 import { type Advice, advise } from '#src/conditions/advise.ts';
+import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { SHARED } from '#src/libvirt/image-locks.ts';
 import { type AskPorts, askForPartialOutput } from './ask-host.ts';
 
@@ -15,6 +16,7 @@ export interface MissingMount {
 const SCRIPT = `cat /proc/self/mountinfo; printf '\\0'
 cat /etc/fstab; printf '\\0'
 grep -Hs '^Where *=' /etc/systemd/system/*.mount /run/systemd/system/*.mount; printf '\\0'
+cat ${POOL_RECORD}*; printf '\\0'
 realpath -mz -- "$@"`;
 
 const VERIFY_FIRST = advise`mount it only if no other host has mounted the same disk, because a second mount corrupts the file system`;
@@ -27,19 +29,24 @@ export async function missingMounts(
   const asked = [...new Set(paths)].filter((path) => /^\/(?!dev\/|sys\/)/.test(path));
   if (asked.length === 0) return new Map();
   const output = await askForPartialOutput(ports, 'sh', ['-c', SCRIPT, 'sh', ...asked]);
-  const [table = '', fstab = '', units = '', ...resolved] = output.split('\0').slice(0, -1);
+  const [table = '', fstab = '', units = '', pools = '', ...resolved] = output.split('\0').slice(0, -1);
   const mounts = parseMounts(table);
   const automounts = mounts.flatMap(({ type, path }) => (type === 'autofs' ? ofAutomounter(path) : []));
   // An outer file system must be mounted first.
   const configured = [...ofUnits(units), ...ofFstab(fstab), ...automounts].toSorted(
     (a, b) => a.point.length - b.point.length,
   );
+  const unlisted = (pools.match(/^\/.+/gm) ?? []).map(ofPool);
   const mounted = mounts.filter(({ type }) => type !== 'autofs');
   return new Map(
     asked.flatMap((given, index) => {
       const path = (resolved.length === asked.length && resolved[index]) || given;
-      const depth = mountOf(mounted, path)?.path.length ?? Infinity;
-      const missing = configured.find(({ point }) => point.length > depth && isWithin(point, path));
+      const mount = mountOf(mounted, path);
+      const depth = mount?.path.length ?? Infinity;
+      const isLocal = mount !== undefined && !SHARED.includes(mount.type);
+      const missing =
+        configured.find(({ point }) => point.length > depth && isWithin(point, path)) ??
+        unlisted.find(({ point }) => isLocal && isWithin(point, given));
       return missing === undefined ? [] : [[given, missing] as const];
     }),
   );
@@ -69,6 +76,11 @@ function ofUnits(lines: string): readonly MissingMount[] {
 function notMounted(point: string, file: string, command: readonly string[]): MissingMount {
   const fix = advise`make its server or device available, and run on this host: ${{ command }}`;
   return { point, message: `${point} is listed in ${file}, but is not mounted`, fix };
+}
+
+function ofPool(point: string): MissingMount {
+  const fix = advise`mount it on this host, and add it to /etc/fstab`;
+  return { point, message: `the pool ${point} is not mounted`, fix };
 }
 
 function ofAutomounter(point: string): MissingMount {

@@ -71,7 +71,7 @@ describe('a migration that failed', () => {
     ["error: operation aborted: job 'migration out' canceled by client", 'the migration was canceled'],
     [
       'error: Unsafe migration: Migration without shared storage is unsafe',
-      'libvirt considers the migration unsafe: Migration without shared storage is unsafe. If all nodes share the disks, set migrate_unsafe="yes"',
+      'libvirt considers the migration unsafe: Migration without shared storage is unsafe. If all nodes share the disks, set migrate_unsafe="yes" with picket config edit',
     ],
     [
       "error: operation failed: domain 'm6' already exists with uuid 3f2c97b2-9dbf-47b4-9f0a-7d2b8d5e1c11",

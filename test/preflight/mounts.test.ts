@@ -18,7 +18,7 @@ const UNITS = '/etc/systemd/system/srv-unit.mount:Where=/srv/unit\n';
 /** Each mount is a path and a type. */
 function host(mounts: readonly string[], resolved = ''): AskPorts {
   const table = ['/ ext4', ...mounts].map((one) => `1 1 0:1 / ${one.replace(' ', ' rw - ')} source rw`);
-  const stdout = [table.join('\n'), FSTAB, UNITS, resolved].join('\0');
+  const stdout = [table.join('\n'), FSTAB, UNITS, '/srv/ceph/pool\n/srv/nas\n', resolved].join('\0');
   return { commands: { run: async () => ({ kind: 'exited', code: 0, stdout, stderr: '' }) } };
 }
 
@@ -45,6 +45,13 @@ test('no command is suggested for a file system that another host may have mount
     message: '/srv/lun is listed in /etc/fstab, but is not mounted',
     fix: { text: expect.stringContaining('no other host'), steps: [] },
   });
+});
+
+test('a pool that is not in fstab is missing while its directory is local', async () => {
+  const disk = '/srv/ceph/pool/picket/a.raw';
+  const messageWith = async (...mounts) => (await missingMounts(host(mounts), [disk])).get(disk)?.message;
+  expect(await messageWith()).toBe('the pool /srv/ceph/pool is not mounted');
+  expect(await messageWith('/srv/ceph ceph')).toBeUndefined();
 });
 
 test('one finding replaces those about the disks, even behind symbolic links', async () => {

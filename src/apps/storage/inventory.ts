@@ -80,14 +80,10 @@ export function requireAllPools({ unavailable }: Inventory): void {
 }
 
 export function requireDisk(inventory: Inventory, name: string): Disk {
-  return (
-    findDisk(inventory, name) ??
-    fail(
-      [`there is no disk ${name}; see picket disk list`, ...(inventory.unavailable?.values() ?? [])].join(
-        '\n',
-      ),
-    )
-  );
+  const disk = findDisk(inventory, name);
+  if (disk !== undefined) return disk;
+  requireAllPools(inventory);
+  return fail(`there is no disk ${name}; see picket disk list`);
 }
 
 export function attachmentsOf({ node, disks }: Guest, disk: Disk): Guest['disks'] {

@@ -76,6 +76,6 @@ it.each<[string, Reply, boolean]>([
 
 it('the remedy is reported in English', () => {
   expect(migrationText({ code: 81, stderr: 'error: Unsichere Migration: Cache\n' })).toBe(
-    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes" (Unsichere Migration: Cache)',
+    'libvirt considers the migration unsafe. If all nodes share the disks, set migrate_unsafe="yes" with picket config edit (Unsichere Migration: Cache)',
   );
 });

@@ -1,6 +1,6 @@
 /** Three hosts with a pool on CephFS and an adopted guest on RBD. Ceph runs on a fourth host. Each test continues from the previous one. */
 import { copyFile, readFile, writeFile } from 'node:fs/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { CEPH_PACKAGES, CEPHFS_PACKAGES, type Ceph, startCeph } from '#test/lab/ceph.ts';
 import { type DirectoryPool, directoryPool } from '#test/lab/directory-pool.ts';
@@ -22,6 +22,11 @@ let ceph: Ceph;
 let pool: DirectoryPool;
 let isBroken = false;
 const shell = (node: string, lines: string) => hosts.shell(node, lines, { timeout: DEADLINE });
+
+function bmcOptions(...nodes: string[]): string {
+  const bmcs = nodes.map((node) => `${node}=${hosts.lab.bmcAddress(node)}`);
+  return `--bmc ${bmcs.join(' ')} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc`;
+}
 
 async function createHosts(): Promise<void> {
   hosts = await createSystemdHosts(
@@ -51,14 +56,10 @@ describe.skipIf(
   beforeAll(async () => {
     await createHosts();
     const { lab } = hosts;
-    const peers = NODES.slice(1).map(
-      (node) => `${node}=${lab.address(node, 'lan0')},${lab.address(node, 'lan1')}`,
-    );
-    const bmcs = NODES.map((node) => `${node}=${lab.bmcAddress(node)}`);
     await hosts.write('n1', '/root/bmc', PASSWORD, 0o600);
     await shell(
       'n1',
-      `picket init --node ${peers.join(' ')} --bmc ${bmcs.join(' ')} --bmc-user ${BMC_USER} --bmc-password-file /root/bmc --start --yes`,
+      `picket init --node n2=${lab.address('n2', 'lan0')},${lab.address('n2', 'lan1')} ${bmcOptions('n1', 'n2')} --start --yes`,
     );
     pool = directoryPool({
       root: ROOT,
@@ -79,6 +80,13 @@ describe.skipIf(
   test('CephFS becomes a pool', () => pool.init());
 
   test('a guest is created', () => pool.create('--network none --set migrate_unsafe=yes'));
+
+  test('a third host joins, and is set up for the pool as the command advises', async () => {
+    const add = `picket node add ${hosts.lab.address('n3', 'lan0')} ${bmcOptions('n3')} --yes 2>&1`;
+    const init = `picket disk init ${ROOT}`;
+    expect(await shell('n1', add)).toContain(init);
+    expect(JSON.parse(await shell('n1', `${init} --yes --json`))).toMatchObject({ ok: true, changed: true });
+  });
 
   test('a guest is imported, grown, backed up and restored', () => pool.importAndRestore());
 

@@ -114,6 +114,8 @@ always('nothing is written below a lost mount, and another cluster cannot adopt 
   await shell(`picket migrate vm:web n1 || :; umount --lazy ${NAS}`, 'n2');
   for (const node of hosts.lab.nodes)
     expect(await picket('disk create lost --size 16M', node)).toMatchObject(refusal('is not mounted on n2'));
+  expect(await picket('disk grow web-r2 64M', 'n2')).toMatchObject(refusal('is not mounted on n2'));
+  expect(await shell('picket doctor || :', 'n2')).toContain(`the pool ${NAS} is not mounted`);
   expect(await shell(`ls -A ${NAS}`, 'n2')).toBe('');
   await shell(mountLines(hosts), 'n2');
   for (const node of hosts.lab.nodes) await shell('rm /var/lib/libvirt/images/picket/.pool-*', node);

@@ -22,6 +22,7 @@ import { passwordFiles } from '#src/apps/setup/node-fencing.ts';
 import { fetchFiles, type HostFile, placeFiles } from '#src/apps/setup/place-files.ts';
 import { storeDestination } from '#src/apps/setup/ssh-destinations.ts';
 import { listed } from '#src/conditions/format.ts';
+import { commandLine } from '#src/conditions/step.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
 import { findNode, isSameHost } from '#src/config/node-names.ts';
 import { oneLine } from '#src/config/safe-text.ts';
@@ -30,6 +31,7 @@ import { createFiles } from '#src/host/files.ts';
 import { parseJson } from '#src/host/json.ts';
 import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { compareTexts } from '#src/host/text-tools.ts';
+import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import {
   type CopyHolders,
   droppedCopies,
@@ -120,7 +122,7 @@ export function nodeAddCommand(client: ControlClient, host: string, options: Nod
     const file = fileOf(edited.text);
     if (shell === undefined) throw new CliError(`copying the files to ${name} requires SSH access as root`);
     if (options.json !== true) for (const line of powerLossLines(grown, [name])) printError(line);
-    for (const line of wiringLines(grown, name)) ports.report(line);
+    for (const line of [...wiringLines(grown, name), ...(await poolLines(hosts, name))]) ports.report(line);
     const driver = options.bmcWatchdog === false ? undefined : await timerDriver(config, hosts);
     const watchdogs = driver === undefined ? [] : planBmcWatchdogs(driver, grown, [fresh], ports.report);
     return applyChange(session, {
@@ -173,6 +175,14 @@ function wiringLines({ heartbeat, replicationLink, nodes }: ClusterConfig, name:
     `  To keep three nodes, connect that link to a second switch. Until then, a failure of the first switch isolates ${name}.`,
     `  To replace a server, keep the cable, and run next: picket node rebuild ${name} --replaces NODE`,
   ];
+}
+
+async function poolLines([member]: readonly DaemonHost[], name: string): Promise<readonly string[]> {
+  const records = await member?.shell.run(`${PATH_LINE}cat ${POOL_RECORD}* 2>/dev/null`, RESTART_WITHIN);
+  return (records?.stdout.match(/^\/.+/gm) ?? []).map(
+    (root) =>
+      `Before ${name} runs guests, mount ${root} there, and run: ${commandLine({ command: ['picket', 'disk', 'init', root] })}`,
+  );
 }
 
 /** An interrupted command may have activated the new file without starting the node, or an operator has only started it. */

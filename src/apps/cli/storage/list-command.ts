@@ -43,7 +43,7 @@ export async function listDisks(cluster: Cluster, json: boolean): Promise<number
     );
     print(
       disks.length === 0
-        ? 'There are no disks.'
+        ? `There are no disks${inventory.unavailable?.size ? ' in the available pools' : ''}.`
         : table(['Disk', 'Size', 'Pool', 'Path', 'Used by', 'State'], rows),
     );
     const snapshots = inventory.snapshots.map(({ guest, record }) => [

@@ -3,7 +3,7 @@
  * directory has the same ID in a marker, which is missing while it is not mounted.
  */
 import type { Millis } from '#src/host/ports.ts';
-import { MEDIA_DIRECTORY } from '#src/libvirt/host-paths.ts';
+import { MEDIA_DIRECTORY, POOL_RECORD } from '#src/libvirt/host-paths.ts';
 import { fail, fileSystemAt, filesAt, type Node, UNLIMITED } from '../node.ts';
 import { settled } from '../plan.ts';
 import { type Storage, type Survey, sharedResources } from './design.ts';
@@ -14,20 +14,18 @@ export interface DirectoryPool {
   readonly id: string;
 }
 
-/** `picket node rebuild` copies these files to a new node. */
-const RECORD = `${MEDIA_DIRECTORY}/.pool-`;
 /** A file server that hangs must not block the commands for other pools. */
 export const REPLY = { timeout: 30_000 satisfies Millis };
 
-export const recordOf = ({ id }: DirectoryPool): string => RECORD + id;
+export const recordOf = ({ id }: DirectoryPool): string => POOL_RECORD + id;
 export const markerOf = (root: string): string => `${directoryOf(root)}/.pool`;
 
 export async function recordedPools(nodes: readonly Node[]): Promise<readonly DirectoryPool[]> {
   const pools = new Map<string, DirectoryPool>();
   for (const node of nodes)
     for (const { path } of await filesAt(node, MEDIA_DIRECTORY)) {
-      const id = path.slice(RECORD.length);
-      if (path.startsWith(RECORD) && /^[\da-f]+$/.test(id) && !pools.has(id))
+      const id = path.slice(POOL_RECORD.length);
+      if (path.startsWith(POOL_RECORD) && /^[\da-f]+$/.test(id) && !pools.has(id))
         pools.set(id, { id, root: (await node.text(path))?.replace(/\n$/, '') ?? '' });
     }
   return [...pools.values()];
