@@ -6,14 +6,14 @@ import { addNode, removeNode } from '#src/apps/setup/edit-nodes.ts';
 import type { DesignName } from '#src/apps/storage/designs/design.ts';
 import { planDiskCreate } from '#src/apps/storage/disk-create.ts';
 import { planNodeRebuild } from '#src/apps/storage/node-rebuild.ts';
-import { diskAttach, guestCreate } from './commands.ts';
+import { diskAttach, guestCreate, nodeRebuild } from './commands.ts';
 import { guestRestore } from './copies.ts';
 import { configOf } from './model/daemon.ts';
 import { replicate } from './model/replication.ts';
 import { run } from './model/run.ts';
 import { GIB, type World } from './model/state.ts';
 import { guestRevert, guestSnapshot } from './snapshots.ts';
-import { cutLink, disable, installedHost, peerAway, populatedWorld, succeed } from './worlds.ts';
+import { cutLink, disable, installedHost, peerAway, populatedWorld, replaceDisk, succeed } from './worlds.ts';
 
 const DISKS = ['db', 'spare', 'web'];
 const NODE = { name: 'node3', ips: ['192.0.2.3', '198.51.100.3'], bmc: undefined, outlets: [], self: false };
@@ -144,6 +144,40 @@ test("the new node takes the old one's place in a domain, without admitting a gu
   expect(world.clusterXml.match(/name="node3" priority="1"/g)).toHaveLength(1);
   const removed = textOf(removeNode(world.clusterXml, configOf(world.clusterXml), 'node2'));
   expect(removed).not.toMatch(/node2| nodes=/);
+});
+
+test('services without DRBD get the new node too, and a limit to one node stays', async () => {
+  const others = `<failoverdomains><failoverdomain name="d" restricted="1">
+    <failoverdomainnode name="node1"/><failoverdomainnode name="node2"/></failoverdomain></failoverdomains>
+    <service name="a" domain="d"><ip address="192.0.2.80/24"/></service>
+    <service name="b" nodes="node2"><ip address="192.0.2.81/24"/></service>`;
+  const world = await withThirdHost((text) =>
+    text.replace(/<rm.*>/, `$&${others}`).replace('<service name="db"', '$& nodes="node1"'),
+  );
+  await succeed(world, replace);
+  expect((await succeed(world, replace)).changes).toEqual([]);
+  world.clusterXml = textOf(removeNode(world.clusterXml, configOf(world.clusterXml), 'node2'));
+  expect(nodesOf(world)).toEqual({ a: undefined, b: 'node3', db: 'node1', web: undefined });
+  expect(configOf(world.clusterXml).domains[0]?.members.map(({ node }) => node)).toEqual([1, 3]);
+});
+
+test('a rebuild keeps a limit to one node, and a dropped copy leaves no such limit', async () => {
+  const world = await populatedWorld('drbd');
+  world.clusterXml = world.clusterXml.replace('<service name="db"', '$& nodes="node1"');
+  replaceDisk(world);
+  await succeed(world, nodeRebuild());
+  expect(nodesOf(world)).toEqual({ db: 'node1', web: undefined });
+  const { clusterXml } = await withThirdHost();
+  expect(textOf(removeNode(clusterXml, configOf(clusterXml), 'node2'))).not.toContain(' nodes=');
+});
+
+test('--peer is compared regardless of case, and must be among the nodes', async () => {
+  const world = await withThirdHost();
+  const create = guestCreate('new', { peer: 'NODE2', ifNeeded: true });
+  await succeed(world, create);
+  expect((await succeed(world, create)).changes).toEqual([]);
+  const conflicting = guestCreate('other', { peer: 'node3', attributes: { nodes: 'node1 node2' } });
+  expect((await run(world, conflicting)).message).toContain('is not listed in nodes');
 });
 
 test.each([true, false])('a copy that may be newer is not given up (connected: %s)', async (isConnected) => {

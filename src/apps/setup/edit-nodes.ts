@@ -8,6 +8,7 @@ import { type Edit, type EditedText, editCluster, insertion, removal } from '#sr
 import type { ElementPlace } from '#src/config/xml/places.ts';
 import { missingLimits } from '#src/preflight/drbd/copy-nodes.ts';
 import type { CopyHolders } from '#src/preflight/drbd/stranded-copies.ts';
+import { resourcesOf } from '#src/preflight/drbd/stranded-copies.ts';
 import type { Problem } from './answers.ts';
 import { clusterNode, type NodeAnswers } from './cluster-text.ts';
 import { hasSelfMethod, quorumEdits, shapeOf } from './edit-quorum.ts';
@@ -56,9 +57,14 @@ export function removeNode(
         'Otherwise, first delete each <method name="self"/> with: picket config edit',
       ].join('\n  '),
     };
-  const limits = config.services.flatMap(({ id, instanceOf = id, nodes: names }) =>
-    names === undefined ? [] : [[instanceOf, names.filter((one) => !isSameNode(one, name))] as const],
-  );
+  const limits = config.services.flatMap((service) => {
+    const { id, instanceOf = id, nodes: names } = service;
+    if (names === undefined) return [];
+    const rest = names.filter((one) => !isSameNode(one, name));
+    // The remaining copy must not be mistaken for an operator's limit, which a later rebuild would keep.
+    const losesCopy = names.length === 2 && rest.length === 1 && resourcesOf([service]).length > 0;
+    return [[instanceOf, losesCopy ? nodes.map((node) => node.name) : rest] as const];
+  });
   const [bound] = limits.find(([, names]) => names.length === 0) ?? [];
   if (bound !== undefined)
     return {

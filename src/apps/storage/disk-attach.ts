@@ -16,6 +16,7 @@ import {
   choosePool,
   findDisk,
   type Inventory,
+  requireAllPools,
   requireDisk,
   requireUnused,
   takeInventory,
@@ -113,7 +114,10 @@ export async function planDiskAttach(
     });
   return withAbsentNodes(cluster, guest.service, `the disk ${name}`, {
     steps,
-    warnings: obstacle === undefined ? [] : [deferred(obstacle)],
+    warnings: [
+      ...(obstacle === undefined ? [] : [deferred(obstacle)]),
+      ...(existing !== undefined && creation?.link ? ['--link is not applied to an existing disk.'] : []),
+    ],
     result: () => ({
       ok: true,
       message:
@@ -140,6 +144,7 @@ async function planDisk(
     const tag = `${RESERVED}${checksum(JSON.stringify([guest.name, size])).slice(0, 16)}`;
     if (existing === undefined) {
       const own = inventory.disks.find((disk) => usesOf(inventory, guest, disk).length > 0);
+      if (creation.pool === undefined) requireAllPools(inventory);
       const pool = inventory.pools.find((one) => one.name === own?.pool && one.design === own.design);
       const nodes = inventory.nodes.filter(({ id }) => guest.nodes.some((node) => node.id === id));
       const chosen =
@@ -154,9 +159,10 @@ async function planDisk(
       });
     }
     const isFinished = usesOf(inventory, guest, existing).length > 0 && hasSize(existing, size);
-    if (!isFinished && !reservationsOf(existing).includes(tag))
+    const isInPool = (creation.pool ?? existing.pool) === existing.pool;
+    if (!isInPool || (!isFinished && !reservationsOf(existing).includes(tag)))
       fail(
-        `disk ${name} already exists. Choose another name, or attach it with its data: picket disk attach ${name} ${guest.name}`,
+        `disk ${name} already exists in ${existing.pool}. Choose another name, or attach it with its data: picket disk attach ${name} ${guest.name}`,
       );
   }
   const disk = existing ?? requireDisk(inventory, name);

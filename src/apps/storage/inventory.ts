@@ -151,9 +151,9 @@ export function requireUnused(
 export function choosePool(inventory: Inventory, wanted: string | undefined): Pool {
   const { pools, local } = inventory;
   const [first] = pools;
-  const mayBeMeant = (name: string): boolean =>
-    wanted === undefined ? first?.design === 'directory' || !first?.isOwned : wanted === name;
-  for (const [name, problem] of inventory.unavailable ?? []) if (mayBeMeant(name)) fail(problem);
+  // The disk may already exist in an unavailable pool, so only an explicit choice can bypass that pool.
+  for (const [name, problem] of inventory.unavailable ?? [])
+    if ((wanted ?? name) === name) fail(first ? `${problem}. To use other storage, specify --pool` : problem);
   const shared = sharedResources(inventory).find(({ type }) => ['clvm', 'gfs2'].includes(type));
   if (wanted === undefined && shared !== undefined && ['drbd', 'directory'].includes(first?.design ?? 'drbd'))
     fail(

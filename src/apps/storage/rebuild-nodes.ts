@@ -21,37 +21,68 @@ export interface NodesChange {
   readonly fresh: Named;
   /** The node whose place `fresh` takes, also in the failover domains. */
   readonly old?: Named;
+  /** The failover domains that get `fresh`. The default is those of the services. */
+  readonly domains?: readonly string[];
 }
 
 /** Returns no step if cluster.xml already allows the new node, and excludes the old one. */
 export function nodesSteps(cluster: Cluster, change: NodesChange): readonly Step[] {
   const { config } = cluster;
   const { services, fresh, old } = change;
+  // A list of one node is an operator's choice, and does not follow from the copies.
   const outdated = services.filter((service) =>
     old === undefined
-      ? service.nodes?.includes(fresh.name) === false
-      : !mayRunOn(service, config, fresh.id) || mayRunOn(service, config, old.id),
+      ? service.nodes !== undefined && service.nodes.length > 1 && !service.nodes.includes(fresh.name)
+      : mayRunOn(service, config, old.id),
   );
   if (outdated.length === 0) return [];
-  const ids = [...new Set(outdated.map(({ id, instanceOf = id }) => instanceOf))].join(', ');
-  const what = `${ids} on ${fresh.name}${old === undefined ? '' : ` instead of ${old.name}`}`;
-  const edit = nodesEdit(config, { ...change, services: outdated });
-  return [{ text: `Allow ${what} in cluster.xml`, run: () => applyEdit(cluster, `allow ${what}`, edit) }];
+  const what = `${idsOf(outdated).join(', ')} on ${fresh.name}${old === undefined ? '' : ` instead of ${old.name}`}`;
+  return [allowance(cluster, what, { ...change, services: outdated })];
 }
 
-export function nodesEdit(config: ClusterConfig, { services, holders, fresh, old }: NodesChange): Edit {
-  const domains = services.flatMap(({ domain }) => (old && domain) ?? []);
+/** Admits the new node to the services and domains that list the old one, unless moving `change.services` does that. */
+export function remainingNodesSteps(cluster: Cluster, change: NodesChange & { old: Named }): readonly Step[] {
+  const { config } = cluster;
+  const { fresh, old } = change;
+  const services = config.services.filter(
+    (one) =>
+      resourcesOf([one]).length === 0 && one.nodes?.includes(old.name) && !one.nodes.includes(fresh.name),
+  );
+  const moved = change.services.filter((service) => mayRunOn(service, config, old.id));
+  const domains = config.domains.flatMap(({ name, members }) => {
+    const has = ({ id }: Named): boolean => members.some(({ node }) => node === id);
+    return has(old) && !has(fresh) && !moved.some(({ domain }) => domain === name) ? name : [];
+  });
+  const names = [...idsOf(services), ...domains.map((name) => `the failover domain ${name}`)];
+  if (names.length === 0) return [];
+  return [allowance(cluster, `${names.join(', ')} on ${fresh.name}`, { ...change, services, domains })];
+}
+
+function idsOf(services: readonly ServiceConfig[]): readonly string[] {
+  return [...new Set(services.map(({ id, instanceOf = id }) => instanceOf))];
+}
+
+function allowance(cluster: Cluster, what: string, change: NodesChange): Step {
+  const edit = nodesEdit(cluster.config, change);
+  return { text: `Allow ${what} in cluster.xml`, run: () => applyEdit(cluster, `allow ${what}`, edit) };
+}
+
+export function nodesEdit(config: ClusterConfig, change: NodesChange): Edit {
+  const { services, holders, fresh, old } = change;
+  const domains = change.domains ?? services.flatMap(({ domain }) => (old && domain) ?? []);
   // A wider domain must not admit the new node for the services whose copies have not moved yet.
   const affected = config.services.filter(
-    (one) => services.includes(one) || domains.includes(one.domain ?? ''),
+    (one) => services.includes(one) || (domains.includes(one.domain ?? '') && resourcesOf([one]).length > 0),
   );
+  const isListed = ({ nodes }: ServiceConfig, name: string): boolean =>
+    nodes === undefined ||
+    nodes.includes(name) ||
+    (name === fresh.name && (!old || nodes.includes(old.name)));
   const wanted = new Map(
-    affected
-      .filter((service) => resourcesOf([service]).length > 0)
-      .map((service) => [
-        service.instanceOf ?? service.id,
-        nodesWithCopies(config, resourcesOf([service]), holders),
-      ]),
+    affected.map((service) => [
+      service.instanceOf ?? service.id,
+      nodesWithCopies(config, resourcesOf([service]), holders).filter((name) => isListed(service, name)),
+    ]),
   );
   return (text) =>
     editCluster(text, (body, places) => [

@@ -1,6 +1,7 @@
 /** The plan of `picket guest create` or `import` for a guest that it has already added. */
 
 import type { KeptGuest } from '#src/config/guests.ts';
+import { isSameNode } from '#src/config/node-names.ts';
 import { differenceText, differingSettings } from '#src/config/services/guest-settings.ts';
 import type { GuestSettings } from './guest-addition.ts';
 import { type Inventory, requireAllPools, usersOf } from './inventory.ts';
@@ -25,7 +26,9 @@ export async function planRepetition(
   const differences = [
     ...differingSettings((await inventory.client.config.show()).text, guest, request),
     ...(pool === undefined || pools.includes(pool) ? [] : [`it has no disk in the pool ${pool}`]),
-    ...(peer !== undefined && nodes?.includes(peer) === false ? [`it has no copy on ${peer}`] : []),
+    ...(peer !== undefined && nodes?.some((node) => isSameNode(node, peer)) === false
+      ? [`it has no copy on ${peer}`]
+      : []),
   ];
   const warnings = [...uncompared, ...(request.link === undefined ? [] : ['--link'])].map(
     (option) => `${option} is not applied to an existing guest.`,

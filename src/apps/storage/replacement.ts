@@ -22,7 +22,7 @@ import {
 } from './designs/replicas.ts';
 import { type Cluster, fail, filesAt, type Node } from './node.ts';
 import { type Step, waitFor } from './plan.ts';
-import { nodesEdit, nodesSteps } from './rebuild-nodes.ts';
+import { nodesEdit, nodesSteps, remainingNodesSteps } from './rebuild-nodes.ts';
 import { isOnLeaving, lacksDisk, type Replacement } from './replacement-survey.ts';
 import { checkEdit } from './services.ts';
 import { DRBD_DIRECTORY, hostOf, isConnected, isUpToDate, statusOf } from './tools/drbd.ts';
@@ -116,8 +116,10 @@ export async function planHandover<Job extends Move>(
         !jobs.some((job) => job.name === name) && copies.some(({ id }) => id === fresh.id),
     )
     .flatMap(({ name }) => retirement(cluster, leaving, name));
+  const services = jobs.flatMap(({ name }) => servicesOf(cluster, name));
+  const remaining = remainingNodesSteps(cluster, { services, holders: holders(), fresh, old });
   return {
-    batches: [{ steps: leftovers, jobs: [] }, ...batches],
+    batches: [{ steps: leftovers, jobs: [] }, ...batches, { steps: remaining, jobs: [] }],
     warnings: files.size === 0 ? [] : await warningsOf(batches, cables, old.name, fresh),
   };
 }

@@ -46,7 +46,11 @@ export function placed<Request extends Placement & Pick<GuestAddCommand, 'attrib
   const { peer, attributes } = request;
   const named = (name: string): string =>
     findNode(config.nodes, name)?.name ?? fail(`there is no node ${name}`);
-  if (attributes?.['nodes']) return { ...request, nodes: splitWords(attributes['nodes']).map(named) };
+  if (attributes?.['nodes']) {
+    const nodes = splitWords(attributes['nodes']).map(named);
+    if (peer !== undefined && !nodes.includes(named(peer))) fail(`--peer ${peer} is not listed in nodes`);
+    return { ...request, nodes };
+  }
   if (peer !== undefined && named(peer) === local.name) fail('--peer must name another node than this one');
   const allowed = config.nodes.filter((node) => allowsNode(request, config, node));
   if (peer !== undefined && !allowed.some(({ name }) => name === named(peer)))

@@ -71,6 +71,11 @@ export const SYSTEM_QUERIES: Programs = {
       .map(([path, { size, mode }]) => `${size} ${mode.toString(8)} ${path}\0`)
       .join(''),
   'ls /sys/block': ({ host }) => [...host.resources.values()].map(({ minor }) => `drbd${minor}\n`).join(''),
+  cat({ world, host, operands: [path = ''] }) {
+    return (
+      filesFor(world, host, path).get(path)?.content ?? refuse(`cat: ${path}: No such file or directory`)
+    );
+  },
   ls: (call) =>
     below(call, call.last)
       .map(([path]) => `${path.slice(call.last.length + 1)}\n`)

@@ -8,7 +8,7 @@ import { hasTag, INCOMPLETE, isIncomplete, OWNED, RESERVED, STARTING } from '../
 import { defineGuest, type GuestSettings } from '../guest-addition.ts';
 import { COMMON, offerCommonCpu, withCpu } from '../guest-cpu.ts';
 import { mediaDirectory } from '../guest-media.ts';
-import { attachmentsOf, type Inventory, takeInventory, usersOf } from '../inventory.ts';
+import { attachmentsOf, type Inventory, requireAllPools, takeInventory, usersOf } from '../inventory.ts';
 import { type Cluster, fail, namesOf } from '../node.ts';
 import type { IfNeeded, Plan, Step } from '../plan.ts';
 import { planRepetition } from '../repeated-guest.ts';
@@ -49,6 +49,7 @@ export async function planGuestImport(
     const isOnPool = inventory.disks.some(
       (disk) => hasTag(disk, OWNED) && usersOf(inventory, disk).guests.includes(name),
     );
+    if (!isOnPool) requireAllPools(inventory);
     if (isOnPool && request.ifNeeded === true)
       return planRepetition(
         inventory,

@@ -1,0 +1,50 @@
+/** A pair with DRBD and a shared directory, which is not always mounted. */
+import { expect, test } from 'vitest';
+import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
+import { planGuestImport } from '#src/apps/storage/copies/guest-import.ts';
+import { markerOf } from '#src/apps/storage/designs/directory.ts';
+import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
+import { diskAttach, diskCreate, diskGrow, guestCreate } from './commands.ts';
+import { run } from './model/run.ts';
+import { putFile, type World } from './model/state.ts';
+import { populatedWorld, succeed } from './worlds.ts';
+
+const ROOT = '/nfs';
+
+/** Returns a world with the guest nas, and with the disk data of the DRBD guest web, both in the directory. */
+async function withPool(): Promise<World> {
+  const world = await populatedWorld('drbd');
+  for (const { files } of world.hosts) putFile(files, `${POOL_RECORD}ab`, `${ROOT}\n`);
+  putFile(world.sharedFiles, markerOf(ROOT), 'ab\n');
+  await succeed(world, guestCreate('nas', { pool: ROOT }));
+  await succeed(world, diskAttach('data', 'web', '1G', ROOT));
+  return world;
+}
+
+test.each<[string, Planner]>([
+  ['disk create', diskCreate('data', '1G')],
+  ['disk create --attach', diskAttach('data', 'web', '1G')],
+  ['disk grow', diskGrow('data', '2G')],
+  ['guest import', (cluster) => planGuestImport(cluster, 'nas', { ifNeeded: true })],
+])('%s does not mistake an unmounted pool for a missing disk', async (_, command) => {
+  const world = await withPool();
+  world.sharedFiles.clear();
+  expect(await run(world, command)).toMatchObject({
+    ok: false,
+    message: expect.stringContaining(`${ROOT} is not mounted`),
+    changes: [],
+  });
+});
+
+test('another pool can be selected while the directory is not mounted', async () => {
+  const world = await withPool();
+  world.sharedFiles.clear();
+  await succeed(world, guestCreate('new', { pool: 'vg0' }));
+  expect(world.hosts[0].resources.has('new')).toBe(true);
+});
+
+test('a repeated attachment with another pool is refused', async () => {
+  const world = await withPool();
+  expect((await succeed(world, diskAttach('data', 'web', '1G', ROOT))).changes).toEqual([]);
+  expect((await run(world, diskAttach('data', 'web', '1G', 'vg0'))).message).toContain(`exists in ${ROOT}`);
+});
