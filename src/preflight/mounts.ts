@@ -14,7 +14,7 @@ export interface MissingMount {
 
 /** The paths are resolved last, because an automount blocks while its server is unreachable. */
 const SCRIPT = `cat /proc/self/mountinfo; printf '\\0'
-cat /etc/fstab; printf '\\0'
+cat "$1"; shift; printf '\\0'
 grep -Hs '^Where *=' /etc/systemd/system/*.mount /run/systemd/system/*.mount; printf '\\0'
 cat ${POOL_RECORD}*; printf '\\0'
 realpath -mz -- "$@"`;
@@ -25,15 +25,16 @@ const VERIFY_FIRST = advise`mount it only if no other host has mounted the same 
 export async function missingMounts(
   ports: AskPorts,
   paths: readonly string[],
+  fstabPath = '/etc/fstab',
 ): Promise<ReadonlyMap<string, MissingMount>> {
   const asked = [...new Set(paths)].filter((path) => /^\/(?!dev\/|sys\/)/.test(path));
   if (asked.length === 0) return new Map();
-  const output = await askForPartialOutput(ports, 'sh', ['-c', SCRIPT, 'sh', ...asked]);
+  const output = await askForPartialOutput(ports, 'sh', ['-c', SCRIPT, 'sh', fstabPath, ...asked]);
   const [table = '', fstab = '', units = '', pools = '', ...resolved] = output.split('\0').slice(0, -1);
   const mounts = parseMounts(table);
   const automounts = mounts.flatMap(({ type, path }) => (type === 'autofs' ? ofAutomounter(path) : []));
   // An outer file system must be mounted first.
-  const configured = [...ofUnits(units), ...ofFstab(fstab), ...automounts].toSorted(
+  const configured = [...ofUnits(units), ...ofFstab(fstab, fstabPath), ...automounts].toSorted(
     (a, b) => a.point.length - b.point.length,
   );
   const unlisted = (pools.match(/^\/.+/gm) ?? []).map(ofPool);
@@ -52,10 +53,10 @@ export async function missingMounts(
   );
 }
 
-function ofFstab(text: string): readonly MissingMount[] {
+function ofFstab(text: string, file: string): readonly MissingMount[] {
   return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*[^\s/])\/*(.*)/gm)].map(
     ([, field = '', rest = '']) => {
-      const missing = notMounted(unquoted(field), '/etc/fstab', ['mount', unquoted(field)]);
+      const missing = notMounted(unquoted(field), file, ['mount', unquoted(field)]);
       return mayBeMountedElsewhere(rest) ? { ...missing, fix: VERIFY_FIRST } : missing;
     },
   );

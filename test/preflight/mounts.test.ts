@@ -49,7 +49,8 @@ test('no command is suggested for a file system that another host may have mount
 
 test('a pool that is not in fstab is missing while its directory is local', async () => {
   const disk = '/srv/ceph/pool/picket/a.raw';
-  const messageWith = async (...mounts) => (await missingMounts(host(mounts), [disk])).get(disk)?.message;
+  const messageWith = async (...mounts: string[]) =>
+    (await missingMounts(host(mounts), [disk])).get(disk)?.message;
   expect(await messageWith()).toBe('the pool /srv/ceph/pool is not mounted');
   expect(await messageWith('/srv/ceph ceph')).toBeUndefined();
 });

@@ -78,6 +78,7 @@ export class Host {
         return override?.[1] ?? this.#execute(line, domain(devices));
       },
       unlock: async () => {},
+      missingMount: async () => undefined,
       startDetached: async (_file, args) => void this.commands.push(args.join(' ')),
       relay: async (_path, _socket, over) => void this.servers.push(over),
       runProgram: (argv, options) => {

@@ -116,6 +116,17 @@ test.each([
   await expect(exportRunning(context, REQUEST)).rejects.toThrow('less than');
 });
 
+test('a scratch directory on a missing mount is refused', async () => {
+  const missingMount = async () => ({
+    point: '/nas',
+    message: '/nas is not mounted',
+    fix: { text: '', steps: [] },
+  });
+  await expect(exportRunning({ ...new Host().context, missingMount }, REQUEST)).rejects.toThrow(
+    'not mounted',
+  );
+});
+
 test.each<[string, Record<string, string>]>([
   ['an earlier backup', { [PATHS.cancel]: 'old', [SCRATCH_FILE]: '', [SOCKET]: '' }],
   ['a guest with a similar ID', { '/var/lib/libvirt/qemu/domain-70-web/monitor.sock': '' }],

@@ -1,9 +1,11 @@
 /** Checks that a directory is fit to receive backups, and keeps a backup from filling its file system. */
-import { readFile, realpath, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { createCommands } from '#src/host/commands.ts';
 import { diskSpace } from '#src/host/free-space.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import { type Clock, HostError, type Millis, pause } from '#src/host/ports.ts';
+import { missingMounts } from '#src/preflight/mounts.ts';
 import { fail } from '../../storage/node.ts';
 import { sizeText } from '../../storage/values.ts';
 
@@ -24,26 +26,11 @@ export async function requireTarget(directory: string, fstab: string): Promise<v
     },
   );
   // The mounts are read last, because accessing the directory triggers an automount.
-  const path = `${await realpath(directory).catch(() => directory)}/`;
-  const mounted = await mountPoints('/proc/self/mounts');
-  const missing = (await mountPoints(fstab)).find(
-    (point) => path.startsWith(`${point}/`) && !mounted.includes(point),
-  );
-  if (missing !== undefined)
-    fail(
-      `cannot back up to ${directory}: ${missing} is listed in ${fstab}, but is not mounted. Mount it first`,
-    );
+  const [missing] = (await missingMounts({ commands: createCommands() }, [directory], fstab)).values();
+  if (missing !== undefined) fail(`cannot back up to ${directory}: ${missing.message}. Mount it first`);
   if (isDirectory === undefined)
     fail(`${directory} does not exist on this node. Mount its file system, or create the directory`);
   if (!isDirectory) fail(`${directory} is not a directory. Specify a directory or a restic repository`);
-}
-
-/** Returns the mount points in a table, except for the root directory. */
-async function mountPoints(table: string): Promise<readonly string[]> {
-  const text = await readFile(table, 'utf8').catch(() => '');
-  return [...text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S*[^\s/])/gm)].map(([, point = '']) =>
-    point.replace(/\\([0-7]{3})/g, (_, octal: string) => String.fromCharCode(Number.parseInt(octal, 8))),
-  );
 }
 
 /** FAT and SMB file systems ignore the requested mode. */

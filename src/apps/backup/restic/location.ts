@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { fail } from '#src/apps/storage/node.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
+import { plainText } from '#src/config/text-file.ts';
 import { errorMessage } from '#src/host/ports.ts';
 import type { Environment } from '../programs.ts';
 import { PASSWORDS } from '../settings.ts';
@@ -73,7 +74,7 @@ function nameIn({ RESTIC_REPOSITORY: name, RESTIC_REPOSITORY_FILE: file }: Envir
     );
   let text: string;
   try {
-    text = readFileSync(file, 'utf8');
+    text = plainText(readFileSync(file));
   } catch (error) {
     return fail(`cannot read RESTIC_REPOSITORY_FILE: ${errorMessage(error)}`);
   }

@@ -4,9 +4,11 @@ import { once } from 'node:events';
 import { type BigIntStats, existsSync, type StatsFs } from 'node:fs';
 import { readdir, readFile, realpath, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
 import { createClock } from '#src/host/clock.ts';
+import { createCommands } from '#src/host/commands.ts';
 import { createFiles } from '#src/host/files.ts';
 import type { Clock, Files } from '#src/host/ports.ts';
 import { USUAL_PATH } from '#src/host/usual-path.ts';
+import { type MissingMount, missingMounts } from '#src/preflight/mounts.ts';
 import { runProgram } from '../programs.ts';
 import { relay } from './relay.ts';
 
@@ -29,6 +31,7 @@ export interface SourceFiles extends Pick<Files, 'read' | 'list'> {
 export interface SourcePorts {
   readonly clock: Clock;
   readonly files: SourceFiles;
+  missingMount(path: string): Promise<MissingMount | undefined>;
   readonly relay: typeof relay;
   readonly runProgram: typeof runProgram;
   /** Starts a program that outlives this process. */
@@ -52,7 +55,9 @@ export function createSourcePorts(): SourcePorts {
     statfs,
     writeFile,
   };
-  return { clock: createClock(), files, relay, runProgram, startDetached };
+  const missingMount = async (path: string): Promise<MissingMount | undefined> =>
+    (await missingMounts({ commands: createCommands() }, [path])).get(path);
+  return { clock: createClock(), files, missingMount, relay, runProgram, startDetached };
 }
 
 async function filesBelow(directory: string): Promise<readonly string[]> {

@@ -29,6 +29,13 @@ export async function openScratch(context: Context, request: ExportRequest): Pro
   const { files } = context;
   const { scratch: directory, preferPool } = request;
   const plain = { directory, warnings: [], requireSpace: () => requireScratchSpace(files, directory) };
+  if (preferPool !== true) {
+    // This access triggers an automount.
+    await plain.requireSpace();
+    const missing = await context.missingMount(directory);
+    if (missing !== undefined)
+      fail(`cannot use the scratch directory ${directory}: ${missing.message}. Mount it first`);
+  }
   if (preferPool !== true || !hasLvm(files)) return plain;
   try {
     return (await openInPool(context, request)) ?? plain;
