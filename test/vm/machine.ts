@@ -46,7 +46,7 @@ export interface Hardware {
   readonly slowdown?: number;
 }
 
-const DISK_MIB = 64;
+const DISK_MIB = 256;
 /** The memory that a Xen host reserves for guests. */
 const XEN_GUESTS_MIB = 384;
 /** The cache for translated code. QEMU discards all of it whenever it is full, and the setup of a host alone needs 700 MiB. */
