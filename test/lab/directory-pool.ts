@@ -23,6 +23,7 @@ export interface DirectoryPool {
   create(options?: string): Promise<void>;
   /** Imports a guest with a local disk, and then grows, backs up, restores and stops it. */
   importAndRestore(): Promise<void>;
+  whileStopped(name: string, work: () => Promise<void>): Promise<void>;
   /** Migrates the guests without a restart, and waits until the cluster is ready for a failover. */
   gather(names: readonly string[], node: string): Promise<void>;
   /** Resolves with the seconds from the power loss to the first write of each guest. No write may be lost. */
@@ -86,6 +87,13 @@ export function directoryPool(hosts: PoolHosts): DirectoryPool {
         saved,
       );
       await shell('n1', 'picket disable vm:old');
+    },
+    async whileStopped(name, work) {
+      const boots = await bootsOf(name);
+      await shell('n1', `picket disable vm:${name}`);
+      await work();
+      await shell('n1', `picket enable vm:${name}`);
+      await writes(name, boots + 1);
     },
     async gather(names, node) {
       for (const name of names) {

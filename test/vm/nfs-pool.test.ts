@@ -55,7 +55,7 @@ test.for([DEFAULT_LEASE, SHORT_LEASE])(
       await mountNfs(lab, 'n2');
       await shell(lab, 'n2', 'virsh domcapabilities');
       await together(lab);
-      await serveNfs(lab, lease);
+      await pool.whileStopped('web', () => serveNfs(lab, lease));
       expect(await shell(lab, WITNESS, 'cat /proc/fs/nfsd/nfsv4leasetime')).toContain(`${lease}`);
     }
     await pool.gather(['web'], 'n2');
