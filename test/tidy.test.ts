@@ -67,6 +67,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'api/types/',
     'config/',
     'views/',
+    'reporting/alerts/planned-work.ts',
     'reporting/status/last-failover.ts',
     'cluster/ledger/records.ts',
     'resources/rules/memory.ts',

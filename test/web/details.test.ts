@@ -117,9 +117,10 @@ const EVENTS = [
 ].map((event, index) => ({ ...event, sequence: index + 1, at: NOW + index * 1_000, failover: '2-1' }));
 
 test.each([
-  [{}, [3, 2, 1]],
+  [{}, [3, 1]],
+  [{ text: 'vm:a' }, [3, 2]],
   [{ limit: '1' }, [3]],
-  [{ limit: '-1' }, [3, 2, 1]],
+  [{ limit: '-1' }, [3, 1]],
   [{ text: 'RESPONDING  node1' }, [1]],
   [{ text: '.*' }, []],
   [{ level: 'warning' }, [1]],

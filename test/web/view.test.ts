@@ -117,7 +117,7 @@ test('a migration shows its progress and is not a problem', () => {
   expect(view.services).toMatchObject([
     { percent: 43, owner: 'node1 > node2', why: expect.stringContaining('1.2 GiB') },
   ]);
-  expect(view.troubles).toMatchObject([{ tone: 'plain' }]);
+  expect(view.troubles).toMatchObject([{ tone: 'plain', isProblem: false }]);
   expect(view.tone).toBe('good');
 });
 
@@ -289,4 +289,30 @@ test('a yielded service is a warning with its cause, and not an outage', () => {
       'Until: a node is free; it then starts automatically',
     ],
   ]);
+});
+
+test.each(Object.keys(SITUATIONS))(
+  '%s: a problem shows each label once, with its cause, impact and first fix',
+  (name) => {
+    for (const { details } of pageView((SITUATIONS[name] ?? healthy)(), []).troubles) {
+      const shown = details.filter(({ isFolded }) => !isFolded);
+      const titles = shown.map(({ title }) => title);
+      expect(titles).toEqual([...new Set(titles)]);
+      expect(titles.filter((title) => ['Or:', 'Since:', 'Next:'].includes(title))).toEqual([]);
+      for (const label of ['Cause:', 'Impact:', 'Fix:'])
+        expect(shown.find(({ title }) => title === label)).toBe(details.find(({ title }) => title === label));
+    }
+  },
+);
+
+test.each([
+  ['is not a problem', 60_000, false],
+  ['is a problem once it has stalled', 5 * 3_600_000, true],
+])('a drain %s', (_name, age, isProblem) => {
+  const conditions = [condition('standby.draining', { node: 'node1', ids: ['vm:web'], since: NOW - age })];
+  expect(pageView(healthy({ conditions }), []).troubles).toMatchObject([{ tone: 'careful', isProblem }]);
+});
+
+test('an outage is a problem', () => {
+  expect(pageView(wounded(), []).troubles).toMatchObject([{ isProblem: true }, { isProblem: true }]);
 });

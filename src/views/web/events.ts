@@ -14,9 +14,7 @@ const DEFAULT_LIMIT = 200;
 export function filterEvents(events: readonly ClusterEvent[], filter: EventFilter, now: Millis): EventList {
   const { text = '', category = '', node = '', service = '', level = '' } = filter;
   const words = text.toLowerCase().split(/\s+/);
-  // A category selects the individual steps, such as those of the resources.
-  const shown = service !== '' && category === '' ? serviceHistory(events, service) : events;
-  const matches = shown.filter(
+  const matches = listed(events, filter).filter(
     (event) =>
       (category === '' || categoryOf(event) === category) &&
       (node === '' || event.node === node) &&
@@ -33,6 +31,19 @@ export function filterEvents(events: readonly ClusterEvent[], filter: EventFilte
     total: matches.length,
     categories: [...new Set(events.map(categoryOf))].sort(),
   };
+}
+
+/** A start or a stop is one line. A category, or a search of all services, selects its individual steps. */
+function listed(
+  events: readonly ClusterEvent[],
+  { category, service, text }: EventFilter,
+): readonly ClusterEvent[] {
+  if (category) return events;
+  if (service) return serviceHistory(events, service);
+  if (text) return events;
+  return [...Map.groupBy(events, (event) => event.service)]
+    .flatMap(([id, own]) => (id === undefined ? own : serviceHistory(own, id)))
+    .sort((one, other) => one.sequence - other.sequence);
 }
 
 /** `begin` is the time of the failure, if it is known. */

@@ -38,10 +38,16 @@ export interface Trouble {
   /** Stable for as long as the problem lasts. */
   readonly key: string;
   readonly tone: Tone;
+  /** False for mere information, and for anything that planned work explains. */
+  readonly isProblem: boolean;
   /** The summary. */
   readonly what: RichText;
   /** The labeled lines of `picket status`, such as `Cause:`, `Impact:` and `Fix:`. */
-  readonly details: readonly { readonly title: string; readonly text: RichText }[];
+  readonly details: readonly {
+    readonly title: string;
+    readonly text: RichText;
+    readonly isFolded: boolean;
+  }[];
   /** The button that cancels the operation in progress, or follows the suggestion. */
   readonly action?: ChoiceView;
   /** The node or service whose page has the details. */

@@ -14,6 +14,7 @@ import { picket } from '#src/conditions/picket.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import { since } from '#src/conditions/times.ts';
 import type { Condition } from '#src/conditions/types.ts';
+import { type Intentions, toleranceOf } from '#src/reporting/alerts/planned-work.ts';
 import {
   conditionProblem,
   failureProblem,
@@ -23,12 +24,26 @@ import {
   singleWarnings,
 } from '#src/views/status/problems.ts';
 import { readinessDetails, readinessProblems } from '#src/views/status/readiness.ts';
-import type { Tone, Trouble } from './model.ts';
+import type { RichText, Tone, Trouble } from './model.ts';
 import { choice, commandOf, richTextOf } from './rich-text.ts';
 
 /** The maximum number of additional services to name when several have the same problem. */
 const NAMED = 4;
 const TONES = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'plain' } as const;
+/** The labels whose first line is always shown. `Until:` is among them, because a wait may need no remedy at all. */
+const PROMINENT = ['Also:', 'Cause:', 'Impact:', 'Until:', 'Fix:', 'Recovery:'];
+/** The page has only the status document, so it presents anything that requires more knowledge as a problem. */
+const NO_INTENTIONS: Intentions = {
+  starting: undefined,
+  mayRunOnLateNode: () => false,
+  isTurnedOff: () => false,
+};
+
+/** A problem before its presentation is decided. */
+interface Listed extends Omit<Trouble, 'isProblem' | 'details'> {
+  readonly details: readonly { readonly title: string; readonly text: RichText }[];
+  readonly condition?: Condition | undefined;
+}
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
   const waits = sameWaits(status).map(({ first, others }) => ({
@@ -38,15 +53,17 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
     ),
     ...subjectOf(first),
     ...cancelOf(first),
+    condition: first,
   }));
   const failures = sameFailures(status).map((group) => ({
     ...troubleOf(`failed ${group.first.id}`, failureProblem(group, status)),
     ...subjectOf(group.first),
   }));
-  const warnings = singleWarnings(status).map((group, index) =>
-    troubleOf(`warning ${index} ${group.first.code}`, conditionProblem(group, status)),
-  );
-  const all = [
+  const warnings = singleWarnings(status).map((group, index) => ({
+    ...troubleOf(`warning ${index} ${group.first.code}`, conditionProblem(group, status)),
+    condition: group.first,
+  }));
+  const all: readonly Listed[] = [
     ...waits,
     ...failures,
     ...noRedundancy(status),
@@ -56,11 +73,32 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
     ...imbalance(status),
     ...recentFailover(status),
   ];
-  return Object.values(TONES).flatMap((tone: Tone) => all.filter((one) => one.tone === tone));
+  const tolerance = toleranceOf(status, NO_INTENTIONS);
+  // As in the alerts, work that has stalled or been forgotten becomes a problem.
+  const isPlanned = (one: Condition): boolean =>
+    status.at - (one.since ?? status.at) < tolerance(one) && tolerance(one) > 0;
+  return Object.values(TONES)
+    .flatMap((tone: Tone) => all.filter((one) => one.tone === tone))
+    .map(({ condition, details, ...rest }) => ({
+      ...rest,
+      isProblem: rest.tone === 'bad' || (rest.tone === 'careful' && !(condition && isPlanned(condition))),
+      details: folded(details),
+    }));
+}
+
+function folded(details: Listed['details']): Trouble['details'] {
+  const titles = details.map(({ title }) => title);
+  const shown = titles.includes('Fix:') ? PROMINENT : [...PROMINENT, 'Run:'];
+  // An `Also:` after the first line introduces a further cause instead of naming the affected services.
+  const firstOfKind = (title: string): number => (title === 'Also:' ? 0 : titles.indexOf(title));
+  return details.map((one, index) => ({
+    ...one,
+    isFolded: !shown.includes(one.title) || index !== firstOfKind(one.title),
+  }));
 }
 
 /** Commands that no line mentions get a line of their own. */
-function troubleOf(key: string, { severity, title, details, steps = [] }: Problem): Trouble {
+function troubleOf(key: string, { severity, title, details, steps = [] }: Problem): Listed {
   const split = (text: string) =>
     richTextOf(
       text,
@@ -98,7 +136,7 @@ function cancelOf({ code, steps, cause }: Condition): Pick<Trouble, 'action'> {
   return label === undefined || step === undefined ? {} : { action: { label, ...commandOf(step) } };
 }
 
-function imbalance({ rebalance }: StatusDocument): readonly Trouble[] {
+function imbalance({ rebalance }: StatusDocument): readonly Listed[] {
   if (rebalance === undefined) return [];
   const { node, moves } = rebalance;
   const fix = advise`to migrate ${String(moves)} ${moves === 1 ? 'guest' : 'guests'} live, run: ${picket('rebalance')}`;
@@ -113,7 +151,7 @@ function imbalance({ rebalance }: StatusDocument): readonly Trouble[] {
 }
 
 /** A completed failover is still listed, because an operator may have been paged for it. */
-function recentFailover(status: StatusDocument): readonly Trouble[] {
+function recentFailover(status: StatusDocument): readonly Listed[] {
   const after = aftermath(status);
   if (after === undefined) return [];
   const [, title = '', rest] = /^(.*?)(?:[;.] (.*))?$/.exec(failoverLine(status) ?? '') ?? [];
@@ -125,15 +163,16 @@ function recentFailover(status: StatusDocument): readonly Trouble[] {
 }
 
 /** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
-function noRedundancy(status: StatusDocument): readonly Trouble[] {
-  const { text = '', summary: title = text, steps = [] } = redundancy(status) ?? {};
+function noRedundancy(status: StatusDocument): readonly Listed[] {
+  const condition = redundancy(status);
+  const { text = '', summary: title = text, steps = [] } = condition ?? {};
   if (steps.length === 0) return [];
   const details = [['Fix:', text.slice(title.length).replace(/^; /, '')]] as const;
-  return [troubleOf('redundancy', { severity: 'WARNING', title, details, steps })];
+  return [{ ...troubleOf('redundancy', { severity: 'WARNING', title, details, steps }), condition }];
 }
 
 /** Services that yield to the same others are one problem. */
-function yielded(status: StatusDocument): readonly Trouble[] {
+function yielded(status: StatusDocument): readonly Listed[] {
   const all = status.services.filter((service) =>
     serviceStates(service, status).some((one) => hasCode(one, 'service.yielded')),
   );
@@ -156,12 +195,13 @@ function yielded(status: StatusDocument): readonly Trouble[] {
   );
 }
 
-function notReady(status: StatusDocument): readonly Trouble[] {
-  return readinessProblems(status).map(({ node = '', text, causes = [] }) => ({
-    key: `readiness ${node}`,
+function notReady(status: StatusDocument): readonly Listed[] {
+  return readinessProblems(status).map((condition) => ({
+    key: `readiness ${condition.node ?? ''}`,
     tone: 'careful',
-    what: [text],
-    details: readinessDetails(causes).map(({ title, text, steps }) => ({
+    what: [condition.text],
+    condition,
+    details: readinessDetails(condition.causes ?? []).map(({ title, text, steps }) => ({
       title,
       text: richTextOf(text, steps),
     })),

@@ -120,11 +120,22 @@ test('a node that cannot be fenced is shown with its cause, impact and remedy', 
   await hosts.lab.setReach('n2', 'refusing');
   await hosts.lab.kill('n2');
   await inspect('lost', '/', async (visit) => {
-    const problem = card('Problems', visit).getByRole('listitem').filter({ hasText: 'confirm-down' }).first();
+    const problem = card('Problems', visit)
+      .getByRole('listitem')
+      .filter({ hasText: 'Impact:' })
+      .filter({ hasText: 'Fix:' })
+      .first();
     await problem.waitFor();
     expect
       .soft(await problem.locator('dt').allTextContents())
       .toEqual(expect.arrayContaining(['Cause:', 'Impact:', 'Fix:']));
+    const tops = await problem
+      .locator('dt')
+      .evaluateAll((all) => all.map((one) => one.getBoundingClientRect().top));
+    expect.soft(new Set(tops).size, 'lines').toBe(tops.length);
+    expect.soft(await problem.textContent()).not.toContain('Since:');
+    await problem.getByRole('button', { name: 'More' }).click();
+    await problem.getByText('picket confirm-down n2').waitFor();
   });
   await hosts.lab.setReach('n2', 'well');
   await hosts.started('mail', 'n1', 120_000);

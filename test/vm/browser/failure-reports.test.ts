@@ -53,8 +53,17 @@ const letters = (text: string): string => text.toLowerCase().replaceAll(/[^a-z]/
 const onlooker: Onlooker = async (lab, node, { cause, steps }) => {
   const { page, complaints } = await pageOf(node, await lab.inside(node, SOCKET));
   await page.locator('.verdict, .banner').first().waitFor();
-  const parts = await onFirstScreen(page, '.troubles li, .host .why');
-  const commands = await onFirstScreen(page, '.command');
+  // Every problem is on the first screen as long as its details are folded.
+  const visible = await onFirstScreen(page, '.troubles li > p');
+  const toggle = (name: string) =>
+    page.getByRole('button', { name, exact: true }).evaluateAll((all: HTMLElement[]) => {
+      for (const one of all) one.click();
+    });
+  await toggle('More');
+  const unfolded = await page.locator('.troubles li').allTextContents();
+  const parts = [...unfolded.slice(0, visible.length), ...(await onFirstScreen(page, '.host .why'))];
+  const commands = await page.locator('.command').allTextContents();
+  await toggle('Less');
   // Like `picket status`, the page has its own wording for the remedy of a failed stop. Its commands are checked below.
   const clauses = cause
     .replace(/\. Fix the cause, .*/, '')

@@ -113,6 +113,12 @@ test('while a node cannot be fenced, its services are red, and confirm-down is n
   const { page } = desktop;
   const repair = await loseNode(hosts);
   await expectOneScreen();
+  await card('Problems')
+    .getByRole('listitem')
+    .filter({ hasText: 'Show n1' })
+    .getByRole('button', { name: 'More' })
+    .first()
+    .click();
   await card('Problems').locator('.command.subdued', { hasText: 'picket confirm-down n1' }).first().waitFor();
   await card('Problems').getByRole('link', { name: 'Show n1' }).first().click();
   await page.getByRole('button', { name: 'Test fencing' }).waitFor();

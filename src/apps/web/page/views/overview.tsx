@@ -24,6 +24,8 @@ export function Overview(): VNode {
     ...group,
     count: services.filter((one) => groupOf(one) === group.key).length,
   }));
+  const problems = troubles.filter(({ isProblem }) => isProblem);
+  const activity = troubles.filter(({ isProblem }) => !isProblem);
   const isUnknown = services.some(({ unknown }) => unknown);
   return (
     <div class="overview">
@@ -61,17 +63,20 @@ export function Overview(): VNode {
       </div>
       <div class="column" tabindex={0}>
         <Card title="Problems" class="problems">
-          {troubles.length === 0 ? <Empty>No open problems.</Empty> : <Problems troubles={troubles} />}
+          {problems.length === 0 ? <Empty>No open problems.</Empty> : <Problems troubles={problems} />}
         </Card>
-        {troubles.every((one) => one.tone === 'plain') && (
-          <RecentEvents filter={{}} limit={troubles.length === 0 ? 8 : 4} />
+        {activity.length > 0 && (
+          <Card title="Activity">
+            <Problems troubles={activity} />
+          </Card>
         )}
+        {problems.length === 0 && <RecentEvents filter={{}} limit={troubles.length === 0 ? 8 : 4} />}
       </div>
       <div class="column" tabindex={0}>
         <Card title="Topology">
           <Diagram />
         </Card>
-        {troubles.some((one) => one.tone !== 'plain') && <RecentEvents filter={{}} limit={3} />}
+        {problems.length > 0 && <RecentEvents filter={{}} limit={3} />}
       </div>
     </div>
   );
