@@ -107,7 +107,21 @@ export function organizeHelp(program: Command): void {
   program
     .commandsGroup('Specialized commands:')
     .helpCommand('help [command]', 'show the help for a command')
+    .configureOutput({ outputError: (message, write) => write(missingGroup(program) ?? message) })
     .addHelpText('after', '\nRun `picket COMMAND --help` for the options of a command and an example.');
+}
+
+/** The error for a command that belongs to a group. Commander would suggest `restart` for `restore`. */
+function missingGroup({ args: [name = ''], commands }: Command): string | undefined {
+  if (commands.some((one) => [one.name(), ...one.aliases()].includes(name))) return undefined;
+  const matches = commands.flatMap((group) =>
+    group.commands.flatMap((one) =>
+      [one.name(), ...one.name().split('-')].includes(name) ? `picket ${group.name()} ${one.name()}` : [],
+    ),
+  );
+  return matches.length === 0
+    ? undefined
+    : `error: unknown command '${name}'\n(Did you mean ${matches.join(' or ')}?)\n`;
 }
 
 function addDetails(command: Command, name: string): void {

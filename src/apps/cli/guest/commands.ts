@@ -15,7 +15,7 @@ import { findingLines, linesOf, usableNodes } from './findings.ts';
 export function declareGuest(program: Command, end: End): void {
   const guest = program
     .command('guest')
-    .description('list, create, add, edit or remove libvirt guests')
+    .description('manage guests: create, import, edit, console, snapshot, backup and restore')
     .addHelpText('after', '\nExample:\n  picket guest add web0');
 
   subcommand(
