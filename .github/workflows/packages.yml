@@ -1,4 +1,4 @@
-# Builds the packages. For a version tag, it also runs the tests and attaches the packages to a draft release.
+# Builds the packages and the manual. For a version tag, it also runs the tests and attaches both to a draft release.
 name: Packages
 
 on:
@@ -38,12 +38,28 @@ jobs:
           path: packages
           if-no-files-found: error
 
+  manual:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: npm ci
+      - run: npm run docs
+      - run: tar --transform 's/^site/picket-manual/' -czf picket-manual.tar.gz site
+      - uses: actions/upload-artifact@v7
+        with:
+          name: manual
+          path: picket-manual.tar.gz
+          if-no-files-found: error
+
   test:
     if: github.ref_type == 'tag'
     uses: ./.github/workflows/test.yml
 
   release:
-    needs: [build, test]
+    needs: [build, manual, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
@@ -51,8 +67,8 @@ jobs:
     steps:
       - uses: actions/download-artifact@v8
         with:
-          name: packages
           path: packages
+          merge-multiple: true
       - run: gh release create "$GITHUB_REF_NAME" packages/* --draft --verify-tag --title "Picket ${GITHUB_REF_NAME#v}"
         env:
           GH_TOKEN: ${{ github.token }}
