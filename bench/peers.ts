@@ -24,8 +24,8 @@ slowest median, so above 1 Picket is faster. overheadMs is Picket's verdictToSta
   --rows     (all)
     As set up by picket init with a witness, the time from the failure of either node to the start of its service:
       power        the host is powered off, and its BMC stays up
-      crash        the kernel crashes, and the BMC's timer shows that
-      no-evidence  the kernel crashes, and the host has no access to the BMC's timer
+      crash        the kernel crashes, and the BMC timer shows that
+      no-evidence  the kernel crashes, and the host has no access to the BMC timer
       redfish      a power-off, with Redfish at 0.8 s per new connection and 0.1 s per further request
       cords        all power cords are pulled, so the BMC is off too
     The same without a witness:

@@ -20,7 +20,7 @@ export function defaultPickets(setup: Setup): readonly Contender[] {
   const uses = (is: boolean | undefined): string => (is ? 'with' : 'without');
   return (['higher', 'lower'] as const).map((priority) => ({
     name: `picket-${priority}`,
-    settings: `as picket init writes it, ${uses(setup.witness)} a witness, ${uses(setup.bmcWatchdog)} the BMC's timer; the failing node has the ${priority} fencing priority`,
+    settings: `as picket init writes it, ${uses(setup.witness)} a witness, ${uses(setup.bmcWatchdog)} the BMC timer; the failing node has the ${priority} fencing priority`,
     hardware: { ...bmcsFor(setup), ...(setup.redfish && SLOW_REDFISH) },
     ...picket(async (lab, count) => {
       await initialize(lab, { ...setup, services: services(count, priority) });

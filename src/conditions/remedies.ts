@@ -73,7 +73,7 @@ export const START_WITNESS: Ending = {
 
 /** Two witnesses could each give their vote to a different node, so the old one must stay off. */
 export const REPLACE_WITNESS: Ending = {
-  ...advise`if the witness host is permanently lost, verify that it is off and cannot start again, then start a new witness at the same address (docs/witness.md, "Start the witness manually")`,
+  ...advise`if the witness host is permanently lost, verify that it is off and cannot start again, then start a new witness at the same address (see "Start the witness manually" in docs/witness.md)`,
   manual: true,
 };
 

@@ -251,7 +251,7 @@ export const WARNINGS = {
       summary: `${isBmc ? 'the BMC' : 'the driver'} does not accept the feedings of ${path}, so the watchdog may reset this node ${timeout} after the last one`,
       remedies: [
         isBmc
-          ? advise`stop the timer from another host with "ipmitool -I lanplus -H BMC -U USER mc watchdog off", and switch to <bmc_timer/>, which never resets a host (docs/watchdog.md)`
+          ? advise`stop the timer from another host with "ipmitool -I lanplus -H BMC -U USER mc watchdog off", and switch to <bmc_timer/>, which never resets a host (docs/other-setups.md)`
           : advise`check dmesg for errors of the watchdog driver`,
       ],
     }),
@@ -259,11 +259,11 @@ export const WARNINGS = {
   'watchdog.bmc-resets': {
     severity: 'warning',
     area: 'fencing',
-    meaning: "cluster.xml has `<bmc_timer>`, but the BMC's timer is still the watchdog of the node.",
+    meaning: 'cluster.xml has `<bmc_timer>`, but the BMC timer is still the watchdog of the node.',
     render: (_: object) => ({
-      summary: "the BMC's timer can still reset this node, because ipmi_watchdog provides its watchdog",
+      summary: 'the BMC timer can still reset this node, because ipmi_watchdog provides its watchdog',
       remedies: [
-        advise`remove ipmi_watchdog from /etc/modules-load.d as described in docs/watchdog.md, and then run ${picket('reboot', '--all')}`,
+        advise`remove ipmi_watchdog from /etc/modules-load.d as described under "Convert from ipmi_watchdog" in docs/other-setups.md, and then run ${picket('reboot', '--all')}`,
       ],
     }),
   },
@@ -271,8 +271,7 @@ export const WARNINGS = {
     area: 'fencing',
     meaning: 'The watchdog stops when the BMC restarts, so the fence method `self` is not used.',
     render: (_: object) => ({
-      summary:
-        'the fence method "self" cannot be used with the BMC watchdog, which stops if the BMC restarts',
+      summary: 'the fence method "self" cannot be used with the BMC timer, which stops if the BMC restarts',
       remedies: [
         advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node (docs/watchdog.md)`,
       ],
@@ -322,7 +321,7 @@ export const WARNINGS = {
     meaning:
       "The BMC is slow to accept watchdog feedings, so the peer cannot use this node's timer to shorten the fence delay.",
     render: ({ duration }: Named<'duration'>) => ({
-      summary: `the BMC watchdog is slow: a feeding took ${duration}, so the peer waits for the full fence delay if this node fails`,
+      summary: `the BMC timer is slow: a feeding took ${duration}, so the peer waits for the full fence delay if this node fails`,
       remedies: [
         advise`check dmesg for IPMI errors and reduce local BMC polling, or use another watchdog device`,
       ],
@@ -360,10 +359,10 @@ export const WARNINGS = {
     severity: 'warning',
     area: 'fencing',
     meaning:
-      "Another program or the firmware runs the BMC's timer with an action, so `<bmc_timer>` is not used.",
+      'Another program or the firmware runs the BMC timer with an action, so `<bmc_timer>` is not used.',
     render: (_: object) => ({
       summary:
-        "another program or the firmware uses the BMC's timer as a watchdog, so a crash of this node is detected only after deadtime",
+        'another program or the firmware uses the BMC timer as a watchdog, so a crash of this node is detected only after deadtime',
       remedies: [
         advise`stop that program (such as bmc-watchdog, or systemd with ipmi_watchdog), or disable the OS watchdog in the firmware settings; Picket uses the timer a minute after it has stopped`,
       ],
@@ -375,7 +374,7 @@ export const WARNINGS = {
     meaning:
       'The timer of `<bmc_timer>` cannot be fed. The host is not reset, but its crash is detected later.',
     render: ({ cause, isMissing }: Named<'cause'> & { readonly isMissing: boolean }) => ({
-      summary: `cannot feed the BMC's timer, so a crash of this node is detected only after deadtime: ${cause}`,
+      summary: `cannot feed the BMC timer, so a crash of this node is detected only after deadtime: ${cause}`,
       remedies: [
         isMissing
           ? advise`load the drivers with "modprobe -a ipmi_si ipmi_devintf", and list them in /etc/modules-load.d (docs/watchdog.md)`
@@ -924,7 +923,7 @@ export const WARNINGS = {
     render: ({ resource, minor, offset }: Named<'resource'> & { minor: number; offset: number }) => ({
       cause: `the last comparison found a difference at byte ${offset} of /dev/drbd${minor}`,
       remedies: [
-        advise`follow "Repair blocks that differ" in the manual, starting with: ${picket('disk', 'verify', resource)}`,
+        advise`follow "Repair blocks that differ" in docs/disks.md, starting with: ${picket('disk', 'verify', resource)}`,
       ],
     }),
   },

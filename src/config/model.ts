@@ -223,7 +223,7 @@ export interface WatchdogConfig {
   readonly lease?: Millis;
 }
 
-/** The BMC's watchdog timer, which a node feeds only so that its peer can detect a crash. It never resets the host. */
+/** The BMC timer, which a node feeds only so that its peer can detect a crash. It never resets the host. */
 export interface BmcTimerConfig {
   /** The kernel's IPMI device. */
   readonly device: string;

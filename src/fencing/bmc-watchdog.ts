@@ -53,7 +53,7 @@ export type TimerVerdict =
 
 type Timing = Pick<HeartbeatConfig, 'keepalive' | 'deadtime' | 'fastFailover'>;
 
-/** The finest resolution of a BMC's timer. */
+/** The finest resolution of a BMC timer. */
 const TICK: Millis = 100;
 /** Some BMCs count down in whole seconds. */
 const COARSE_TICK: Millis = 1_000;

@@ -32,7 +32,7 @@ export interface EvidenceQuery {
   readonly node: NodeConfig;
   readonly timing: HeartbeatConfig;
   readonly doubted: (device: FenceDevice) => boolean;
-  /** Undefined unless the node feeds its BMC's watchdog. */
+  /** Undefined unless the node feeds its BMC timer. */
   readonly silence: () => PeerSilence | undefined;
 }
 
@@ -80,12 +80,12 @@ async function findFeeding(query: EvidenceQuery, cancel: AbortSignal): Promise<N
   const { keepalive } = query.timing;
   return sure > keepalive
     ? undefined
-    : none("its BMC reports off, but the BMC's timer is still fed", Math.max(0, keepalive - shown));
+    : none('its BMC reports off, but the BMC timer is still fed', Math.max(0, keepalive - shown));
 }
 
 async function readWatchdog(query: EvidenceQuery, cancel: AbortSignal): Promise<Evidence | NoEvidence> {
   // A node that announces no limit does not expect to be fenced before the deadtime.
-  const unannounced = none("its last heartbeat did not announce the BMC's timer");
+  const unannounced = none('its last heartbeat did not announce the BMC timer');
   if (query.silence()?.unfedLimit === undefined) return unannounced;
   const askedAt = query.ports.clock.now();
   const timer = await query.readTimer(query.node, cancel);
@@ -94,6 +94,6 @@ async function readWatchdog(query: EvidenceQuery, cancel: AbortSignal): Promise<
   if (silence === undefined) return unannounced;
   const verdict = judgeTimer(timer, silence, query.timing);
   if (verdict.kind === 'unfed') return { ...verdict, askedAt };
-  const reason = `its BMC's timer was fed ${sinceFeeding(timer).shown} ms ago, and its last heartbeat arrived ${Math.round(silence.silentFor)} ms ago`;
+  const reason = `its BMC timer was fed ${sinceFeeding(timer).shown} ms ago, and its last heartbeat arrived ${Math.round(silence.silentFor)} ms ago`;
   return none(reason, verdict.kind === 'open' ? verdict.wait : Infinity);
 }

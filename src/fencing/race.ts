@@ -19,7 +19,7 @@
  * The first turn is shorter with `fast_failover`, which checks for isolation before the deadtime. The second turn then
  * begins earlier but ends at the usual time, so all later turns stay compatible with peers that do not check ahead.
  *
- * A command cannot be recalled, so both nodes go off if one takes effect after its turn. docs/how-fencing-works.md lists
+ * A command cannot be recalled, so both nodes go off if one takes effect after its turn. docs/other-setups.md lists
  * the causes that a user can prevent. With `fast_failover`, two more remain, and each needs several faults within
  * seconds: a node acts on a false reading of off and stalls before its command takes effect, or a one-way link failure
  * reverses its direction late in the deadtime and a stall or a false reading follows. No service runs twice in any case.

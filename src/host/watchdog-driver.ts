@@ -49,7 +49,7 @@ export async function stopsOnClose(name: string, close: () => Promise<void>, sys
   return attribute(directory, 'state') === 'inactive';
 }
 
-/** Throws HostError for a BMC watchdog with action=none, which accepts feeding but runs no timer. */
+/** Throws HostError for a BMC timer with action=none, which accepts feeding but runs no timer. */
 export function refuseIdle(name: string, sys = '/sys'): void {
   if (!driverFacts(name, sys).isBmc || attribute(`${sys}/${IPMI_PARAMETERS}`, 'action') !== 'none') return;
   throw new HostError(

@@ -85,7 +85,7 @@ function largerSectors(
       (other) => other.resource === resource && other.index === index && other.sectorSize < sectorSize,
     );
     if (smaller === undefined) return [];
-    const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in the manual`;
+    const text = `DRBD ${resource}: the logical sector size is ${sectorSize} bytes on ${node} but ${smaller.sectorSize} on ${smaller.peer}, so a small write stops the replication. Replace one disk; see "Sector sizes" in docs/disks.md`;
     const steps = [run(node, 'lsblk', '--inverse', '-o', 'NAME,LOG-SEC,MODEL,SERIAL', path)];
     return hostProblem('drbd.sector-size', node, text, steps, { resource });
   });

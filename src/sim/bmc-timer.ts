@@ -1,4 +1,4 @@
-/** The BMC's timer as `<bmc_timer>` uses it: through the host's IPMI interface, and without an action. */
+/** The BMC timer as `<bmc_timer>` uses it: through the host's IPMI interface, and without an action. */
 import type { BmcTimer } from '#src/fencing/drivers/driver.ts';
 import { type Cancel, HostError, type LocalBmc, type LocalTimer, type Millis } from '#src/host/ports.ts';
 import type { Timeline } from './clock.ts';

@@ -16,7 +16,7 @@ import {
 import type { Timeline } from './clock.ts';
 import type { Life } from './life.ts';
 
-/** The device for the BMC's watchdog. Any other path is an onboard watchdog. */
+/** The device for the BMC timer. Any other path is an onboard watchdog. */
 export const BMC_WATCHDOG = '/dev/watchdog-bmc';
 /** The default resolution of a BMC's countdown. */
 const TICK_MS = 100;

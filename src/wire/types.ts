@@ -143,7 +143,7 @@ export interface Heartbeat {
   readonly servesNothing?: boolean;
   /** Whether the sender has been asked to leave but cannot do so yet. Absent in older versions. */
   readonly toLeave?: boolean;
-  /** Whether the sender feeds its BMC's watchdog. Absent in older versions. */
+  /** Whether the sender feeds its BMC timer. Absent in older versions. */
   readonly feedsBmc?: boolean;
   /** The sender's `unfedLimit` (fencing/bmc-watchdog.ts). Present only if it runs with fast_failover. */
   readonly unfedLimit?: number | undefined;

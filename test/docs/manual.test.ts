@@ -8,9 +8,12 @@ const SOURCES = globSync(['src/**/*.{ts,js}', 'packaging/**/*.{service,conf}', '
 
 const withoutCode = (page: string) => readFileSync(page, 'utf8').replace(/^ *```.*?^ *```/gms, '');
 
+const headingsOf = (page: string) =>
+  [...withoutCode(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) => heading);
+
 /** Derives the anchors from the headings, as GitHub does. */
 function anchorsOf(page: string): readonly string[] {
-  return [...withoutCode(page).matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+  return headingsOf(page).map((heading) =>
     heading
       .toLowerCase()
       .replace(/[^\w -]/g, '')
@@ -38,6 +41,22 @@ test('the sources refer only to existing pages and headings', () => {
       .map(([reference]) => `${source}: ${reference}`),
   );
   expect(broken).toEqual([]);
+});
+
+test('the sources cite only sections that exist, and name their page', () => {
+  const broken = SOURCES.flatMap((source) =>
+    [...readFileSync(source, 'utf8').matchAll(/"([A-Z][^"\n]*)" in (?:(docs\/[\w-]+\.md)|the manual)/g)]
+      .filter(([, section = '', page]) => page === undefined || !headingsOf(page).includes(section))
+      .map(([citation]) => `${source}: ${citation}`),
+  );
+  expect(broken).toEqual([]);
+});
+
+test('the manual and the messages use one name for the BMC timer', () => {
+  const others = [...PAGES, ...SOURCES].filter((file) =>
+    /BMC watchdog|BMC's (?:watchdog|timer)/.test(readFileSync(file, 'utf8')),
+  );
+  expect(others.filter((file) => !file.startsWith('src/wire/messages.'))).toEqual([]);
 });
 
 test('the index lists every page of the manual', () => {

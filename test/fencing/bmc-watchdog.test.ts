@@ -1,4 +1,4 @@
-/** What the peer's BMC watchdog proves in a fence race. A peer that feeds it must never be considered dead. */
+/** What the peer's BMC timer proves in a fence race. A peer that feeds it must never be considered dead. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { judgeTimer, type PeerSilence, unfedLimit } from '#src/fencing/bmc-watchdog.ts';

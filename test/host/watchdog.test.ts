@@ -178,7 +178,7 @@ it('a watchdog whose pretimeout remains is refused, unless it cannot be stopped'
   expect(await configureHpe()).toEqual({ timeout: 10, pretimeout: 9 });
 });
 
-it('a BMC watchdog whose action is none is rejected', async () => {
+it('a BMC timer whose action is none is rejected', async () => {
   const action = `${directory}/module/ipmi_watchdog/parameters/action`;
   await mkdir(dirname(action), { recursive: true });
   await writeFile(action, 'reset\n');

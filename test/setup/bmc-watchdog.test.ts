@@ -1,4 +1,4 @@
-/** Which drivers `picket init` and `node add` load for the BMC's timer. test/vm covers a real kernel. */
+/** Which drivers `picket init` and `node add` load for the BMC timer. test/vm covers a real kernel. */
 import { expect, test } from 'vitest';
 import { applyBmcWatchdogs, planBmcWatchdogs, timerDriverOf } from '#src/apps/cli/setup/bmc-watchdogs.ts';
 import type { SetupHost } from '#src/apps/cli/setup/hosts.ts';
@@ -30,8 +30,8 @@ test('<bmc_timer> works next to any other watchdog, and with self-fencing', () =
 
 test.each<[TimerDriver, string, RegExp]>([
   ['ipmi_devintf', '', /no local BMC/],
-  ['ipmi_devintf', running('Hard Reset (0x01)'), /uses the BMC's timer as a watchdog/],
-  ['ipmi_watchdog', running('Hard Reset (0x01)'), /uses the BMC's timer as a watchdog/],
+  ['ipmi_devintf', running('Hard Reset (0x01)'), /uses the BMC timer as a watchdog/],
+  ['ipmi_watchdog', running('Hard Reset (0x01)'), /uses the BMC timer as a watchdog/],
   ['ipmi_watchdog', CHIPSET, /another driver provides/],
   ['ipmi_watchdog', SYSTEMD, /systemd is configured/],
   ['ipmi_watchdog', `${BMC}== watchdog-options\noptions ipmi_watchdog start_now=1\n`, /start_now=1/],

@@ -1,4 +1,4 @@
-/** The reference pair as earlier versions of `picket init` set it up, with the BMC's timer as its `<watchdog>`. */
+/** The reference pair as earlier versions of `picket init` set it up, with the BMC timer as its `<watchdog>`. */
 import { expect, test } from 'vitest';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { configText } from '#src/sim/daemon-run.ts';

@@ -10,7 +10,7 @@ async function passes(trial: Trial, node: number, wiring = RECOMMENDED): Promise
 }
 
 describe.each(NODES)('on host %i', (node) => {
-  test("the BMC's timer reveals a kernel crash as quickly as without self-fencing", async () => {
+  test('the BMC timer reveals a kernel crash as quickly as without self-fencing', async () => {
     const crash = FAULTS.find(({ name }) => name === 'a kernel crashes') as Trial;
     await passes({ ...crash, needs: {} }, node);
   });

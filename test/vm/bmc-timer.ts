@@ -1,4 +1,4 @@
-/** Shared by the tests of the BMC's watchdog timer. */
+/** Shared by the tests of the BMC timer. */
 import type { ClusterEvent } from '#src/api/types/status.ts';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { followEvents } from '#test/lab/control.ts';

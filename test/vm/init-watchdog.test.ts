@@ -1,5 +1,5 @@
 /**
- * `picket init` loads the drivers for the BMC's timer on real kernels, next to the chipset's watchdog. Node.js starts
+ * `picket init` loads the drivers for the BMC timer on real kernels, next to the chipset's watchdog. Node.js starts
  * slowly on these hosts, so only the last test runs the command there. The others run its steps over SSH.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -53,7 +53,7 @@ async function plan(driver: TimerDriver = 'ipmi_devintf'): Promise<readonly Host
 test('a timer that runs with an action prevents the setup, and one without an action does not', async () => {
   await sh('n2', 'ipmitool raw 6 0x24 4 1 0 0 0x30 0x75; ipmitool mc watchdog reset');
   expect(await plan()).toEqual([]);
-  expect(notes.join('\n')).toContain("n2: another program or the firmware uses the BMC's timer");
+  expect(notes.join('\n')).toContain('n2: another program or the firmware uses the BMC timer');
   await sh('n2', 'ipmitool mc watchdog off; ipmitool mc watchdog reset');
   expect(await plan()).toHaveLength(2);
 });

@@ -1,4 +1,4 @@
-/** The BMC's timer as `<watchdog>`, fed through the kernel's ipmi_watchdog and read over the network (docs/watchdog.md). */
+/** The BMC timer as `<watchdog>`, fed through the kernel's ipmi_watchdog and read over the network (docs/watchdog.md). */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { partition } from '#test/lab/faults.ts';
 import { until } from '#test/lab/until.ts';

@@ -53,7 +53,7 @@ test('a host whose kernel has panicked is declared dead on the evidence of its t
     void lab.exec(victim, ['sh', '-c', PANIC], { timeout: FENCE_MS }).catch(() => undefined);
     const fenced = await events.wait('the fence', ({ name }) => name === 'fence.succeeded', FENCE_MS);
     const dead = events.seen.find(({ name }) => name === 'peer.dead');
-    expect(dead?.data?.['evidence']).toMatch(/BMC watchdog/);
+    expect(dead?.data?.['evidence']).toMatch(/BMC timer/);
     expect(await lab.console(victim)).toContain('Kernel panic');
     await statusWhen(lab, survivor, 'the takeover', (one) => ownerOf(one, 'web') === survivor);
     expect((await lab.orders(victim))[0]?.order).toBe('set power 0');

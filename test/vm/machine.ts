@@ -36,7 +36,7 @@ export interface Hardware {
   readonly guests?: boolean;
   /** Whether the host's kernel runs on Xen. Default false. */
   readonly xen?: boolean;
-  /** Whether the host uses its BMC's watchdog through KCS. By default it has a watchdog chip and no access to the BMC. */
+  /** Whether the host uses its BMC timer through KCS. By default it has a watchdog chip and no access to the BMC. */
   readonly bmcWatchdog?: boolean;
   /** Whether the host has /dev/ipmi0 in addition to its watchdog chip, as most servers do. */
   readonly localBmc?: boolean;

@@ -140,7 +140,7 @@ export const WATCHDOG_ROWS: readonly Row<VirtualPair>[] = [
       });
       await setCpuWeight(pair, peerOf(host), 100);
       const log = await pair.shell(peerOf(host), 'journalctl -u picket -o short-precise -n 60');
-      expect.soft(event('peer.dead')?.data?.['evidence'] ?? 'none', log).toMatch(/BMC watchdog/);
+      expect.soft(event('peer.dead')?.data?.['evidence'] ?? 'none', log).toMatch(/BMC timer/);
       expect((await pair.orders(host)).map(({ order }) => order)).toContain('set power 0');
     },
     undo: (pair, host) => pair.powerOn(host),

@@ -134,7 +134,7 @@ test('doctor shows the gain of each change for an older file', () => {
     expect.stringMatching(
       /^The fence agent of node1 and node2 .* crash would take 6\.9 s instead of 2\d\.\d s$/,
     ),
-    expect.stringMatching(/^The BMC watchdog of node1 and node2 .* crash would take 6\.9 s/),
+    expect.stringMatching(/^The BMC timer of node1 and node2 .* crash would take 6\.9 s/),
   ]);
 });
 

@@ -24,7 +24,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'shoots-after-standing-still',
-    what: 'A node that has not fed its BMC watchdog for a long time still fences after its usual delay.',
+    what: 'A node that has not fed its BMC timer for a long time still fences after its usual delay.',
     rules: ['L2'],
     patches: [
       {
@@ -52,7 +52,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
   },
   {
     name: 'unfed-since-its-shot',
-    what: 'A peer that has not fed its BMC watchdog for a long time is treated as harmless, even if it may have fenced before.',
+    what: 'A peer that has not fed its BMC timer for a long time is treated as harmless, even if it may have fenced before.',
     rules: ['L2'],
     patches: [
       {

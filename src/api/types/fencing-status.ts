@@ -51,8 +51,8 @@ const FailureKind = oneOf(
 export type ExpectedFailover = Infer<typeof ExpectedFailover>;
 export const ExpectedFailover = object({
   node: text('The node that fails'),
-  bmcWatchdog: oneOf(['yes', 'no', 'unreadable'], 'Whether it feeds a BMC watchdog that its peers can read'),
-  bmcResets: optional(flag('That BMC watchdog is its `<watchdog>`, so a BMC that hangs resets the node')),
+  bmcWatchdog: oneOf(['yes', 'no', 'unreadable'], 'Whether it feeds a BMC timer that its peers can read'),
+  bmcResets: optional(flag('That BMC timer is its `<watchdog>`, so a BMC that hangs resets the node')),
   assumedFence: optional(duration('The assumed time of a power-off, until a fence has measured it')),
   failures: list(
     object({

@@ -5,7 +5,7 @@ import { HostError, type Millis, type Shell } from '#src/host/ports.ts';
 import { PATH_LINE } from './inventory.ts';
 import { type HostWatchdogs, IS_BMC_DEVICE } from './watchdog-inventory.ts';
 
-/** `ipmi_devintf` serves `<bmc_timer>`. `ipmi_watchdog` serves a cluster that uses the BMC's timer as its `<watchdog>`. */
+/** `ipmi_devintf` serves `<bmc_timer>`. `ipmi_watchdog` serves a cluster that uses the BMC timer as its `<watchdog>`. */
 export type TimerDriver = 'ipmi_devintf' | 'ipmi_watchdog';
 
 export const LOAD_FILES: Readonly<Record<TimerDriver, string>> = {
@@ -33,7 +33,7 @@ export function findObstacle(
     return { why: 'its fence agent cannot read the timer, which requires fence_ipmi without ipmitool' };
   if (host.isBmcTimerInUse)
     return {
-      why: "another program or the firmware uses the BMC's timer as a watchdog",
+      why: 'another program or the firmware uses the BMC timer as a watchdog',
       remedy: 'stop and disable that program, such as bmc-watchdog or a vendor agent',
     };
   return driver === 'ipmi_watchdog' ? watchdogObstacle(host, node) : undefined;

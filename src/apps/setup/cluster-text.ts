@@ -18,7 +18,7 @@ export interface ClusterAnswers {
   readonly witness: string | undefined;
   /** Whether the hosts' watchdogs are used. Self-fencing requires them. */
   readonly watchdog: boolean;
-  /** Whether every host feeds its BMC's watchdog timer (`<bmc_timer>`), so that a peer can detect a crash from it. */
+  /** Whether every host feeds its BMC timer (`<bmc_timer>`), so that a peer can detect a crash from it. */
   readonly bmcWatchdog?: boolean;
   /** The addresses that receive alerts. */
   readonly alertMail?: string | undefined;

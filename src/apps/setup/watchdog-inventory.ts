@@ -8,7 +8,7 @@ export interface HostWatchdogs {
   readonly isBmcDevice: boolean;
   /** Whether another driver provides /dev/watchdog. */
   readonly hasOtherWatchdog: boolean;
-  /** Whether the BMC's timer is running with an action. */
+  /** Whether the BMC timer is running with an action. */
   readonly isBmcTimerInUse: boolean;
   /** With RuntimeWatchdogSec, systemd takes the device as soon as there is one. */
   readonly isUsedBySystemd: boolean;

@@ -24,7 +24,7 @@ export async function planDiskGrow(
   const shared = sharedResources(inventory).find(disk.isUsedBy);
   if (shared !== undefined)
     fail(
-      `${name} holds the shared storage of ${shared.depend}. To grow it, see "Grow shared storage" in the manual`,
+      `${name} holds the shared storage of ${shared.depend}. To grow it, see "Grow shared storage" in docs/shared-storage.md`,
     );
   const uses = inventory.guests.flatMap((guest) =>
     attachmentsOf(guest, disk).map((attachment) => ({ ...guest, ...attachment })),

@@ -195,7 +195,7 @@ async function requireSharable(
   design: DesignName,
   isResumed: boolean,
 ): Promise<void> {
-  const manual = 'Set it up manually; see "GFS2 and shared volume groups" in the manual';
+  const manual = 'Set it up manually; see "GFS2 and shared volume groups" in docs/shared-storage.md';
   if (nodes.length !== 2)
     fail(`shared storage on DRBD requires exactly two nodes, and more nodes need a SAN. ${manual}`);
   for (const node of nodes) {

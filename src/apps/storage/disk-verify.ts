@@ -158,6 +158,6 @@ async function verify(
     ranges.map(({ offset, length }) => `${sizeText(length)} at byte ${offset}`),
     10,
   );
-  const message = `${name}: the copies differ in ${sizeText(differingBytes)}${places === '' ? '' : ` (${places})`}. This is often harmless, because a guest can change a buffer while it is being written, but it can also indicate faulty hardware. See "Repair blocks that differ" in the manual`;
+  const message = `${name}: the copies differ in ${sizeText(differingBytes)}${places === '' ? '' : ` (${places})`}. This is often harmless, because a guest can change a buffer while it is being written, but it can also indicate faulty hardware. See "Repair blocks that differ" in docs/disks.md`;
   return { name, state: 'different', message, differingBytes, ranges };
 }

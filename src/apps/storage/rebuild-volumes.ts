@@ -130,7 +130,7 @@ async function requireRawDevice(
     settings.devicesFile === undefined ? isScanned([device, actual], settings) !== false : settings.searches
   )
     fail(
-      `LVM on ${target.name} would find the replicated data on ${device}, and bypass DRBD. Exclude the device first; see "LVM devices" in the manual`,
+      `LVM on ${target.name} would find the replicated data on ${device}, and bypass DRBD. Exclude the device first; see "LVM devices" in docs/shared-storage.md`,
     );
 }
 

@@ -35,6 +35,6 @@ export function requireSameSectors(disks: readonly SectorSize[], blockSize: numb
   if (new Set(disks.map(({ bytes }) => Math.max(bytes, blockSize))).size <= 1) return;
   const sizes = listed(disks.map(({ node, device, bytes }) => `${bytes} bytes for ${device} on ${node}`));
   fail(
-    `the logical sector sizes differ: ${sizes}. A small write would stop the replication. Use disks with the same sector size; see "Sector sizes" in the manual`,
+    `the logical sector sizes differ: ${sizes}. A small write would stop the replication. Use disks with the same sector size; see "Sector sizes" in docs/disks.md`,
   );
 }

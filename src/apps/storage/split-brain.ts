@@ -59,7 +59,7 @@ export async function inspectSplitBrain(cluster: Cluster, name: string): Promise
   );
   const [first, second, third] = both;
   if (first === undefined || second === undefined || third !== undefined)
-    fail('this command requires a resource with two copies; see "DRBD split brain" in the manual');
+    fail('this command requires a resource with two copies; see "DRBD split brain" in docs/runbooks.md');
   if (!isAhead(first, second) || !isAhead(second, first))
     fail(
       `DRBD ${name} is disconnected, but has no split brain. Check the replication link, and run on both nodes: drbdadm adjust ${name}`,

@@ -21,7 +21,7 @@ export function inSeconds(duration: Millis): string {
 }
 
 export function delayKeptEvent(node: string, failover: string, why: string): EventFields {
-  const message = `keeping the fence delay because the BMC watchdog does not prove that ${node} is dead: ${why}`;
+  const message = `keeping the fence delay because the BMC timer does not prove that ${node} is dead: ${why}`;
   return { name: 'fence.delay-kept', node, failover, message };
 }
 
@@ -113,5 +113,5 @@ export function fromWhom({ helper }: Extract<FenceProgress, { type: 'confirmed' 
 export function evidenceText(evidence: Evidence): string {
   return evidence.kind === 'off'
     ? `${evidence.devices.map(({ name }) => name).join(' and ')} reports that its power is off`
-    : `it has not fed its BMC watchdog for ${inSeconds(evidence.unfedFor)}`;
+    : `it has not fed its BMC timer for ${inSeconds(evidence.unfedFor)}`;
 }

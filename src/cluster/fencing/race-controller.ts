@@ -45,7 +45,7 @@ export interface RaceControllerDeps
   /** The evidence on which the peer was declared dead before the deadtime. See evidence-watch.ts. */
   readonly evidence?: () => Evidence | undefined;
   readonly readPeerTimer: PeerWatchdogDeps['read'];
-  /** Called with the reason why the peer's BMC watchdog does not shorten the delay. */
+  /** Called with the reason why the peer's BMC timer does not shorten the delay. */
   readonly delayKept: (why: string) => void;
   /** Called when this node must wait beyond its delay, for example because it has stalled and missed its turn. */
   readonly postponed: (wait: Millis) => void;
@@ -66,7 +66,7 @@ export interface RaceController extends Turns {
 }
 
 const STALLED =
-  'yielding to the peer, which may be fencing now because this node has not fed its BMC watchdog recently';
+  'yielding to the peer, which may be fencing now because this node has not fed its BMC timer recently';
 
 const LONGER_DEADTIME = 'the peer runs with a longer deadtime, which applies to both nodes in the fence race';
 
@@ -138,7 +138,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   /**
-   * If this node did not feed its BMC watchdog for a while, the peer may have skipped its fence delay. Returns the time
+   * If this node did not feed its BMC timer for a while, the peer may have skipped its fence delay. Returns the time
    * until such a fence would have taken effect.
    */
   function delayAfterStall(): Millis {
@@ -224,7 +224,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
       const found = await findUnfed({ read: deps.readPeerTimer, silence, timing, clock }, cancel);
       unopposedAt = typeof found === 'object' ? found.askedAt : -Infinity;
       if (typeof found === 'object' && isUnopposed())
-        return `it has not fed its BMC watchdog for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
+        return `it has not fed its BMC timer for ${inSeconds(found.unfedFor)}, so it cannot be fencing this node`;
       if (found !== undefined && attempt === 1) deps.delayKept(typeof found === 'string' ? found : TOO_OLD);
       if (typeof found !== 'object' || attempt === MAX_ATTEMPTS) return undefined;
       await pause(clock, Math.ceil(Math.max(timing().keepalive, readingsValidFrom() - clock.now())), cancel);
@@ -291,7 +291,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
 }
 
 /**
- * Reads the peer's BMC watchdog timer during a race, until it shows whether the peer can fence. Resolves with the
+ * Reads the peer's BMC timer during a race, until it shows whether the peer can fence. Resolves with the
  * reading that proves the peer cannot, or with the reason why there is no proof. Resolves with undefined if the peer
  * feeds no such timer or the wait is over.
  */

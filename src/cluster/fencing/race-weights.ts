@@ -133,7 +133,7 @@ export function sinceLoss(heartbeat: HeartbeatConfig, place: Place, times: LossT
   return isSame ? knownFor : Math.max(peerKnowsFor, least);
 }
 
-/** Returns the times that `judgeTimer` needs, or undefined if the peer's BMC watchdog shows nothing about its daemon. */
+/** Returns the times that `judgeTimer` needs, or undefined if the peer's BMC timer shows nothing about its daemon. */
 export function peerSilence(
   timing: HeartbeatConfig,
   lastHeard: Pick<Heartbeat, 'feedsBmc' | 'unfedLimit'> | undefined,

@@ -40,7 +40,7 @@ export function differingResources(
 export function differenceWarnings(...moved: Parameters<typeof differingResources>): readonly string[] {
   return differingResources(...moved).map(
     (resource) =>
-      `The copies of DRBD ${resource} differed in the last comparison. The next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy. Follow "Repair blocks that differ" in the manual`,
+      `The copies of DRBD ${resource} differed in the last comparison. The next resync overwrites these blocks from the Primary, so a move or a reboot can destroy the only good copy. Follow "Repair blocks that differ" in docs/disks.md`,
   );
 }
 

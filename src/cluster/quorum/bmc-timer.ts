@@ -1,5 +1,5 @@
 /**
- * Tracks the gaps in feeding the BMC's watchdog timer, which a peer may read as evidence of a stall. It serves both ways
+ * Tracks the gaps in feeding the BMC timer, which a peer may read as evidence of a stall. It serves both ways
  * to feed that timer: `<bmc_timer>` (timer-feeder.ts), and `<watchdog>` on ipmi_watchdog (watchdog-controller.ts).
  *
  * After a long gap between two feedings, this node yields to its peer (fencing/bmc-watchdog.ts). A BMC that hangs or is
@@ -21,12 +21,12 @@ import { type Millis, waitAtMost } from '#src/host/ports.ts';
 
 /** What the heartbeats and the fence race need to know about this node's timer. */
 export interface OwnTimer {
-  /** Whether heartbeats announce that the peer may draw conclusions from the BMC's timer. */
+  /** Whether heartbeats announce that the peer may draw conclusions from the BMC timer. */
   feedsBmc(): boolean;
-  /** Feeds the BMC's timer now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
+  /** Feeds the BMC timer now, if allowed. If the BMC does not confirm that in time, `stalledUntil` reports it. */
   feedBeforeFence(): Promise<void>;
   /**
-   * The last time (monotonic ms) at which a peer reading the BMC's timer could have concluded that this node had
+   * The last time (monotonic ms) at which a peer reading the BMC timer could have concluded that this node had
    * stalled (fencing/bmc-watchdog.ts), or -Infinity if there was none.
    */
   stalledUntil(): Millis;
@@ -39,7 +39,7 @@ export interface GapTrackerDeps extends Pick<NodeContext, 'clock' | 'config'> {
 
 export interface Feeder {
   state(): {
-    /** Whether the BMC's timer is being fed, and the last attempt has not failed. */
+    /** Whether the BMC timer is being fed, and the last attempt has not failed. */
     readonly isFed: boolean;
     /** The earliest time at which the BMC can have received the last confirmed feeding. */
     readonly fedAt: Millis;

@@ -98,7 +98,7 @@ export interface QuorumController
   forbidsPrerequisites(): string | undefined;
   readonly watchdog: WatchdogController | undefined;
   readonly bmcTimer: OwnTimer;
-  /** Stops the watchdog and the BMC's timer after this node has left the cluster. */
+  /** Stops the watchdog and the BMC timer after this node has left the cluster. */
   left(): Promise<void>;
   witness(): WitnessStatus | undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * Implements `<bmc_timer>`: feeds the BMC's watchdog timer once per keepalive, only so that a peer can read from it that
+ * Implements `<bmc_timer>`: feeds the BMC timer once per keepalive, only so that a peer can read from it that
  * this host has crashed. The timer has no action, so no failure of the BMC or of this module resets the host.
  *
  * Each feeding reads the timer first. Restarting a timer that another program has set would start or defeat a real
@@ -71,7 +71,7 @@ const STOP_WITHIN: Millis = 1_000;
 export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
   const { clock, bmc, boot, emit } = deps;
   const notes = createBootNotes<TimerNote>(
-    { ...deps, path: `${deps.runDirectory}/bmc-timer.json`, about: "the BMC's timer" },
+    { ...deps, path: `${deps.runDirectory}/bmc-timer.json`, about: 'the BMC timer' },
     (note) => typeof note.timeout === 'number',
   );
   const device = deps.config().bmcTimer?.device;
@@ -184,7 +184,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
     if (problem !== undefined)
       emit({ name: 'watchdog.timer-failed', message: problem.summary ?? problem.text });
     else {
-      const message = `feeding the BMC's timer (${inSeconds(timeout)}, no reset) through ${device}, so that a peer can detect a crash`;
+      const message = `feeding the BMC timer (${inSeconds(timeout)}, no reset) through ${device}, so that a peer can detect a crash`;
       emit({ name: 'watchdog.timer-fed', message });
     }
   }
@@ -216,7 +216,7 @@ export function createTimerFeeder(deps: TimerFeederDeps): TimerFeeder {
       if (device === undefined || note === undefined) return;
       // A timer that keeps running expires without any effect.
       const stopped = stopTimer(device).catch((error: unknown) =>
-        deps.log.warn({ error: errorMessage(error) }, "cannot stop the BMC's timer"),
+        deps.log.warn({ error: errorMessage(error) }, 'cannot stop the BMC timer'),
       );
       await waitAtMost(clock, STOP_WITHIN, stopped);
     },

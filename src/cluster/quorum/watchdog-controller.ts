@@ -126,7 +126,7 @@ export function createWatchdogController(deps: WatchdogControllerDeps): Watchdog
   let timer: Cancel = () => {};
   const stallLimit = (): Millis => unfedLimit(deps.config().heartbeat);
   const isReleased = (): boolean => state.phase === 'released';
-  /** A feeder process keeps the BMC's timer running while the daemon stalls, so the peer must not rely on it. */
+  /** A feeder process keeps the BMC timer running while the daemon stalls, so the peer must not rely on it. */
   const isEvidence = (): boolean => usesBmc && !state.settings.hasFeeder;
   const gaps = createGapTracker(deps, {
     state: () => ({

@@ -131,13 +131,13 @@ const CATALOG = {
     ),
     'delay-kept': nodeEvent(
       'info',
-      'the fence delay applies because the BMC watchdog does not show that the node is dead',
+      'the fence delay applies because the BMC timer does not show that the node is dead',
       'node',
       'failover',
     ),
     'delay-skipped': nodeEvent(
       'info',
-      'the fence delay is skipped because the BMC watchdog shows that the node cannot fence its peer',
+      'the fence delay is skipped because the BMC timer shows that the node cannot fence its peer',
       'node',
       'failover',
     ),
@@ -514,8 +514,8 @@ const CATALOG = {
     fed: nodeEvent('info', 'the watchdog is fed again, so this node will not be reset'),
     starving: nodeEvent('info', 'the watchdog is no longer fed and is about to reset this node', 'until'),
     stopped: nodeEvent('info', 'the watchdog was stopped because this node runs no services'),
-    'timer-failed': nodeEvent('warning', "the BMC's timer cannot be fed; the host is not reset"),
-    'timer-fed': nodeEvent('info', "the BMC's timer is being fed, so a peer can detect a crash from it"),
+    'timer-failed': nodeEvent('warning', 'the BMC timer cannot be fed; the host is not reset'),
+    'timer-fed': nodeEvent('info', 'the BMC timer is being fed, so a peer can detect a crash from it'),
   },
   web: {
     command: clusterEvent('info', 'a command was started from the web page', ...WEB_LINK),

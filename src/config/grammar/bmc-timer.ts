@@ -1,4 +1,4 @@
-/** The grammar of `<bmc_timer>`: the BMC's watchdog timer, used only as evidence of a crash. */
+/** The grammar of `<bmc_timer>`: the BMC timer, used only as evidence of a crash. */
 import { element, may, PATH } from './rules.ts';
 
 export const IPMI_DEVICE = '/dev/ipmi0';

@@ -43,7 +43,7 @@ export interface FenceDriver {
   readonly connectAhead?: (ports: AgentPorts, device: FenceDevice) => void;
   /** Tests without a login whether the device responds. Returns undefined if that is impossible. Never rejects. */
   readonly ping?: (ports: AgentPorts, device: FenceDevice) => Promise<Answer> | undefined;
-  /** Returns the BMC's watchdog timer, or the reason why it is unusable. Never rejects. */
+  /** Returns the BMC timer, or the reason why it is unusable. Never rejects. */
   readonly readWatchdog?: (
     ports: AgentPorts,
     device: FenceDevice,

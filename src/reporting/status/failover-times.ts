@@ -27,7 +27,7 @@ import type { Ledger, NodeId } from '#src/membership/types.ts';
 export interface FailoverInput {
   readonly config: ClusterConfig;
   readonly ledger: Ledger;
-  /** Whether the node reports that it feeds its BMC's watchdog. */
+  /** Whether the node reports that it feeds its BMC timer. */
   readonly feedsBmc: (node: NodeId) => boolean;
   /** Whether the node is a peer outside the active view. */
   readonly isAbsent?: (node: NodeId) => boolean;

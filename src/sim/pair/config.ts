@@ -8,7 +8,7 @@ export interface Wiring {
   readonly witness: boolean;
   /**
    * `bmc`: the hosts feed the timers of their BMCs. `fallback`: also self-fencing, which needs a witness.
-   * `ipmi_watchdog`: the BMC's timer is the watchdog, as earlier versions of `picket init` set it up.
+   * `ipmi_watchdog`: the BMC timer is the watchdog, as earlier versions of `picket init` set it up.
    */
   readonly watchdog: 'bmc' | 'none' | 'fallback' | 'ipmi_watchdog';
   /** The fallback is as earlier versions of `picket init` wrote it, so the daemon feeds the watchdog itself. */

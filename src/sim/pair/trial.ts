@@ -38,7 +38,7 @@ export interface Trial {
 /** A live migration pauses a guest for less than this. */
 export const UNAFFECTED: Limit = { gap: 1_000 };
 
-/** This exceeds the timeouts of DRBD's handler and of the BMC's watchdog, either of which can cause late damage. */
+/** This exceeds the timeouts of DRBD's handler and of the BMC timer, either of which can cause late damage. */
 const FAULT_MS: Millis = 75_000;
 const RECOVERY_MS: Millis = MAX_BOOT_MS + 120_000;
 /** A fence that was requested during the fault would be executed within this time of the recovery. */

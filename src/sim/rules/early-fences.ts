@@ -1,6 +1,6 @@
 /**
  * Tracks when a running host really appeared dead, which is the only justification for fencing it before the deadtime
- * (L2). Its kernel must have been unreachable, and either its BMC's watchdog was not fed or its device read a false off.
+ * (L2). Its kernel must have been unreachable, and either its BMC timer was not fed or its device read a false off.
  * A real power loss is recorded in contact.ts.
  */
 import type { ClusterConfig } from '#src/config/model.ts';

@@ -1,6 +1,6 @@
 /**
  * Adds BMC restarts to some random scenarios, using a separate random generator. They mostly coincide with a lost
- * node, because a restart stalls a daemon that feeds the BMC's watchdog and takes down a shared network port.
+ * node, because a restart stalls a daemon that feeds the BMC timer and takes down a shared network port.
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Action, Planned } from '#src/sim/action.ts';

@@ -25,7 +25,7 @@ export function fastCluster(dice: Dice, cluster: RandomCluster): RandomCluster {
   if (feeder === 'bmc_timer' && !xml.includes('<bmc_timer'))
     xml = xml.replace('  <clusternodes>', '  <bmc_timer/>\n$&');
   if (dice.chance(0.25)) xml = withPdu(xml);
-  // The BMC's watchdog disables self-fencing. A few clusters combine them to verify that no node relies on the reset.
+  // The BMC timer disables self-fencing. A few clusters combine them to verify that no node relies on the reset.
   if ((feeder !== 'bmc_timer' && !xml.includes('<method name="self"')) || dice.chance(0.15))
     xml = xml.replace('<watchdog timeout', `${device} timeout`);
   return { ...cluster, xml, keepalive, deadtime };

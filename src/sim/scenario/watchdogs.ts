@@ -17,7 +17,7 @@ export function withWatchdogs(seed: number, cluster: RandomCluster): RandomClust
   const dice = createDice(seed ^ SALT);
   const timeout = dice.pick(['4s', '6s', '10s']);
   const isMajority = cluster.nodes.length > 2 || cluster.witness;
-  // In a fence race, each node reads its peer's BMC watchdog.
+  // In a fence race, each node reads its peer's BMC timer.
   const device = !isMajority && dice.chance(0.75) ? ` device="${BMC_WATCHDOG}"` : '';
   const lease = device === '' && hasFeature(seed, 'watchdogLeases') ? ' lease="8s"' : '';
   const watchdog = `  <watchdog${device} timeout="${timeout}"${lease}/>\n`;

@@ -128,7 +128,7 @@ export function createPower({ nodes, host, now, reaches }: PowerParts): Power {
   const unfenced = new Set<number>();
   const unplugged = new Set<number>();
   const away = new Set<number>();
-  /** Hosts that are powered on but halted, with the time of the crash and their BMC's timer at that time. */
+  /** Hosts that are powered on but halted, with the time of the crash and their BMC timer at that time. */
   const crashed = new Map<number, { readonly at: Millis; readonly timer: BmcTimer | undefined }>();
   /** Outlets that are off, identified by device and port. */
   const offOutlets = new Set<string>();

@@ -18,11 +18,11 @@ const ADVICE: Readonly<Record<Speedup['change'], (nodes: string) => { cause: str
     remedy: `set keepalive="${RECOMMENDED.keepalive}ms" in <heartbeat>`,
   }),
   'built-in-agent': (nodes) => ({
-    cause: `The fence agent of ${nodes} cannot read the BMC watchdog`,
+    cause: `The fence agent of ${nodes} cannot read the BMC timer`,
     remedy: 'set agent="fence_ipmi" in <fencedevice> (see docs/fencing.md)',
   }),
   'bmc-watchdog': (nodes) => ({
-    cause: `The BMC watchdog of ${nodes} is not in use`,
+    cause: `The BMC timer of ${nodes} is not in use`,
     remedy: 'add <bmc_timer/>, which never resets a host. Each host needs /dev/ipmi0 (see docs/watchdog.md)',
   }),
 };

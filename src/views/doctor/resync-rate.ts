@@ -52,7 +52,7 @@ export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly No
       return note(
         group,
         `DRBD's settings limit a resync of ${names} to ${limit} MiB/s, but the link carries ${mibPerSecond(speed)} MiB/s`,
-        `on each node, add disk { ${rates.join(' ')} } and net { ${net.join(' ')} } to ${COMMON}, then run drbdadm adjust all; see "Resync rate" in the manual`,
+        `on each node, add disk { ${rates.join(' ')} } and net { ${net.join(' ')} } to ${COMMON}, then run drbdadm adjust all; see "Resync rate" in docs/disks.md`,
       );
     }),
     // DRBD 8.4 drains the device before it resizes the log (disk_opts_check_al_size), and blocks all DRBD commands until
@@ -61,7 +61,7 @@ export function resyncNotes({ nodes }: Pick<DoctorResult, 'nodes'>): readonly No
       note(
         group,
         `DRBD's default activity log slows down random writes to ${names} that span more than 4.8 GiB`,
-        `on one node at a time, move its guests away with picket standby NODE --wait, add disk { al-extents ${activityLogExtents(speed)}; } to ${COMMON}, then run drbdadm adjust all and picket online NODE; see "Activity log" in the manual`,
+        `on one node at a time, move its guests away with picket standby NODE --wait, add disk { al-extents ${activityLogExtents(speed)}; } to ${COMMON}, then run drbdadm adjust all and picket online NODE; see "Activity log" in docs/disks.md`,
       ),
     ),
   ];

@@ -1,5 +1,5 @@
 /**
- * How a node interprets the BMC watchdog of its peer during the fence delay, and what it reports if that is
+ * How a node interprets the BMC timer of its peer during the fence delay, and what it reports if that is
  * inconclusive.
  */
 import { expect, test } from 'vitest';

@@ -208,7 +208,7 @@ test("a restarted daemon that leaves without a majority stops its predecessor's 
   expect(calls).toEqual(['open', 'disarm']);
 });
 
-/** A BMC watchdog that only one process may open. It rejects feeding while `isDeaf`, and its calls wait for `hang`. */
+/** A BMC timer that only one process may open. It rejects feeding while `isDeaf`, and its calls wait for `hang`. */
 async function withBmc(deps: Partial<Deps> = {}) {
   const clock = manualClock();
   const bmc = { isOpen: false, isDeaf: false, fedAt: 0, hang: Promise.resolve(), deadlines: [] as number[] };

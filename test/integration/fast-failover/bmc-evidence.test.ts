@@ -11,7 +11,7 @@ labTest('a host that has lost power is replaced before the deadtime', () =>
   }),
 );
 
-labTest('a crashed host with a BMC watchdog is fenced before the deadtime', () =>
+labTest('a crashed host with a BMC timer is fenced before the deadtime', () =>
   withCluster({ ...ONLY_EVIDENCE, bmcWatchdog: true }, async (duel) => {
     expect(await failOver(duel, 'n2', 'kill')).toMatch(/watchdog/);
   }),

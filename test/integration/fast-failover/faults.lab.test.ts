@@ -70,7 +70,7 @@ describe.concurrent('evidence', () => {
       evidence: /power is off/,
       bmcs: { redfish: true },
     },
-    { what: 'crashes', failure: 'kill', evidence: /BMC watchdog/, bmcs: { bmcWatchdog: true } },
+    { what: 'crashes', failure: 'kill', evidence: /BMC timer/, bmcs: { bmcWatchdog: true } },
   ] as const)('either node is replaced early when it $what', ({ failure, evidence, bmcs }) =>
     withCluster({ ...ONLY_EVIDENCE, ...bmcs }, async (duel) => {
       for (const node of duel.lab.nodes) {

@@ -152,7 +152,7 @@ test.skipIf(missing).concurrent.each(sample(DUELS, DUELS.length, 1))(
 test
   .skipIf(missing)
   .concurrent(
-    'with readable BMC watchdogs, the fence delay applies to a live peer and is skipped for a dead one',
+    'with readable BMC timers, the fence delay applies to a live peer and is skipped for a dead one',
     { timeout: 900_000 },
     async () => {
       const duel = await createDuel({ fence: { agent: IPMI.agent }, watchdogMs: 60_000 });

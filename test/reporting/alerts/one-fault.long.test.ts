@@ -11,7 +11,7 @@ import { sample, thorough } from '#test/runner/full-length.ts';
 import { type AlertedPair, MINUTE, startAlertedPair } from './alerted-pair.ts';
 
 const FAILOVER = /^NODE (stopped responding|is lost)/;
-const BMC = /^fence device bmc\d of NODE does not work|^NODE: cannot feed the BMC's timer/;
+const BMC = /^fence device bmc\d of NODE does not work|^NODE: cannot feed the BMC timer/;
 const DATA_DISK = /the data disk \S+ of NODE/;
 
 /** The title of the first alert. `undefined` means that no alert is due. */

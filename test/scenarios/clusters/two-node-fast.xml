@@ -1,4 +1,4 @@
-<!-- Two nodes with fast failover and BMC watchdogs. Node 1 runs web, so it has the higher fencing priority. -->
+<!-- Two nodes with fast failover and BMC timers. Node 1 runs web, so it has the higher fencing priority. -->
 <cluster name="fast" config_version="1">
   <heartbeat fast_failover="yes" keepalive="500ms" auth="/etc/picket/authkey"><link name="lan"/></heartbeat>
   <watchdog device="/dev/watchdog-bmc" timeout="60s"/>

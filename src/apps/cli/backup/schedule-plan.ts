@@ -202,7 +202,7 @@ async function copySecrets(nodes: readonly Node[], variables: Variables): Promis
     const source =
       nodes.find((_, index) => texts[index] !== undefined) ??
       fail(
-        `${path} does not exist on any node. Create it as described under "Back up to restic" in the manual`,
+        `${path} does not exist on any node. Create it as described under "Back up to restic" in docs/backup.md`,
       );
     const lacking = nodes.filter((_, index) => texts[index] === undefined);
     steps.push(

@@ -24,7 +24,7 @@ type Report = (text: string) => void;
 
 const LATER = 'To set it up later, see docs/watchdog.md.';
 
-/** The driver that a host needs to feed its BMC's timer in the same way as the `members` of this cluster. */
+/** The driver that a host needs to feed its BMC timer in the same way as the `members` of this cluster. */
 export function timerDriverOf(
   { watchdog, bmcTimer }: ClusterConfig,
   members: readonly Pick<SetupHost, 'inventory'>[],
@@ -48,7 +48,7 @@ export function planBmcWatchdogs(
   const obstacles = plans.filter((plan) => 'why' in plan);
   const changes = plans.filter((plan) => 'shell' in plan);
   if (obstacles.length > 0) {
-    report("The BMC's timer will not be set up, so a crashed host is detected only after deadtime:");
+    report('The BMC timer will not be set up, so a crashed host is detected only after deadtime:');
     for (const { name, why, remedy } of obstacles)
       report(`  ${name}: ${why}${remedy === undefined ? '' : `. Fix: ${remedy}`}`);
     report(`  ${LATER}`);
@@ -58,7 +58,7 @@ export function planBmcWatchdogs(
     driver === 'ipmi_devintf'
       ? 'It never resets a host, but a host that freezes for that long is fenced'
       : 'It also resets a host whose daemon or BMC hangs';
-  report(`The BMC's timer lets the other nodes detect a crashed host within about 2 s. ${cost}.`);
+  report(`The BMC timer lets the other nodes detect a crashed host within about 2 s. ${cost}.`);
   report(
     `  ${listed(changes.map(({ name }) => name))}: load ${driver} at every boot (${LOAD_FILES[driver]}). To decline, use --no-bmc-watchdog.`,
   );
@@ -80,7 +80,7 @@ export async function applyBmcWatchdogs(changes: readonly HostChange[], report: 
   for (const { name, shell, driver } of changes) {
     const why = await loadDriver(shell, driver);
     if (why === undefined) continue;
-    report(`Cannot set up the BMC's timer on ${name}: ${oneLine(why)}. ${LATER}`);
+    report(`Cannot set up the BMC timer on ${name}: ${oneLine(why)}. ${LATER}`);
     return false;
   }
   for (const { name, shell, driver } of changes) {

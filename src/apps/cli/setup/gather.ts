@@ -221,7 +221,8 @@ async function gatherPing(
     nodes.flatMap(({ ips, bmc }) => [...ips, bmc?.ip]),
   );
   if (asker === undefined) return router;
-  const question = 'Router that both nodes can ping to detect isolation (see docs/witness.md; - for none)';
+  const question =
+    'Router that both nodes can ping to detect isolation (see docs/other-setups.md; - for none)';
   const answer = await askFor(asker, question, router ?? '-', (text) => (text === '-' ? text : readIp(text)));
   return answer === '-' ? undefined : answer;
 }

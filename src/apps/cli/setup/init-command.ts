@@ -221,7 +221,7 @@ async function storeDestinations(shell: Shell, { config, hosts, witness }: Plan)
     await storeDestination(shell, [witness.address], witness.reach);
 }
 
-/** Loads the driver for the BMC's timer on each host that may lack it, as after a reinstallation. */
+/** Loads the driver for the BMC timer on each host that may lack it, as after a reinstallation. */
 async function withBmcWatchdogs(plan: Plan, options: InitOptions, ports: SetupPorts): Promise<Plan> {
   const driver = options.bmcWatchdog === false ? undefined : timerDriverOf(plan.config, plan.hosts);
   const hosts = plan.hosts.filter(

@@ -119,7 +119,7 @@ export function requireSpace(node: Node, group: Group | undefined, ...sizes: rea
   const { name, free, extent, isPartial } = group;
   if (isPartial)
     fail(
-      `volume group ${name} on ${node.name} is missing a disk. Restore that disk, or see "Rebuild a node" in the manual`,
+      `volume group ${name} on ${node.name} is missing a disk. Restore that disk, or see "Rebuild a node" in docs/disks.md`,
     );
   const needed = sizes.reduce((sum, size) => sum + Math.ceil(size / extent) * extent, 0);
   if (needed > free)
