@@ -152,7 +152,8 @@ export async function createVmLab({
         image: isNode ? nodeImage : image,
         program,
         files: own,
-        hardware: isNode ? hardware : { slowdown },
+        // The root is in memory, and must have room for a package and its upgrade.
+        hardware: isNode ? hardware : { slowdown, memory: 1_024 },
       });
       const small = reachesBmc(hardware) ? { hostSocket: bmcSocket(place), slowdown } : undefined;
       if (isNode) await startBmc({ ...place, small }, password);
