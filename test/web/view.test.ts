@@ -296,7 +296,9 @@ test.each(Object.keys(SITUATIONS))(
   (name) => {
     for (const { details } of pageView((SITUATIONS[name] ?? healthy)(), []).troubles) {
       const shown = details.filter(({ isFolded }) => !isFolded);
-      const titles = shown.map(({ title }) => title);
+      const titles = shown
+        .map(({ title }) => title)
+        .filter((title, index, all) => title !== 'Or:' || index > all.indexOf('Fix:'));
       expect(titles).toEqual([...new Set(titles)]);
       expect(titles.filter((title) => ['Or:', 'Since:', 'Next:'].includes(title))).toEqual([]);
       for (const label of ['Cause:', 'Impact:', 'Fix:'])
@@ -311,6 +313,14 @@ test.each([
 ])('a drain %s', (_name, age, isProblem) => {
   const conditions = [condition('standby.draining', { node: 'node1', ids: ['vm:web'], since: NOW - age })];
   expect(pageView(healthy({ conditions }), []).troubles).toMatchObject([{ tone: 'careful', isProblem }]);
+});
+
+test.each([
+  ['is not a problem', 60_000, false],
+  ['is a problem once it has been forgotten', 5 * 3_600_000, true],
+])('a standby %s', (_name, age, isProblem) => {
+  const nodes = [node(1), node(2, { standby: { who: 'root', since: NOW - age } })];
+  expect(pageView(healthy({ nodes }), []).troubles).toMatchObject([{ key: 'redundancy', isProblem }]);
 });
 
 test('an outage is a problem', () => {

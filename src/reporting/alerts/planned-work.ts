@@ -82,7 +82,8 @@ function isWork(one: Condition, { status, conditions, isTurnedOff }: Situation):
   if (hasCode(one, 'reboot.pending', 'reboot.running'))
     return status.nodes.find(({ name }) => name === one.node)?.reboot?.reset === undefined;
   return (
-    hasCode(one, 'cluster.locked', 'cluster.maintenance', 'service.unmanaged', 'service.dependency-off') ||
+    hasCode(one, 'cluster.locked', 'cluster.maintenance', 'service.dependency-off') ||
+    hasCode(one, 'service.unmanaged', 'service.frozen') ||
     hasCode(one, 'node.standby', 'standby.draining', 'return.pending', 'reboot.rolling', 'drill.running')
   );
 }

@@ -33,14 +33,14 @@ export function filterEvents(events: readonly ClusterEvent[], filter: EventFilte
   };
 }
 
-/** A start or a stop is one line. A category, or a search of all services, selects its individual steps. */
+/** A start or a stop is one line. A category, or any filter across all services, selects its individual steps. */
 function listed(
   events: readonly ClusterEvent[],
-  { category, service, text }: EventFilter,
+  { category, service, text, level }: EventFilter,
 ): readonly ClusterEvent[] {
   if (category) return events;
   if (service) return serviceHistory(events, service);
-  if (text) return events;
+  if (text || level === 'warning') return events;
   return [...Map.groupBy(events, (event) => event.service)]
     .flatMap(([id, own]) => (id === undefined ? own : serviceHistory(own, id)))
     .sort((one, other) => one.sequence - other.sequence);

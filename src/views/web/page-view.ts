@@ -70,7 +70,8 @@ export function pageView(
 /** The reasons shown next to the verdict. If the problem list covers them all, only a count is shown. */
 function reasonsOf(reasons: readonly string[], troubles: readonly Trouble[]): readonly string[] {
   if (reasons.length > 0) return reasons;
-  const open = troubles.filter(({ tone }) => tone !== 'plain').length;
+  const open = troubles.filter(({ isProblem }) => isProblem).length;
+  if (open === 0 && troubles.length > 0) return ['Planned work is in progress'];
   return [`${open} ${open === 1 ? 'problem needs' : 'problems need'} attention`];
 }
 

@@ -7,7 +7,7 @@ import type { StatusDocument } from '#src/api/types/status.ts';
 import { advise } from '#src/conditions/advise.ts';
 import { type Code, hasCode } from '#src/conditions/catalog.ts';
 import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
-import { redundancy } from '#src/conditions/derived/redundancy.ts';
+import { redundancy, stateSince } from '#src/conditions/derived/redundancy.ts';
 import { serviceStates } from '#src/conditions/derived/services.ts';
 import { firstOf } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
@@ -31,7 +31,7 @@ import { choice, commandOf, richTextOf } from './rich-text.ts';
 const NAMED = 4;
 const TONES = { CRITICAL: 'bad', WARNING: 'careful', INFO: 'plain' } as const;
 /** The labels whose first line is always shown. `Until:` is among them, because a wait may need no remedy at all. */
-const PROMINENT = ['Also:', 'Cause:', 'Impact:', 'Until:', 'Fix:', 'Recovery:'];
+const PROMINENT = ['Cause:', 'Impact:', 'Until:', 'Fix:', 'Recovery:'];
 /** The page has only the status document, so it presents anything that requires more knowledge as a problem. */
 const NO_INTENTIONS: Intentions = {
   starting: undefined,
@@ -42,7 +42,7 @@ const NO_INTENTIONS: Intentions = {
 /** A problem before its presentation is decided. */
 interface Listed extends Omit<Trouble, 'isProblem' | 'details'> {
   readonly details: readonly { readonly title: string; readonly text: RichText }[];
-  readonly condition?: Condition | undefined;
+  readonly condition?: Condition;
 }
 
 export function troublesOf(status: StatusDocument): readonly Trouble[] {
@@ -76,7 +76,7 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
   const tolerance = toleranceOf(status, NO_INTENTIONS);
   // As in the alerts, work that has stalled or been forgotten becomes a problem.
   const isPlanned = (one: Condition): boolean =>
-    status.at - (one.since ?? status.at) < tolerance(one) && tolerance(one) > 0;
+    one.since !== undefined && Math.max(0, status.at - one.since) < tolerance(one);
   return Object.values(TONES)
     .flatMap((tone: Tone) => all.filter((one) => one.tone === tone))
     .map(({ condition, details, ...rest }) => ({
@@ -88,13 +88,16 @@ export function troublesOf(status: StatusDocument): readonly Trouble[] {
 
 function folded(details: Listed['details']): Trouble['details'] {
   const titles = details.map(({ title }) => title);
-  const shown = titles.includes('Fix:') ? PROMINENT : [...PROMINENT, 'Run:'];
-  // An `Also:` after the first line introduces a further cause instead of naming the affected services.
-  const firstOfKind = (title: string): number => (title === 'Also:' ? 0 : titles.indexOf(title));
-  return details.map((one, index) => ({
-    ...one,
-    isFolded: !shown.includes(one.title) || index !== firstOfKind(one.title),
-  }));
+  const firstFix = titles.indexOf('Fix:');
+  function isShown(title: string, index: number): boolean {
+    // An `Also:` after the first line introduces a further cause instead of naming the affected services.
+    if (title === 'Also:') return index === 0;
+    // The lines before the first fix state how the wait ends without an operator.
+    if (title === 'Or:') return index < firstFix;
+    if (title === 'Run:') return firstFix < 0;
+    return PROMINENT.includes(title) && index === titles.indexOf(title);
+  }
+  return details.map((one, index) => ({ ...one, isFolded: !isShown(one.title, index) }));
 }
 
 /** Commands that no line mentions get a line of their own. */
@@ -164,9 +167,14 @@ function recentFailover(status: StatusDocument): readonly Listed[] {
 
 /** Missing redundancy is listed only if it has a remedy. Otherwise it appears among the reasons in the header. */
 function noRedundancy(status: StatusDocument): readonly Listed[] {
-  const condition = redundancy(status);
-  const { text = '', summary: title = text, steps = [] } = condition ?? {};
-  if (steps.length === 0) return [];
+  const state = redundancy(status);
+  if (state === undefined || state.steps.length === 0) return [];
+  const { text, summary: title = text, steps, nodes = [] } = state;
+  const missing = status.nodes.filter(({ name }) => nodes.includes(name));
+  const condition = {
+    ...state,
+    since: Math.min(...missing.map((node) => node.standby?.since ?? stateSince(node, status))),
+  };
   const details = [['Fix:', text.slice(title.length).replace(/^; /, '')]] as const;
   return [{ ...troubleOf('redundancy', { severity: 'WARNING', title, details, steps }), condition }];
 }
@@ -196,12 +204,11 @@ function yielded(status: StatusDocument): readonly Listed[] {
 }
 
 function notReady(status: StatusDocument): readonly Listed[] {
-  return readinessProblems(status).map((condition) => ({
-    key: `readiness ${condition.node ?? ''}`,
+  return readinessProblems(status).map(({ node = '', text, causes = [] }) => ({
+    key: `readiness ${node}`,
     tone: 'careful',
-    what: [condition.text],
-    condition,
-    details: readinessDetails(condition.causes ?? []).map(({ title, text, steps }) => ({
+    what: [text],
+    details: readinessDetails(causes).map(({ title, text, steps }) => ({
       title,
       text: richTextOf(text, steps),
     })),
