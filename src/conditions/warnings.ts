@@ -271,9 +271,9 @@ export const WARNINGS = {
     area: 'fencing',
     meaning: 'The watchdog stops when the BMC restarts, so the fence method `self` is not used.',
     render: (_: object) => ({
-      summary: 'the fence method "self" cannot be used with the BMC timer, which stops if the BMC restarts',
+      summary: 'the fence method "self" cannot be used with ipmi_watchdog, which stops if the BMC restarts',
       remedies: [
-        advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node (docs/watchdog.md)`,
+        advise`replace ipmi_watchdog with the driver for another watchdog, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node with picket reboot NODE (docs/watchdog.md)`,
       ],
     }),
   },
@@ -319,7 +319,7 @@ export const WARNINGS = {
     severity: 'warning',
     area: 'fencing',
     meaning:
-      "The BMC is slow to accept watchdog feedings, so the peer cannot use this node's timer to shorten the fence delay.",
+      'The BMC timer is slow to accept feedings, so the peer cannot use it to shorten the fence delay.',
     render: ({ duration }: Named<'duration'>) => ({
       summary: `the BMC timer is slow: a feeding took ${duration}, so the peer waits for the full fence delay if this node fails`,
       remedies: [
@@ -333,7 +333,9 @@ export const WARNINGS = {
     meaning: 'The watchdog has a pretimeout that could not be cleared, because it cannot be stopped.',
     render: ({ time }: Named<'time'>) => ({
       summary: `the watchdog's pretimeout can panic this host ${time} before the timeout`,
-      remedies: [advise`set the driver's option pretimeout=0 in /etc/modprobe.d, and reboot this node`],
+      remedies: [
+        advise`set the driver's option pretimeout=0 in /etc/modprobe.d, and reboot this node with picket reboot NODE`,
+      ],
     }),
   },
   'watchdog.softdog': {
@@ -343,7 +345,7 @@ export const WARNINGS = {
     render: (_: object) => ({
       summary: 'the watchdog is softdog, which fails together with the kernel',
       remedies: [
-        advise`replace softdog in /etc/modules-load.d with the chipset's driver, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node`,
+        advise`replace softdog in /etc/modules-load.d with the chipset's driver, such as iTCO_wdt, sp5100_tco, or wdat_wdt, and reboot this node with picket reboot NODE`,
       ],
     }),
   },

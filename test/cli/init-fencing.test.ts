@@ -321,7 +321,7 @@ describe('a power loss', () => {
       const surroundings = { witness: MANUAL_WITNESS, before: asker && bmcs };
       return gatherFencing({ ...OPTIONS, ...options }, hosts, surroundings, fakeDevices({}, asker), []);
     };
-    const refusal = /n2: .*cannot be used with the BMC timer.*Replace ipmi_watchdog/;
+    const refusal = /n2: .*cannot be used with ipmi_watchdog.*Replace ipmi_watchdog/;
     await expect(gather({ watchdogFallback: true }, '10.9.0.2')).rejects.toThrow(refusal);
     await expect(gather({ watchdog: true }, undefined)).rejects.toThrow(refusal);
     expect((await gather({ watchdog: true }, '10.9.0.2')).of('n2').self).toBe(false);

@@ -1,7 +1,7 @@
 /**
  * Implements `fast_failover`. As soon as a peer misses a heartbeat on all links, the node that would fence it probes the
  * peer's kernel. If the kernel does not respond either, it reads the peer's BMC, and declares the peer dead if the power
- * is off or the watchdog is no longer fed. In every other case the deadtime applies.
+ * is off or the BMC timer is no longer fed. In every other case the deadtime applies.
  */
 
 import type { NodeContext } from '#src/cluster/base/context.ts';

@@ -73,7 +73,7 @@ const LONGER_DEADTIME = 'the peer runs with a longer deadtime, which applies to 
 const CROSSING = 'the peer may have sent a power-off command before the contact returned';
 
 const TOO_OLD =
-  'reading the BMC took more than a second, or this node did not feed its own watchdog during that time';
+  'reading the BMC took more than a second, or this node did not feed its own BMC timer during that time';
 
 export interface PeerWatchdogDeps {
   readonly read: (cancel: AbortSignal) => Promise<BmcTimer | string>;
@@ -157,7 +157,7 @@ export function createRaceController(deps: RaceControllerDeps): RaceController {
   }
 
   /**
-   * Whether this node may skip its fence delay. It must have fed its own watchdog continuously since before it queried
+   * Whether this node may skip its fence delay. It must have fed its own BMC timer continuously since before it queried
    * the peer's BMC, so that the peer cannot reach the same conclusion. A reading of off may be false, so it applies only
    * while a command would take effect before the peer's first turn.
    */
@@ -309,7 +309,7 @@ export async function findUnfed(
     if (typeof timer === 'string') return cancel.aborted ? 'its BMC did not respond in time' : timer;
     const verdict = judgeTimer(timer, silence, deps.timing());
     if (verdict.kind === 'unfed') return { unfedFor: verdict.unfedFor, askedAt };
-    why = `the watchdog was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat arrived ${inSeconds(silence.silentFor)} ago`;
+    why = `the BMC timer was fed ${inSeconds(timer.initialMs - timer.remainingMs)} ago, and the last heartbeat arrived ${inSeconds(silence.silentFor)} ago`;
     if (verdict.kind === 'no-proof') break;
     await pause(deps.clock, verdict.wait, cancel);
   }

@@ -77,7 +77,7 @@ export const HEARTBEAT = element(
     ),
     fast_failover: may(
       FLAG,
-      'Fence a silent node before deadtime if its host does not respond and its BMC reports that the power is off or that the watchdog is no longer fed.',
+      'Fence a silent node before deadtime if its host does not respond and its BMC reports that the power is off or that the BMC timer is no longer fed.',
       'no',
     ),
     udpport: may(

@@ -23,7 +23,7 @@ test('a timer that was last fed with the last heartbeat proves that the node is 
 
 test('a timer that was fed later or cannot be read is reported', async () => {
   expect(await find({ initialMs: 60_000, remainingMs: 59_900 })).toBe(
-    'the watchdog was fed 0.1 s ago, and the last heartbeat arrived 10.5 s ago',
+    'the BMC timer was fed 0.1 s ago, and the last heartbeat arrived 10.5 s ago',
   );
   expect(await find('the timer is not running')).toBe('the timer is not running');
 });

@@ -40,7 +40,7 @@ export async function chooseSelfFencing(
     const found = isFenced(name)
       ? ((await checkSelfWatchdog(shell, device)) ?? (links === 1 ? ONE_LINK : undefined))
       : {
-          why: 'it has no other fence method. To rely on its watchdog alone, see docs/watchdog.md',
+          why: 'it has no other fence method. To rely on its watchdog alone, see "Hosts without a BMC" in docs/other-setups.md',
           mayOverride: false,
         };
     return found === undefined || (isRequested && found.mayOverride) ? [] : [{ name, ...found }];

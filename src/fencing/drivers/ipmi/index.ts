@@ -82,7 +82,7 @@ export function readBmcWatchdog(
 async function readTimer(call: Call): Promise<Timer | Failed> {
   const { ports, settings, keeper, stop } = call;
   if (usesIpmitool(call))
-    return failed('refused', `reading the watchdog of ${settings.host} through ipmitool is not supported`);
+    return failed('refused', `reading the BMC timer of ${settings.host} through ipmitool is not supported`);
   const live = await anySession(call);
   if (live.kind === 'failed') return live;
   const response = await live.session.ask(GET_WATCHDOG_TIMER, {
