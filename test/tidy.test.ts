@@ -180,6 +180,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'agents/mapped/mount-table.ts',
     'apps/setup/remove-service.ts',
     'preflight/disks/identity.ts',
+    'preflight/mounts.ts',
     'preflight/provided.ts',
     'preflight/resource-requirements.ts',
     'preflight/guests/console-passwords.ts',
