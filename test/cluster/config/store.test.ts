@@ -68,7 +68,7 @@ test.each([
   fixture.clear();
 });
 
-test.each(['{"version":2,"entries":[]}', '[{"format":2,"picket":"0.3.0","digest":"x"}]'])(
+test.each(['{"version":2,"entries":[]}', '[{"format":2,"picket":"99.0.0","digest":"x"}]'])(
   'a history in a newer format prevents startup: %s',
   async (text) => {
     const fixture = makeFixture();

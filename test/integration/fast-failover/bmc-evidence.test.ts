@@ -13,6 +13,6 @@ labTest('a host that has lost power is replaced before the deadtime', () =>
 
 labTest('a crashed host with a BMC timer is fenced before the deadtime', () =>
   withCluster({ ...ONLY_EVIDENCE, bmcWatchdog: true }, async (duel) => {
-    expect(await failOver(duel, 'n2', 'kill')).toMatch(/watchdog/);
+    expect(await failOver(duel, 'n2', 'kill')).toMatch(/BMC timer/);
   }),
 );
