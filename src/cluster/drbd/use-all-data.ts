@@ -321,6 +321,12 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
       typeof peers === 'string' ? [] : [{ resource, peers }],
     );
     const skipped = found.flatMap(({ peers }) => (typeof peers === 'string' ? peers : []));
+    const notYet = result(
+      'QUORUM',
+      `${self.name} is still waiting for its peers or has no quorum; see picket status`,
+    );
+    // The state of the copies is unknown while the devices are down.
+    if (found.length === 0 && !mayContinue()) return notYet;
     if (usable.length === 0)
       return result(
         'FAIL',
@@ -334,11 +340,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
     if (alive !== undefined)
       return result('FAIL', `${alive}; DRBD determines the current copies once it has connected`);
-    if (!mayContinue())
-      return result(
-        'QUORUM',
-        `${self.name} is still waiting for its peers or has no quorum; see picket status`,
-      );
+    if (!mayContinue()) return notYet;
     const names = listed(peers.map(({ name }) => name));
     const rest = skipped.map((why) => `; skipped: ${why}`).join('');
     if (request.dryRun === true) {

@@ -47,6 +47,20 @@ test('the guests start when the witness returns, and the peer later resyncs', as
   await pair.until('readiness', () => statusOf(pair.world, 2).readiness?.state === 'ready', 120_000);
 });
 
+test('the command asks the operator to wait while the survivor still expects its peer', async () => {
+  const pair = await started((xml) =>
+    xml.replace(/ initdead="[^"]*"/, '').replace('<heartbeat', '$& initdead="120s"'),
+  );
+  await loseBoth(pair);
+  const command = { node: 'node2', who: 'operator', confirmDown: true };
+  expect(await pair.world.host(2).daemon?.drbd.useAllData(command)).toMatchObject({
+    code: 'QUORUM',
+    message: expect.stringContaining('node2 is still waiting for its peers'),
+  });
+  await pair.run(120_000);
+  await runCommand(pair);
+});
+
 test.each([
   ['the witness', loseBoth],
   [
