@@ -50,6 +50,8 @@ test.each([
   [{ RESTIC_REPOSITORY: '/srv' }, 'the password of the restic repository is not set'],
   [{ RESTIC_REPOSITORY: '/srv', RESTIC_REPOSITORY_FILE: '/a' }, 'Unset one of them'],
   [{ RESTIC_REPOSITORY_FILE: '/nonexistent' }, 'cannot read RESTIC_REPOSITORY_FILE'],
+  [{ RESTIC_REPOSITORY_FILE: '/dev/zero' }, '/dev/zero (RESTIC_REPOSITORY_FILE) is too large'],
+  [{ RESTIC_REPOSITORY_FILE: '/dev/null' }, '/dev/null (RESTIC_REPOSITORY_FILE) is empty'],
   [{ ...PASSWORD, RESTIC_REPOSITORY: 'rest:http://me:a/b@nas/' }, 'Percent-encode'],
 ])('restic is not started with %j', (environment, message) =>
   expect(() => repositoryOf('', environment).environment()).toThrow(message),

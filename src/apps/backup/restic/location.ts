@@ -1,5 +1,5 @@
 /** Interprets `restic:REPOSITORY`, and keeps the password of a URL out of arguments and messages. */
-import { readFileSync } from 'node:fs';
+import { closeSync, openSync, readSync } from 'node:fs';
 import { fail } from '#src/apps/storage/node.ts';
 import { createRedactor } from '#src/config/secrets/redactor.ts';
 import { plainText } from '#src/config/text-file.ts';
@@ -18,6 +18,8 @@ export interface Repository {
   environment(): Environment;
   redact(text: string): string;
 }
+
+const NAME_LIMIT = 64 << 10;
 
 /** Matches up to the last `@`, so that it also covers a password with characters that a URL does not allow. */
 const URL_PASSWORD = /:\/\/[^/:]*:(.*)@/s;
@@ -72,13 +74,20 @@ function nameIn({ RESTIC_REPOSITORY: name, RESTIC_REPOSITORY_FILE: file }: Envir
     return (
       name || fail('no restic repository is specified. Write restic:REPOSITORY, or set RESTIC_REPOSITORY')
     );
-  let text: string;
+  const data = Buffer.alloc(NAME_LIMIT + 1);
+  let size: number;
   try {
-    text = plainText(readFileSync(file));
+    const descriptor = openSync(file, 'r');
+    try {
+      size = readSync(descriptor, data);
+    } finally {
+      closeSync(descriptor);
+    }
   } catch (error) {
     return fail(`cannot read RESTIC_REPOSITORY_FILE: ${errorMessage(error)}`);
   }
-  return (
-    text.trim() || fail(`${file} (RESTIC_REPOSITORY_FILE) is empty. Write the name of the repository into it`)
-  );
+  const refuse = (problem: string): never =>
+    fail(`${file} (RESTIC_REPOSITORY_FILE) is ${problem}. It must contain the name of the repository`);
+  if (size > NAME_LIMIT) refuse('too large');
+  return plainText(data.subarray(0, size)).trim() || refuse('empty');
 }
