@@ -4,7 +4,7 @@ import type { Planner } from '#src/apps/cli/storage/run-plan.ts';
 import { planGuestImport } from '#src/apps/storage/copies/guest-import.ts';
 import { markerOf } from '#src/apps/storage/designs/directory.ts';
 import { POOL_RECORD } from '#src/libvirt/host-paths.ts';
-import { diskAttach, diskCreate, diskGrow, guestCreate } from './commands.ts';
+import { diskAttach, diskCreate, diskGrow, guestCreate, guestRemove } from './commands.ts';
 import { run } from './model/run.ts';
 import { putFile, type World } from './model/state.ts';
 import { populatedWorld, succeed } from './worlds.ts';
@@ -34,6 +34,14 @@ test.each<[string, Planner]>([
     message: expect.stringContaining(`${ROOT} is not mounted`),
     changes: [],
   });
+});
+
+test('guest remove says that data may remain in a directory that is not mounted', async () => {
+  const world = await withPool();
+  world.sharedFiles.clear();
+  expect((await succeed(world, guestRemove('nas'))).message).toContain(
+    `Any disks that it has in ${ROOT} remain`,
+  );
 });
 
 test('another pool can be selected while the directory is not mounted', async () => {

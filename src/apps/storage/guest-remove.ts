@@ -100,13 +100,16 @@ export async function planGuestRemove(
       run: async () => runAll((await planDiskRemove(after, `${disk.pool}/${disk.name}`)).steps),
     })),
   ];
+  const sentences = [
+    `Guest ${name} was removed`,
+    ...(kept.length === 0 ? [] : [`Its data remains on ${namesOf(kept)}; see picket disk list`]),
+    ...[...(inventory.unavailable?.keys() ?? [])].map((pool) => `Any disks that it has in ${pool} remain`),
+  ];
   return {
     steps,
     warnings,
     ...(doomed.length > 0 && { destroys: name }),
-    result: success(
-      `Guest ${name} was removed${kept.length === 0 ? '' : `. Its data remains on ${namesOf(kept)}; see picket disk list`}`,
-    ),
+    result: success(sentences.join('. ')),
   };
 }
 
