@@ -33,7 +33,7 @@ export function filterEvents(events: readonly ClusterEvent[], filter: EventFilte
   };
 }
 
-/** A start or a stop is one line. A category, or any filter across all services, selects its individual steps. */
+/** A start or a stop is one line. A category selects its individual steps, as does a search or level without a service. */
 function listed(
   events: readonly ClusterEvent[],
   { category, service, text, level }: EventFilter,
