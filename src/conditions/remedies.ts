@@ -71,6 +71,8 @@ export const START_WITNESS: Ending = {
   manual: true,
 };
 
+export const LOST_WITH_WITNESS = 'see "A host and the witness are both lost" in docs/runbooks.md';
+
 /** Two witnesses could each give their vote to a different node, so the old one must stay off. */
 export const REPLACE_WITNESS: Ending = {
   ...advise`if the witness host is permanently lost, verify that it is off and cannot start again, then start a new witness at the same address (see "Start the witness manually" in docs/witness.md)`,

@@ -19,6 +19,7 @@ import {
   correctPassword,
   type FenceDevices,
   freeSpaceAdvice,
+  LOST_WITH_WITNESS,
   REPAIR_WITNESS_DISK,
   restoreBmcPower,
   restoreStorage,
@@ -710,7 +711,7 @@ export const WARNINGS = {
     render: ({ node, survivor }: Named<'node'> & { survivor: string }) => ({
       summary: `${node} must stay disconnected from power until ${survivor} has the witness's vote, or it could start the same services`,
       remedies: [
-        advise`repair the witness`,
+        advise`repair the witness (${LOST_WITH_WITNESS})`,
         advise`power on ${node} only while ${survivor} is running and the network between them works`,
       ],
     }),

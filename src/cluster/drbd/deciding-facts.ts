@@ -31,8 +31,7 @@ function historyText({ copies, ranOn, lastInSync }: CopyHistory): string {
   const rival = rivalOf(copies)?.node;
   const writers = [...(isAhead(copies) ? [own.node] : []), ...(rival === undefined ? [] : [rival])];
   const use = ranOn.length === 0 ? 'never used' : `last used on ${listed(ranOn)}`;
-  const alone =
-    writers.length === 0 ? 'not known to have been written alone' : `written alone on ${listed(writers)}`;
+  const alone = writers.length === 0 ? '' : `, written alone on ${listed(writers)}`;
   const sync =
     lastInSync === undefined ? 'never seen in sync' : `last seen in sync at ${timeText(lastInSync)}`;
   const loss =
@@ -43,5 +42,5 @@ function historyText({ copies, ranOn, lastInSync }: CopyHistory): string {
         : isAhead(copies)
           ? `nothing would be lost unless an operator has since chosen the copy on ${peer}`
           : `anything that ${peer} wrote after ${own.node} went down would be lost`;
-  return `${use}, ${alone}, ${sync} (${loss})`;
+  return `${use}${alone}, ${sync} (${loss})`;
 }

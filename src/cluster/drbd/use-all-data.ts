@@ -18,6 +18,7 @@ import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { listed } from '#src/conditions/format.ts';
 import { picket } from '#src/conditions/picket.ts';
+import { LOST_WITH_WITNESS } from '#src/conditions/remedies.ts';
 import { commandLine, type Step } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { NodeConfig } from '#src/config/model.ts';
@@ -57,6 +58,7 @@ export interface UseAllData {
 /** How long the devices may take to come up once this node has quorum, or to detect the loss of their peer. */
 const SETTLE_MS: Millis = 60_000;
 const POLL_MS: Millis = 250;
+const RISK = 'Otherwise both nodes could start the services';
 
 export function createUseAllData(deps: UseAllDataDeps): UseAllData {
   const { self, config, membership, copies, clock } = deps;
@@ -118,6 +120,18 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     return hasWaited && mayFenceWithoutView(config());
   }
 
+  function notYet(): CommandResult {
+    const { decision, since } = membership().waiting;
+    const isStarting = membership().agreement.activeView === undefined && decision.kind === 'start-up';
+    if (!isStarting || decision.decision.kind !== 'wait-initdead')
+      return result('QUORUM', `${self.name} has no quorum; see picket status`);
+    const seconds = Math.max(1, Math.ceil((since + decision.decision.timeout - clock.now()) / 1_000));
+    return result(
+      'QUORUM',
+      `${self.name} waits another ${seconds} s for the missing nodes. Then see picket status, which offers this command if it is needed`,
+    );
+  }
+
   const command = (...options: readonly string[]): Step => ({
     ...picket('drbd', 'use-data', '--all', self.name, ...options),
     on: self.name,
@@ -131,7 +145,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const node = listed(peers.map(({ name }) => name));
     const step: Step = { ...command('--confirm-down'), condition: { kind: 'node-is-off', node } };
     if (deps.waiver().isNeeded() && deps.waiver().mayWaive())
-      return advise`if you have verified that ${premise(node)}, use the copies on ${self.name}: ${step}`;
+      return advise`if you have verified that ${premise(node)}, use the copies on ${self.name} (${LOST_WITH_WITNESS}): ${step}`;
     return advise`if you have verified that ${node} ${peers.length === 1 ? 'is' : 'are'} powered off (being unreachable is not proof), use the copies on ${self.name}: ${step}`;
   }
 
@@ -291,11 +305,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
         advise`${self.name} cannot fence ${peer.name} without quorum; ${confirmation([peer])}`,
       );
     const resources = possiblyComplete();
-    const caution = deps.waiver().mayWaive()
-      ? `. With this command, you confirm that ${premise(peer.name)}. Otherwise both nodes could start the services`
-      : '';
+    const waives = deps.waiver().mayWaive();
     if (request.dryRun === true) {
       const facts = decidingFacts(resources.map(historyOf));
+      const caution = waives ? `. With this command, you confirm that ${premise(peer.name)}. ${RISK}` : '';
       return result('SUCCESS', `${peer.name} will be recorded as off without a check. ${facts}${caution}`);
     }
     const confirmed = await deps
@@ -310,7 +323,10 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const rest = unusable.length === 0 ? '' : `; ${self.name} has no complete copy of ${listed(unusable)}`;
     if (unusable.length === resources.length) return result('FAIL', `${confirmed.message}${rest}`);
     const outcome = undecided().length === 0 ? confirmed : await decideForWaiting(request);
-    return { ...outcome, message: `${outcome.message}${rest}${caution}` };
+    const next = waives
+      ? `. Now repair the witness, and keep ${peer.name} disconnected from power until ${self.name} has its vote. ${RISK}`
+      : '';
+    return { ...outcome, message: `${outcome.message}${rest}${next}` };
   }
 
   async function decideForWaiting(request: DrbdUseAllDataCommand): Promise<CommandResult> {
@@ -321,12 +337,8 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
       typeof peers === 'string' ? [] : [{ resource, peers }],
     );
     const skipped = found.flatMap(({ peers }) => (typeof peers === 'string' ? peers : []));
-    const notYet = result(
-      'QUORUM',
-      `${self.name} is still waiting for its peers or has no quorum; see picket status`,
-    );
     // The state of the copies is unknown while the devices are down.
-    if (found.length === 0 && !mayContinue()) return notYet;
+    if (found.length === 0 && !mayContinue()) return notYet();
     if (usable.length === 0)
       return result(
         'FAIL',
@@ -340,7 +352,7 @@ export function createUseAllData(deps: UseAllDataDeps): UseAllData {
     const [alive] = peers.flatMap((peer) => whyAlive(peer) ?? []);
     if (alive !== undefined)
       return result('FAIL', `${alive}; DRBD determines the current copies once it has connected`);
-    if (!mayContinue()) return notYet;
+    if (!mayContinue()) return notYet();
     const names = listed(peers.map(({ name }) => name));
     const rest = skipped.map((why) => `; skipped: ${why}`).join('');
     if (request.dryRun === true) {

@@ -402,7 +402,7 @@ function knownCause(id: NodeId, input: Merge, context: MergeContext, base: Ledge
     return byTime ? 'its watchdog has failed to reset it' : `it kept running after it was ${why}`;
   const asked = context.whyFenced(id);
   if (asked !== undefined) return asked.text;
-  if (startUp) return whyVoid ?? 'missing when a node started without a view; it may be running services';
+  if (startUp) return whyVoid ?? 'it did not join at startup, and might have been running services';
   if (standing === 'held' && unwritable !== true) return 'its daemon did not restart in time';
   return context.missing?.(id);
 }

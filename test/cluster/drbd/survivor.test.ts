@@ -55,7 +55,7 @@ test('the command asks the operator to wait while the survivor still expects its
   const command = { node: 'node2', who: 'operator', confirmDown: true };
   expect(await pair.world.host(2).daemon?.drbd.useAllData(command)).toMatchObject({
     code: 'QUORUM',
-    message: expect.stringContaining('node2 is still waiting for its peers'),
+    message: expect.stringMatching(/^node2 waits another [7-9]\d s for the missing nodes/),
   });
   await pair.run(120_000);
   await runCommand(pair);

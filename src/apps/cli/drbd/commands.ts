@@ -7,10 +7,11 @@ import { report } from '../services/command.ts';
 import { requireNode } from '../shared/given-node.ts';
 import { CliError } from '../shared/run.ts';
 import type { End } from '../shared/subcommand.ts';
+import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 const UNCHECKED =
-  'Continue only if you have verified that the peer is powered off or unplugged. If it is still running, its services will run twice.';
+  'Continue only if you have checked the peer yourself. If it is still running, its services will run twice.';
 
 export function declareDrbd(program: Command, end: End): void {
   program
@@ -57,6 +58,8 @@ async function useAllData(client: ControlClient, wanted: string, options: UseDat
   if (code !== 'SUCCESS') throw new CliError(message);
   const check = confirmDown ? `\n${UNCHECKED}` : '';
   await askForName(node, options, `${useDataWarning(message)}${check}`);
+  if (confirmDown && options.json !== true)
+    printError('This can take a minute, because Picket waits for each fence device that does not respond.');
   return report(await client.drbd.useAllData(decision), '', 'use-data', options.json === true);
 }
 
