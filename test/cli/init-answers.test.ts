@@ -99,7 +99,7 @@ test.each<[string, InitOptions, string]>([
   [
     'a host that denies the root login',
     { node: ['10.0.0.7'] },
-    'Permission denied (publickey). Use --node NAME=ADDRESS',
+    'Permission denied (publickey). Verify that ssh root@',
   ],
   [
     'a BMC without a node name',

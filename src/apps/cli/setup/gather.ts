@@ -95,7 +95,9 @@ export async function joinHost(
     throw new UnknownHost(`unknown host ${reach} (${found.why}). Specify its address instead`, 2);
   const why = `cannot log in to ${reach} as root over SSH: ${found.why}`;
   if (asker === undefined && (given.name === undefined || ips.length === 0))
-    throw new CliError(`${why}. Use --node NAME=ADDRESS to continue, and copy the files there later`);
+    throw new CliError(
+      `${why}. Verify that ssh root@${reach} works. To continue without SSH and copy the files there later, use --node NAME=ADDRESS`,
+    );
   asker?.print(`  ${why}. You can continue and copy the files there later.`);
   const name =
     given.name ??

@@ -60,7 +60,7 @@ export async function chooseSelfFencing(
     ? ' To accept the risk instead, add --watchdog-fallback.'
     : '';
   const remedy = hasWitness
-    ? 'run picket witness add HOST'
+    ? "run picket witness add with the witness's host"
     : 'add <method name="self"/> with picket config edit';
   for (const line of [
     'Self-fencing is not set up:',
