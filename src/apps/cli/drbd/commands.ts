@@ -11,7 +11,7 @@ import { printError } from '../shared/terminal.ts';
 import { user } from '../shared/user.ts';
 
 const UNCHECKED =
-  'Continue only if you have checked the peer yourself. If it is still running, its services will run twice.';
+  'Continue only if you have verified that the peer has no power. If it is still running, its services will run twice.';
 
 export function declareDrbd(program: Command, end: End): void {
   program
