@@ -106,7 +106,7 @@ export const EVENT_TAGS: Readonly<Record<string, Tags>> = {
   node: { ...PROOFS, ...OPERATOR, withdrawn: /withdrawn/, 'stop-failed': /on_stop_failure/ },
   'node.lost': {
     silent: /stopped responding/,
-    'missing-at-start': /without a view/,
+    'missing-at-start': /did not join at startup/,
     'drbd-suspended': /DRBD/,
     drill: /drill/,
     'cannot-store': /cannot store/,

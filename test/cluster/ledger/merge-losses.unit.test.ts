@@ -221,13 +221,13 @@ test.each<[string, Case, why: string, Partial<NodeRecord>]>([
   [
     'was fenced before the startup',
     { config: PAIR, idleFor: 10_000, was: 'fenced', startUp: true },
-    'without a view',
+    'did not join at startup',
     { before: { ...BEFORE, standing: 'fenced' } },
   ],
   [
     'has booted since then',
     { was: 'fenced', startUp: true, heard: () => incarnation(12) },
-    'without a view',
+    'did not join at startup',
     { incarnation: incarnation(12) },
   ],
   ['may have had the vote since it left', { config: PAIR, idleFor: 10_000, was: 'left' }, 'vote', {}],
