@@ -216,7 +216,7 @@ describe('picket drbd use-data --all', () => {
     world.apply({ kind: 'device', node: 2, mode: 'fails' });
     await blackOut(pair);
     expect(waitOf(pair, 'drbd.undecided')?.cause).toMatch(
-      /^guest1: last used on node1, not known .* in sync at .* UTC \(anything that node2 wrote .*; guest2: last used on node2/,
+      /^guest1: last used on node1, last seen in sync at .* UTC \(anything that node2 wrote .*; guest2: last used on node2/,
     );
     expect(await useAll(pair, { node: 'node2' })).toMatchObject({ code: 'INVAL' });
     expect(await useAll(pair)).toMatchObject({
