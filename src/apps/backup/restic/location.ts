@@ -75,11 +75,13 @@ function nameIn({ RESTIC_REPOSITORY: name, RESTIC_REPOSITORY_FILE: file }: Envir
       name || fail('no restic repository is specified. Write restic:REPOSITORY, or set RESTIC_REPOSITORY')
     );
   const data = Buffer.alloc(NAME_LIMIT + 1);
-  let size: number;
+  let size = 0;
   try {
     const descriptor = openSync(file, 'r');
     try {
-      size = readSync(descriptor, data);
+      // A pipe may deliver the name in pieces.
+      for (let count = 1; count > 0 && size < data.length; size += count)
+        count = readSync(descriptor, data.subarray(size));
     } finally {
       closeSync(descriptor);
     }
