@@ -130,8 +130,12 @@ export const FailoverStatus = object({
   back: optional(time('When the node returned, if it rebooted before any fence succeeded')),
   why: optional(text('Why the node was lost, if not only because of missing heartbeats')),
   deaf: optional(flag('The node kept sending heartbeats but did not receive any')),
-  notice: nullable(duration('From the last heartbeat to the loss')),
-  delay: nullable(duration('From the loss to the first fence command; 0 after retries or without a device')),
+  notice: nullable(duration('From the last heartbeat to the detection of the loss')),
+  delay: nullable(
+    duration(
+      'From then to the first fence command; 0 after retries or without a device, unless quorum was missing for a long time',
+    ),
+  ),
   fence: nullable(duration('From then to the proof that the node is off')),
   start: nullable(duration('From the proof until the last service started')),
   services: list(object({ service: text(), node: text() }), 'Recovered services and their new nodes'),

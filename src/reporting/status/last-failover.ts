@@ -27,7 +27,7 @@ interface Timed {
   readonly time: Millis;
 }
 
-/** A start that follows the others by this long was waiting for something else, such as an operator. */
+/** A step that follows the previous one by this long was waiting for something else, such as an operator. */
 const LATER: Millis = 60_000;
 
 /**
@@ -60,8 +60,11 @@ export function lastFailover(
   const fenced = all.find(({ event }) => event.name === 'node.fenced' && event.failover === id);
   const lost = lossOf(node, id, all);
   // A node that did not observe the failover relies on the fence record.
-  const silence =
+  const silence: Silence =
     lost === undefined ? { ms: recordedSilence(record) } : silenceBefore(lost, record.asked, all);
+  const { waited = 0 } = silence;
+  const took = lost === undefined ? recordedLength(record) : fenced && fenced.time - lost.time;
+  const { delay, fence } = fenceTimes(record, took);
   const starts = fenced === undefined ? undefined : startsAfter(fenced, id, all);
   const { standing, before } = nodeRecord(ledger, record.node);
   return {
@@ -79,8 +82,9 @@ export function lastFailover(
     ...(record.why !== undefined && !isSilent(record) && { why: record.why }),
     ...(silence.deaf === true && { deaf: true }),
     at: Math.round((lost?.event.at ?? record.began) - (silence.ms ?? 0)),
-    notice: silence.ms ?? null,
-    ...fenceTimes(record, lost === undefined ? recordedLength(record) : fenced && fenced.time - lost.time),
+    notice: silence.ms === undefined ? null : silence.ms - waited,
+    delay: delay === null ? null : delay + waited,
+    fence,
     start: starts?.took ?? null,
     services: starts?.services ?? takenOver(record.node, record.ended, ledger, nodeName),
   };
@@ -160,6 +164,8 @@ function withoutFence(id: string, all: readonly Timed[]): Omit<FailoverStatus, '
 
 interface Silence {
   readonly ms: Millis | undefined;
+  /** The part of `ms` after the detection, if the loss could not be recorded for a long time, as without quorum. */
+  readonly waited?: Millis;
   readonly deaf?: boolean;
 }
 
@@ -215,8 +221,9 @@ function silenceBefore(lost: Timed, asked: boolean, all: readonly Timed[]): Sile
   const deaf = typeof deafFor === 'number';
   const silent = deaf ? deafFor : silentFor;
   if (typeof silent !== 'number') return { ms: undefined };
-  const ms = lost.time - best.time + silent;
-  return ms >= 0 ? { ms, deaf } : { ms: undefined };
+  const gap = lost.time - best.time;
+  const waited = best.event.name === 'peer.dead' && gap > LATER ? gap : 0;
+  return gap + silent >= 0 ? { ms: gap + silent, waited, deaf } : { ms: undefined };
 }
 
 /** `took` is the time from the loss until the node was confirmed off, by this node's clock. */

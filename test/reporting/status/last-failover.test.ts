@@ -80,6 +80,14 @@ test('the phases add up to the time from the last heartbeat to the last start', 
   expect((notice ?? 0) + (delay ?? 0) + (fence ?? 0) + (start ?? 0)).toBe(9_110);
 });
 
+test('a long wait for quorum is a delay, and not a slow detection', () => {
+  const wait = 600_000;
+  const late = FAILOVER.map(([at, name, more], index): Entry => [index < 2 ? at : at + wait, name, more]);
+  expect(after(late)).toEqual({ ...WHOLE, notice: 5_000, delay: 3_410 + wait });
+  expect(after(late, { attempts: 2 })).toMatchObject({ notice: 5_000, delay: 10 + wait, fence: 3_700 });
+  expect(after(late.slice(0, 4), { state: 'retrying' })).toMatchObject({ at: T, notice: 5_000, delay: null });
+});
+
 test('a clock adjustment changes no duration', () => {
   const hours = 5 * 3_600_000;
   const set = FAILOVER.map(([at, name, more], index): Entry => {
