@@ -33,12 +33,20 @@ async function withObstacle(error: ControlError): Promise<ControlError> {
   );
   if (first === undefined) {
     const { hostHere } = await import('../doctor/host.ts');
-    return withFullDisk(error, (await hostHere(createFiles())).disk);
+    const { disk, unit } = await hostHere(createFiles());
+    return withFullDisk(whileStarting(error, unit?.state), disk);
   }
   const fix = [...first.steps.map(commandLine), 'systemctl start picket'].join('; ');
   // If the fix is to copy the key, the text already ends with "copy it from NODE", so the command continues it.
   const lead = first.steps[0]?.command[0] === 'scp' ? ' with' : '. To fix this, run';
   const message = `picketd is not running on this host and cannot start: ${first.text}${lead}: ${fix}. For details, see journalctl -u picket`;
+  return new ControlError(error.kind, message, error.problem, error.code);
+}
+
+/** Replaces the advice to start picketd if `state`, the ActiveState of its unit, shows that systemd is doing so. */
+export function whileStarting(error: ControlError, state: string | undefined): ControlError {
+  if (state !== 'activating') return error;
+  const message = `${error.summary}. systemd is starting it; if this persists, check journalctl -u picket`;
   return new ControlError(error.kind, message, error.problem, error.code);
 }
 
