@@ -41,6 +41,11 @@ async function expectReaches(from: string, address: string): Promise<void> {
   await until(`${from} to reach ${address}`, async () => (await reaches(from, address)) || undefined);
 }
 
+test.skipIf(missing)('a command that is stopped and killed, as in a shutdown, is reaped', async () => {
+  const script = '(until grep -q "(stopped)" /proc/$$/status; do :; done; kill -KILL $$) & kill -STOP $$';
+  expect(await lab.exec('n1', ['sh', '-c', script])).toEqual({ code: -1, stdout: '', stderr: '' });
+});
+
 test.skipIf(missing)('nodes reach each other on every network, and have names of their own', async () => {
   for (const network of ['lan0', 'lan1', 'bmc'] as const) {
     await expectReaches('n1', lab.address('n2', network));

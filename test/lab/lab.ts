@@ -43,6 +43,7 @@ import {
   nodeAddress,
   setInterface,
 } from './network.ts';
+import { nsenterArguments } from './nsenter.ts';
 import { must, type RunOptions, type RunResult, run } from './run.ts';
 import { until } from './until.ts';
 
@@ -335,8 +336,7 @@ function assemble({ directory, prefix, nodes, places, passwords, destroy }: Part
     },
     setInterface: (node, network, state) => setInterface(place(node), network, state),
     async exec(node, command, options) {
-      const target = String(await running(node));
-      return run(['nsenter', '-t', target, '--mount', '--uts', '--ipc', '--net', '--pid', '--', ...command], {
+      return run(['nsenter', ...nsenterArguments(await running(node), command)], {
         timeout: 60_000,
         ...options,
       });

@@ -1,6 +1,7 @@
 /** A persistent virsh that reads commands from standard input. A call takes 0.3 ms instead of 20 ms. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import type { Lab } from './lab.ts';
+import { nsenterArguments } from './nsenter.ts';
 
 export interface VirshShell {
   /** Resolves with the command's output. Rejects if the shell has exited with its host, or after `deadline` ms. */
@@ -12,11 +13,10 @@ export interface VirshShell {
 export async function openVirsh(lab: Lab, node: string): Promise<VirshShell> {
   const root = await lab.inside(node, '');
   const pid = root.split('/')[2] ?? '';
-  const child = spawn(
-    'nsenter',
-    ['-t', pid, '--mount', '--uts', '--ipc', '--net', '--pid', '--', 'virsh', '--quiet'],
-    { env: { ...process.env, LC_ALL: 'C' }, stdio: ['pipe', 'pipe', 'pipe'] },
-  );
+  const child = spawn('nsenter', nsenterArguments(pid, ['virsh', '--quiet']), {
+    env: { ...process.env, LC_ALL: 'C' },
+    stdio: ['pipe', 'pipe', 'pipe'],
+  });
   return talk(child, node);
 }
 
@@ -62,7 +62,7 @@ function talk(child: ChildProcessWithoutNullStreams, node: string): VirshShell {
       });
     },
     close() {
-      // Killing nsenter would orphan virsh, and the host could not power off until this machine's init has reaped it.
+      // Killing the parent process would orphan virsh, and the host could not power off until this machine's init has reaped it.
       child.stdin.end();
     },
   };

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Lab } from '../lab.ts';
+import { nsenterArguments } from '../nsenter.ts';
 
 const INTERVAL_MS = 200;
 
@@ -18,9 +19,7 @@ export async function watchReach(
 ): Promise<number> {
   const host = Number((await lab.inside(node, '')).split('/')[2]);
   const ping = ['ping', '-n', '-O', '-i', String(INTERVAL_MS / 1_000), address];
-  // systemd briefly stops all processes during a shutdown. Unlike a shell, nsenter would stop with its child and never reap it.
-  const parent = ['--no-fork', '--', 'sh', '-c', '"$@"; exit', 'sh'];
-  const child = spawn('nsenter', ['-t', String(host), '--mount', '--net', '--pid', ...parent, ...ping], {
+  const child = spawn('nsenter', nsenterArguments(host, ping), {
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   // ping does the counting instead of a clock, because a process that was starved of CPU finds the replies waiting.
