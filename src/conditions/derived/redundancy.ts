@@ -28,7 +28,7 @@ export function redundancy(status: StatusDocument): State | undefined {
     if (node.standing === 'held' && offline.includes(node))
       return `${name} held since ${since(stateSince(node, status), at)}; its services keep running`;
     if (standby === undefined || offline.includes(node))
-      return `${name} offline since ${since(offlineSince(node, status), at)}`;
+      return `${name} offline since ${offlineSince(node, status)}`;
     return `${name} in standby${standby.who === '' ? '' : ` (requested${by(standby.who)})`} since ${since(standby.since, at)}`;
   });
   // A node that is alive but cannot join, or must stay off, is skipped, because a separate warning shows its remedy.
@@ -50,12 +50,15 @@ export function redundancy(status: StatusDocument): State | undefined {
 }
 
 /** A fenced node's record dates from the fence, but the node has been offline since its heartbeats stopped. */
-function offlineSince(node: NodeStatus, status: StatusDocument): Millis {
-  const { name, standing } = node;
-  const { lastFailover } = status;
+function offlineSince(node: NodeStatus, status: StatusDocument): string {
+  const { name, standing, peer } = node;
+  const { lastFailover, at } = status;
   const recorded = stateSince(node, status);
   const isItsLoss = (standing === 'lost' || standing === 'fenced') && lastFailover?.node === name;
-  return isItsLoss && lastFailover.back === undefined ? Math.min(recorded, lastFailover.at) : recorded;
+  if (!isItsLoss || lastFailover.back !== undefined) return since(recorded, at);
+  // A daemon that started after the loss cannot determine when the heartbeats stopped.
+  const isUnknown = peer === 'unknown' && lastFailover.notice === null && !lastFailover.asked;
+  return `${since(Math.min(recorded, lastFailover.at), at)}${isUnknown ? ' or earlier' : ''}`;
 }
 
 /** A node that was fenced because its disk was full still has that problem after it reboots. */

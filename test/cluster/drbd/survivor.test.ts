@@ -1,5 +1,6 @@
 /** Node 2 of the recommended pair loses its peer and the witness. The simulator checks S1 and S6 at every step. */
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { redundancy } from '#src/conditions/derived/redundancy.ts';
 import { Membership } from '#src/membership/membership.ts';
 import { useAllData } from '#src/sim/drbd-operator.ts';
 import { CABLE, pairXml, RECOMMENDED } from '#src/sim/pair/config.ts';
@@ -45,6 +46,13 @@ test('the guests start when the witness returns, and the peer later resyncs', as
   await runsAll(pair);
   pair.world.apply({ kind: 'power-on', node: 1 });
   await pair.until('readiness', () => statusOf(pair.world, 2).readiness?.state === 'ready', 120_000);
+});
+
+test('after its reset, the survivor does not claim to know when its peer went offline', async () => {
+  const pair = await started();
+  await loseBoth(pair);
+  await runCommand(pair);
+  expect(redundancy(statusOf(pair.world, 2))?.text).toMatch(/node1 offline since \S+ \([^)]+\) or earlier/);
 });
 
 test('the command asks the operator to wait while the survivor still expects its peer', async () => {
