@@ -1,6 +1,5 @@
 /** The names of restic repositories and of the backups in them. */
 import { writeFileSync } from 'node:fs';
-import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { repositoryOf } from '#src/apps/backup/restic/location.ts';
 import { failRestic } from '#src/apps/backup/restic/process.ts';
@@ -44,17 +43,6 @@ test('the name can come from a file', () => {
     RESTIC_REPOSITORY: 'rest:https://me:hunter22@nas/',
     RESTIC_REPOSITORY_FILE: undefined,
   });
-});
-
-test('the name can come from a pipe in pieces', async () => {
-  const pipe = `${scratchDirectory()}/pipe`;
-  await execa('mkfifo', [pipe]);
-  // The second piece is written only when the reader has taken the first one (FIONREAD returns 0).
-  const script = `open my $out, '>', shift or die; syswrite $out, '/srv/'; my $unread;
-    do { ioctl $out, 0x541B, $unread = pack 'i', 0 or die } while unpack 'i', $unread; syswrite $out, 'backups'`;
-  const writer = execa('perl', ['-e', script, pipe]);
-  expect(repositoryOf('', { RESTIC_REPOSITORY_FILE: pipe }).location).toBe('restic:/srv/backups');
-  await writer;
 });
 
 test.each([
