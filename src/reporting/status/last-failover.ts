@@ -100,21 +100,22 @@ export function observedFailovers(events: readonly ClusterEvent[]): readonly Obs
     const { name, node, failover: id } = fenced.event;
     if (name !== 'node.fenced' || node === undefined || id === undefined) return [];
     const lost = lossOf(node, id, all);
-    const notice = (lost && storedSilence(lost, all)) ?? null;
-    const fence = lost === undefined ? null : fenced.time - lost.time;
+    const { ms, waited = 0 }: Silence = lost === undefined ? { ms: undefined } : storedSilence(lost, all);
+    const notice = ms === undefined ? null : ms - waited;
+    const fence = lost === undefined ? null : fenced.time - lost.time + waited;
     const { took: start, services } = startsAfter(fenced, id, all);
-    return { id, node, at: (lost ?? fenced).event.at - (notice ?? 0), notice, fence, start, services };
+    return { id, node, at: (lost ?? fenced).event.at - (ms ?? 0), notice, fence, start, services };
   });
 }
 
 /** In the stored log, a detection has no failover ID, so it is found as the peer's last state before the loss. */
-function storedSilence(lost: Timed, all: readonly Timed[]): Millis | undefined {
+function storedSilence(lost: Timed, all: readonly Timed[]): Silence {
   const last = all
     .slice(0, all.indexOf(lost))
     .findLast(({ event }) => event.node === lost.event.node && event.name.startsWith('peer.'));
-  if (last === undefined) return undefined;
+  if (last === undefined) return { ms: undefined };
   const { failover = '' } = lost.event;
-  return silenceBefore(lost, true, [{ ...last, event: { ...last.event, failover } }]).ms;
+  return silenceBefore(lost, true, [{ ...last, event: { ...last.event, failover } }]);
 }
 
 /** For a failover that this node did not observe: the services that were taken over and have not moved since. */

@@ -5,7 +5,7 @@ import type { ClusterEvent } from '#src/api/types/status.ts';
 import { type FenceRecord, newFence } from '#src/cluster/ledger/records.ts';
 import { aftermath, failoverLine } from '#src/conditions/derived/failover.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
-import { lastFailover } from '#src/reporting/status/last-failover.ts';
+import { lastFailover, observedFailovers } from '#src/reporting/status/last-failover.ts';
 import { newEntry } from '#src/resources/rules/service-record.ts';
 import { eventsOf, prefers, runningCluster, statusOf } from '#test/cluster/support/cluster.ts';
 import { epoch, ledgerOf, record } from '#test/membership/support/samples.ts';
@@ -42,15 +42,18 @@ function after(entries: readonly Entry[], fence: Partial<FenceRecord> = {}): Fai
   return afterFence(entries, { ...FENCED, ...fence });
 }
 
-function afterFence(entries: readonly Entry[], fence: FenceRecord): FailoverStatus | undefined {
-  const events = entries.map(([at, name, more], index) => ({
+function asEvents(entries: readonly Entry[]): ClusterEvent[] {
+  return entries.map(([at, name, more], index) => ({
     sequence: index + 1,
     at: T + at,
     name,
     message: '',
     ...more,
   }));
-  return lastFailover(ledgerOf(record('fence:2-2', fence)), events, (id) => `n${id}`);
+}
+
+function afterFence(entries: readonly Entry[], fence: FenceRecord): FailoverStatus | undefined {
+  return lastFailover(ledgerOf(record('fence:2-2', fence)), asEvents(entries), (id) => `n${id}`);
 }
 
 test('a node without a view does not report a fence race that it lost as a failover', () => {
@@ -86,6 +89,7 @@ test('a long wait for quorum is a delay, and not a slow detection', () => {
   expect(after(late)).toEqual({ ...WHOLE, notice: 5_000, delay: 3_410 + wait });
   expect(after(late, { attempts: 2 })).toMatchObject({ notice: 5_000, delay: 10 + wait, fence: 3_700 });
   expect(after(late.slice(0, 4), { state: 'retrying' })).toMatchObject({ at: T, notice: 5_000, delay: null });
+  expect(observedFailovers(asEvents(late))).toMatchObject([{ at: T, notice: 5_000, fence: 3_710 + wait }]);
 });
 
 test('a clock adjustment changes no duration', () => {
