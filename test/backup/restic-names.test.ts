@@ -1,5 +1,6 @@
 /** The names of restic repositories and of the backups in them. */
 import { writeFileSync } from 'node:fs';
+import { execa } from 'execa';
 import { expect, test } from 'vitest';
 import { repositoryOf } from '#src/apps/backup/restic/location.ts';
 import { failRestic } from '#src/apps/backup/restic/process.ts';
@@ -43,6 +44,16 @@ test('the name can come from a file', () => {
     RESTIC_REPOSITORY: 'rest:https://me:hunter22@nas/',
     RESTIC_REPOSITORY_FILE: undefined,
   });
+});
+
+test('the name can come from a pipe in pieces', async () => {
+  const pipe = `${scratchDirectory()}/pipe`;
+  await execa('mkfifo', [pipe]);
+  // `read -t 0` succeeds while the pipe has data, so the second piece follows only when the first one has been read.
+  const script = 'exec 3<>"$0"; printf /srv/ >&3; while read -t 0 -u 3; do :; done; printf backups >&3';
+  const writer = execa('bash', ['-c', script, pipe], { timeout: 30_000 });
+  expect(repositoryOf('', { RESTIC_REPOSITORY_FILE: pipe }).location).toBe('restic:/srv/backups');
+  await writer;
 });
 
 test.each([
