@@ -46,11 +46,11 @@ export function cutMigrationAt(lab: Lab, phase: MigrationPhase): Promise<Migrati
 }
 
 /** Drops only the large packets of the memory stream, on every network. Resolves with the function that ends the fault. */
-export async function dropMigrationData(lab: Lab): Promise<MigrationCut['heal']> {
+export async function dropMigrationData(lab: Pick<Lab, 'directory'>): Promise<MigrationCut['heal']> {
   return (await filter(lab, `${PHASES.memory} drop`)).heal;
 }
 
-async function filter(lab: Lab, rules: string): Promise<MigrationCut> {
+async function filter(lab: Pick<Lab, 'directory'>, rules: string): Promise<MigrationCut> {
   const nft = ['ip', 'netns', 'exec', `${await readFile(`${lab.directory}/prefix`, 'utf8')}sw`, 'nft'];
   const input = `table bridge migration {
   set cut { type ether_type; flags dynamic; size 4; }

@@ -3,6 +3,7 @@
  * Each test continues from the state that the previous one left.
  */
 import { expect, test } from 'vitest';
+import { dropMigrationData } from '#test/lab/migration-cut.ts';
 import { until } from '#test/lab/until.ts';
 import { WAIT_MS } from './cluster.ts';
 import type { DrbdGuest } from './drbd-guest.ts';
@@ -59,13 +60,15 @@ test('a daemon is killed during a migration: one copy runs, and no node is fence
 test('the replication link fails during a migration: the guest stays, and no node is fenced', async () => {
   const [host, starts, before] = [await guest.place(), await guest.starts(), await ordersOf(lab)];
   const peer = peerOf(host);
-  // The limit keeps the migration from completing before the cut. libvirt replaces one that is set too early.
-  const throttle = `virsh domjobinfo web0 | grep -q 'Memory processed' && virsh migrate-setspeed web0 1`;
-  const isThrottled = async () => (await lab.exec(host, ['sh', '-c', throttle])).code === 0;
-  const { ended } = await guest.beginMigration(peer, host, isThrottled);
+  // The guest is so small that its migration would otherwise complete before the cut.
+  const passMigrationData = await dropMigrationData(lab);
+  const isSending = async () =>
+    (await lab.exec(host, ['virsh', 'domjobinfo', 'web0'])).stdout.includes('Memory processed');
+  const { ended } = await guest.beginMigration(peer, host, isSending);
   await lab.cut(peer, 'lan1');
   await guest.drbd.when(host, 'continuing alone', /ro:Primary\/Unknown ds:UpToDate\/Outdated C r/);
   expect(await guest.drbd.state(peer)).toContain('ro:Secondary/Unknown ds:Outdated/');
+  await passMigrationData();
   await ended;
   await guest.runsOn(host);
   await guest.ticks();
@@ -73,7 +76,6 @@ test('the replication link fails during a migration: the guest stays, and no nod
   await guest.settled(host);
   expect(await shell(peer, 'dmesg')).not.toContain('Split-Brain');
   // The reconnection must have ended the target's suspension.
-  await shell(host, 'virsh migrate-setspeed web0 1000');
   await guest.migrate(peer);
   await guest.settled(peer);
   await guest.ticks();
