@@ -2,6 +2,7 @@
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { commandLine } from '#src/conditions/step.ts';
 import { until } from '#test/lab/until.ts';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 import {
   boot,
   createVmCluster,
@@ -53,6 +54,7 @@ beforeAll(async () => {
   await Promise.all(lab.nodes.map((node) => startPicket(lab, node)));
   await runsOn('n1');
 });
+skipAfterFailure();
 afterEach(async ({ task }) => {
   if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
 });
@@ -110,8 +112,10 @@ test('the commands in status overwrite the discarded copy', async () => {
   const { advice = [] } = await statusWhen(lab, 'n1', 'advice', (status) =>
     (status.advice ?? []).some(isSplit),
   );
-  for (const step of advice.find(isSplit)?.steps ?? [])
-    if (step.command[0] === 'drbdadm') await shell(step.on ?? '', commandLine(step));
+  const steps = advice.find(isSplit)?.steps.filter(({ command }) => command[0] === 'drbdadm') ?? [];
+  // Status joins a node's commands with semicolons, because DRBD 8.4 refuses to disconnect a resource that is StandAlone.
+  for (const [node = '', own] of Map.groupBy(steps, ({ on }) => on))
+    await shell(node, own.map(commandLine).join('; '));
   await drbd.when('n1', 'a completed resync', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
   await statusWhen(lab, 'n1', 'no split brain', (status) => !(status.advice ?? []).some(isSplit));
   await until(

@@ -1,25 +1,22 @@
 /** Guests on a real NFS server: storage that hangs on one host, and the locks of a dead host. Each test continues from the previous one. */
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { createControlClient } from '#src/api/client.ts';
 import type { StatusDocument } from '#src/api/types/status.ts';
 import { followEvents } from '#test/lab/control.ts';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 import { lastConsoles, statusWhen, WAIT_MS } from './cluster.ts';
 import { createNfsGuests, GUESTS, type NfsGuests } from './nfs-guests.ts';
 
 type Condition = NonNullable<StatusDocument['conditions']>[number];
 
 let guests: NfsGuests;
-let isBroken = false;
 
 beforeAll(async () => {
   guests = await createNfsGuests();
 });
-beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+skipAfterFailure();
 afterEach(async ({ task }) => {
-  if (task.result?.state === 'fail') {
-    isBroken = true;
-    console.error(await lastConsoles(guests.lab));
-  }
+  if (task.result?.state === 'fail') console.error(await lastConsoles(guests.lab));
   expect(await guests.damage()).toEqual([]);
 });
 afterAll(async () => guests?.lab.destroy());

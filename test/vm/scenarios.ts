@@ -1,5 +1,6 @@
 /** Shared by all tests of a guest on DRBD: the lab, skipping after a failure, and the check for a second copy. */
-import { afterAll, afterEach, beforeAll, beforeEach, expect } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect } from 'vitest';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 import type { VmCluster } from './cluster.ts';
 import type { DesignName } from './designs.ts';
 import { createDrbdGuest, type DrbdGuest } from './drbd-guest.ts';
@@ -26,18 +27,13 @@ export function defineScenarios(
   settings: Partial<VmCluster> = {},
 ): void {
   let guest: DrbdGuest | undefined;
-  /** After a failure, the following tests would start from the wrong state and wait for minutes. */
-  let isBroken = false;
   beforeAll(async () => {
     guest = await createDrbdGuest(design, undefined, settings);
     made(guest);
   });
-  beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+  skipAfterFailure();
   afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail') {
-      isBroken = true;
-      console.error(await guest?.findings());
-    }
+    if (task.result?.state === 'fail') console.error(await guest?.findings());
     expect((await guest?.doubles())?.filter((line) => !isExpected(line)) ?? []).toEqual([]);
   });
   afterAll(async () => guest?.lab.destroy());

@@ -1,8 +1,9 @@
 /** The storage commands on real LVM, DRBD and libvirt. Each test continues from the state that the previous one left. */
 import { readFile } from 'node:fs/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { brokenCounts } from '#test/lab/guest-hosts.ts';
 import { until } from '#test/lab/until.ts';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 import {
   asOperator,
   consoleOf,
@@ -45,16 +46,12 @@ export function defineStorageScenarios(
   execute: (lab: VmLab, command: string) => Promise<unknown> = asOperator,
 ): StorageLab {
   let lab: VmLab;
-  let isBroken = false;
   beforeAll(async () => {
     lab = await createBareHosts();
   });
-  beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+  skipAfterFailure();
   afterEach(async ({ task }) => {
-    if (task.result?.state === 'fail') {
-      isBroken = true;
-      console.error(await lastConsoles(lab));
-    }
+    if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
     expect(brokenCounts('web0', await consoleOf(lab, 'web0'))).toEqual([]);
   });
   afterAll(() => lab?.destroy());

@@ -1,6 +1,6 @@
 /** Three hosts with a pool on CephFS and an adopted guest on RBD. Ceph runs on a fourth host. Each test continues from the previous one. */
 import { copyFile, readFile, writeFile } from 'node:fs/promises';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { BMC_USER } from '#test/lab/bmc.ts';
 import { CEPH_PACKAGES, CEPHFS_PACKAGES, type Ceph, startCeph } from '#test/lab/ceph.ts';
 import { type DirectoryPool, directoryPool } from '#test/lab/directory-pool.ts';
@@ -10,6 +10,7 @@ import { PASSWORD } from '#test/lab/picket.ts';
 import { openSsh } from '#test/lab/ssh.ts';
 import { createSystemdHosts, type SystemdHosts, systemdMissing } from '#test/lab/systemd-hosts.ts';
 import { installPackages } from '#test/runner/packages.ts';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 
 const missing = (await systemdMissing()) ?? (await libvirtMissing());
 const NODES = ['n1', 'n2', 'n3'];
@@ -20,7 +21,6 @@ const DEADLINE = 400_000;
 let hosts: SystemdHosts;
 let ceph: Ceph;
 let pool: DirectoryPool;
-let isBroken = false;
 const shell = (node: string, lines: string) => hosts.shell(node, lines, { timeout: DEADLINE });
 
 function bmcOptions(...nodes: string[]): string {
@@ -70,9 +70,8 @@ describe.skipIf(
       statusWhen: (...args) => hosts.statusWhen(...args, DEADLINE),
     });
   }, 600_000);
-  beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+  skipAfterFailure();
   afterEach(async ({ task }) => {
-    isBroken ||= task.result?.state === 'fail';
     if (task.result?.state === 'fail') console.error(await hosts.lastOutput());
   });
   afterAll(() => hosts?.lab.destroy());
