@@ -52,6 +52,9 @@ export function createRaidParser(): (mdstat: string) => readonly RaidFault[] {
       complete.set(name, inUse);
       if (failed.length === 0) return [];
     }
+    // The array may already be degraded at the first reading.
+    if (!complete.has(name) && inUse.length + failed.length === slots)
+      complete.set(name, [...inUse, ...failed]);
     const missing = (complete.get(name) ?? []).filter((one) => !namesOf(members).includes(one));
     // A spare is assigned to its slot when the rebuild is queued, which may be long before it starts.
     const isRebuilding = isDegraded && inUse.length >= slots;

@@ -97,9 +97,12 @@ describe('/proc/mdstat', () => {
     expect(createRaidParser()(text)).toMatchObject([{ name: 'md1', ...fault }]);
   });
 
-  test('names a member that has disappeared', () => {
+  test.each([
+    ['was working', HEALTHY],
+    ['had already failed at the first reading', FAILED],
+  ])('names a member that has disappeared, and %s', (_, first) => {
     const parse = createRaidParser();
-    parse(HEALTHY);
+    parse(first);
     expect(parse(PULLED)[0]?.problem).toBe('md1 is degraded (1 of 2 members working; sdb1 missing)');
   });
 });
