@@ -1,6 +1,5 @@
 /** `picket drbd use-data` discards the newer copy, and its host returns. The kernel's DRBD then reports a split brain. */
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { commandLine } from '#src/conditions/step.ts';
 import { until } from '#test/lab/until.ts';
 import { skipAfterFailure } from '#test/runner/sequence.ts';
 import {
@@ -113,9 +112,12 @@ test('the commands in status overwrite the discarded copy', async () => {
     (status.advice ?? []).some(isSplit),
   );
   const steps = advice.find(isSplit)?.steps.filter(({ command }) => command[0] === 'drbdadm') ?? [];
-  // Status joins a node's commands with semicolons, because DRBD 8.4 refuses to disconnect a resource that is StandAlone.
-  for (const [node = '', own] of Map.groupBy(steps, ({ on }) => on))
-    await shell(node, own.map(commandLine).join('; '));
+  for (const { on = '', command } of steps) {
+    const { code, stderr } = await lab.exec(on, command, { timeout: WAIT_MS });
+    // DRBD 8.4 refuses to disconnect a resource that is already StandAlone, as the runbook explains.
+    const wasDisconnected = command.includes('disconnect') && stderr.includes('unknown connection');
+    if (!wasDisconnected) expect(code, `${command.join(' ')} on ${on}: ${stderr}`).toBe(0);
+  }
   await drbd.when('n1', 'a completed resync', /cs:Connected .* ds:UpToDate\/UpToDate C r/);
   await statusWhen(lab, 'n1', 'no split brain', (status) => !(status.advice ?? []).some(isSplit));
   await until(
