@@ -30,11 +30,11 @@ interface Member {
 const PERCENT_STEP = 10;
 
 /**
- * Returns a function that parses successive readings. It remembers the members of complete arrays, because udev removes
- * an unplugged disk from its array, and the kernel then no longer names that disk.
+ * Returns a function that parses successive readings. It remembers the members of each array, because udev removes an
+ * unplugged disk from its array, and the kernel then no longer names that disk.
  */
 export function createRaidParser(): (mdstat: string) => readonly RaidFault[] {
-  const complete = new Map<string, readonly string[]>();
+  const knownMembers = new Map<string, readonly string[]>();
 
   function faultsOf(entry: string): readonly RaidFault[] {
     // An inactive array is either a container or not in use.
@@ -49,13 +49,13 @@ export function createRaidParser(): (mdstat: string) => readonly RaidFault[] {
     const [, slots = 0, working = 0] = (/ \[(\d+)\/(\d+)\] \[[U_]+\]/.exec(entry) ?? []).map(Number);
     const isDegraded = working < slots;
     if (!isDegraded && status === 'active') {
-      complete.set(name, inUse);
+      knownMembers.set(name, inUse);
       if (failed.length === 0) return [];
     }
     // The array may already be degraded at the first reading.
-    if (!complete.has(name) && inUse.length + failed.length === slots)
-      complete.set(name, [...inUse, ...failed]);
-    const missing = (complete.get(name) ?? []).filter((one) => !namesOf(members).includes(one));
+    if (!knownMembers.has(name) && inUse.length + failed.length === slots)
+      knownMembers.set(name, [...inUse, ...failed]);
+    const missing = (knownMembers.get(name) ?? []).filter((one) => !namesOf(members).includes(one));
     // A spare is assigned to its slot when the rebuild is queued, which may be long before it starts.
     const isRebuilding = isDegraded && inUse.length >= slots;
     const progress = / recovery = *(\d+)\.\d%/.exec(entry)?.[1];
