@@ -1,7 +1,8 @@
 /** A directory pool on the kernel's NFS server, for the pair that `picket init` sets up. Each test continues from the previous one. */
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { type DirectoryPool, directoryPool } from '#test/lab/directory-pool.ts';
 import { WITNESS } from '#test/lab/lab.ts';
+import { skipAfterFailure } from '#test/runner/sequence.ts';
 import { asOperator, createBareHosts, initCluster, shell } from './bare-hosts.ts';
 import { lastConsoles, statusWhen, together, WAIT_MS } from './cluster.ts';
 import type { VmLab } from './lab.ts';
@@ -12,7 +13,6 @@ const SHORT_LEASE = 30;
 
 let lab: VmLab;
 let pool: DirectoryPool;
-let isBroken = false;
 
 beforeAll(async () => {
   lab = await createBareHosts({ thirdHost: true });
@@ -27,9 +27,8 @@ beforeAll(async () => {
     statusWhen: (...args) => statusWhen(lab, ...args),
   });
 });
-beforeEach(({ skip }) => skip(isBroken, 'an earlier test has failed'));
+skipAfterFailure();
 afterEach(async ({ task }) => {
-  isBroken ||= task.result?.state === 'fail';
   if (task.result?.state === 'fail') console.error(await lastConsoles(lab));
 });
 afterAll(() => lab?.destroy());
