@@ -449,7 +449,7 @@ export function createWorldFrom(
     now,
     left(node) {
       fencing.left(node);
-      if (judgesTakeover) history.left(node);
+      if (judgesTakeover && hasDrbd(node)) history.left(node);
     },
   });
   const storageFaults = new Map<number, Millis>();
@@ -461,7 +461,7 @@ export function createWorldFrom(
   const isEvacuated = (node: number): boolean => requests.lastEvacuation(node) >= now();
   const history = createPairHistory({
     config,
-    hosts,
+    hosts: hosts.slice(0, 2),
     network,
     now,
     hasWitness,

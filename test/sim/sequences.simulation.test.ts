@@ -9,7 +9,7 @@ import { initXml } from '../../tools/sim/init-config.ts';
 const SAMPLE = Array.from({ length: 300 }, (_, seed) => randomSequence(seed));
 
 test('most random sequences use the recommended setup', () => {
-  expect(SAMPLE.filter(({ setup }) => setup === 'recommended').length).toBeGreaterThan(200);
+  expect(SAMPLE.filter(({ setup }) => setup === 'recommended').length).toBeGreaterThan(150);
 });
 
 describe('the text of a sequence', () => {
@@ -24,7 +24,8 @@ describe('the text of a sequence', () => {
     ['pdu 1 cords', 'cords requires a node'],
     ['pdu 1 cable:1', 'cable takes no node'],
     ['pdu 1 reset:1/5', 'reset takes no duration'],
-    ['pdu 1 cords:3', '"cords:3" is not a step'],
+    ['pdu 1 cords:3', 'cords:3 is impossible in the setup pdu'],
+    ['pdu 1 cords:one', '"cords:one" is not a step'],
   ])('is rejected if it is "%s"', (text, message) => {
     expect(() => parseSequence(text)).toThrow(message);
   });

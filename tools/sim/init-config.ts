@@ -12,14 +12,15 @@ const PDU: PduAnswers = {
   isConfigured: false,
 };
 
-export function initXml({ cable, witness, watchdog, pdu, guests }: Wiring): string {
+export function initXml(wiring: Wiring): string {
+  const { cable, witness, watchdog, pdu, thirdHost } = wiring;
   const fencesItself = watchdog === 'fallback';
   const methods = [{ agent: FENCE_PROGRAM, attributes: {} }];
   const text = clusterText({
     name: 'pair',
     links: cable ? ['lan', 'cable'] : ['lan'],
     replicationLink: cable ? 'cable' : undefined,
-    nodes: NODES.map((id) => ({
+    nodes: (thirdHost ? [...NODES, 3] : NODES).map((id) => ({
       name: `node${id}`,
       ips: [`10.20.0.${id}`, `10.30.0.${id}`],
       bmc: { ip: `10.20.1.${id}`, user: 'picket', password: 'secret', methods },
@@ -31,5 +32,5 @@ export function initXml({ cable, witness, watchdog, pdu, guests }: Wiring): stri
     watchdog: fencesItself,
     bmcWatchdog: watchdog !== 'none',
   });
-  return text.replace(/(<rm\b[^>]*)\/>/, `$1>${guestsXml(guests)}</rm>`);
+  return text.replace(/(<rm\b[^>]*)\/>/, `$1>${guestsXml(wiring)}</rm>`);
 }

@@ -17,6 +17,10 @@ export interface Wiring {
   readonly pdu?: boolean;
   /** The guests alternate between the hosts. */
   readonly guests: number;
+  /** One more guest has no DRBD disk, and may run only on node1. */
+  readonly pinned?: boolean;
+  /** A third host has joined, but has no copies, as during a server replacement. Only the sequences support this. */
+  readonly thirdHost?: boolean;
 }
 
 export const AS_IN_THE_GUIDE: Wiring = { cable: true, witness: false, watchdog: 'bmc', guests: 2 };
@@ -43,13 +47,18 @@ export function pairXml(wiring: Wiring): string {
   return wiring.withoutLease ? xml.replace('<watchdog/>', '<watchdog timeout="10s"/>') : xml;
 }
 
-export function guestsXml(guests: number): string {
+export function guestsXml({ guests, pinned, thirdHost }: Wiring): string {
+  const vm = (name: string): string => `<simguest name="${name}" memory="${GUEST_MIB}" bridge="br${LAN}"/>`;
   const guest = (name: string): string =>
-    `<service name="${name}"><drbd name="${name}" resource="${name}"/><simguest name="${name}" memory="${GUEST_MIB}" bridge="br${LAN}"/></service>`;
-  return Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)).join('\n    ');
+    `<service name="${name}"${thirdHost ? ' nodes="node1 node2"' : ''}><drbd name="${name}" resource="${name}"/>${vm(name)}</service>`;
+  return [
+    ...Array.from({ length: guests }, (_, index) => guest(`guest${index + 1}`)),
+    ...(pinned ? [`<service name="pinned" nodes="node1">${vm('pinned')}</service>`] : []),
+  ].join('\n    ');
 }
 
-function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
+function currentXml(wiring: Wiring): string {
+  const { cable, witness, watchdog, pdu } = wiring;
   const node = (id: number): string => `<clusternode name="node${id}" nodeid="${id}">
       <address link="lan" ip="10.20.0.${id}"/>${cable ? `<address link="cable" ip="10.30.0.${id}"/>` : ''}
       <fence>
@@ -68,7 +77,7 @@ function currentXml({ cable, witness, watchdog, guests, pdu }: Wiring): string {
   </clusternodes>
   <fencedevices>${NODES.map(device).join('')}${pdu ? PDU_DEVICE : ''}</fencedevices>
   <rm read_as="picket">
-    ${guestsXml(guests)}
+    ${guestsXml(wiring)}
   </rm>
 </cluster>
 `;

@@ -2,7 +2,7 @@
 import type { Millis } from '#src/host/ports.ts';
 import type { Action } from '#src/sim/action.ts';
 import type { DiskSpeed } from '#src/sim/data-disks.ts';
-import { CABLE, NODES } from './config.ts';
+import { CABLE } from './config.ts';
 import type { Pair } from './pair.ts';
 import { PORTS, type Port } from './switch.ts';
 import { type Limit, type Trial, UNAFFECTED } from './trial.ts';
@@ -50,7 +50,7 @@ export const pullCords = applies(
 const powerOn = applies((node) => ({ kind: 'power-on', node }));
 
 export function setCable({ world }: Pair, mode: 'up' | 'no-carrier'): void {
-  for (const node of NODES) world.apply({ kind: 'interface', node, link: CABLE, mode });
+  for (const { id: node } of world.hosts) world.apply({ kind: 'interface', node, link: CABLE, mode });
 }
 
 /** The port of `node` returns first, and that of its peer last. */

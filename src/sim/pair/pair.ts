@@ -5,7 +5,7 @@ import { readSimulationConfig } from '#src/sim/scenario/config.ts';
 import { createWorldFrom, type MorePrograms } from '#src/sim/world.ts';
 import type { World } from '#src/sim/world-type.ts';
 import { type Client, connectClient } from './client.ts';
-import { GUEST_MIB, NODES, pairXml, type Wiring } from './config.ts';
+import { GUEST_MIB, pairXml, type Wiring } from './config.ts';
 import { createSwitch, type Switch } from './switch.ts';
 
 export interface Pair {
@@ -89,7 +89,8 @@ export function createPair(
   }
 
   async function start(): Promise<Client> {
-    for (const id of NODES) world.memory.set(id, { capacityMiB: (wiring.guests + 1) * GUEST_MIB });
+    for (const { id } of world.hosts)
+      world.memory.set(id, { capacityMiB: (config.services.length + 1) * GUEST_MIB });
     world.powerOnAll();
     await until('"Failover ready"', isReady, SETUP_MS);
     for (const [index, { id: service }] of config.services.entries()) {

@@ -1,6 +1,6 @@
 /** The switch of the reference pair, which connects the hosts, their BMCs, the router, the witness and the client. */
 import type { World } from '#src/sim/world-type.ts';
-import { LAN, NODES } from './config.ts';
+import { LAN } from './config.ts';
 
 export type Port = `host${number}` | `bmc${number}` | 'router' | 'witness';
 /** A `blocking` port has a carrier, but spanning tree does not let it forward yet. */
@@ -24,16 +24,20 @@ export function createSwitch(world: World): Switch {
     world.apply({ kind: 'interface', node, link: LAN, mode });
     world.apply({ kind: 'ping-target', node, up: reaches('router') });
     world.apply({ kind: 'witness', node, up: reaches('witness') });
-    for (const target of NODES)
+    for (const { id: target } of world.hosts)
       world.apply({ kind: 'device-path', node: target, by: node, up: reaches(`bmc${target}`) });
   }
 
   return {
     set(port, state) {
       states.set(port, state);
-      if (forwards('host1') && forwards('host2')) world.network.heal();
-      else world.network.cut(1, 2, { link: LAN });
-      for (const node of NODES) connect(node);
+      const nodes = world.hosts.map(({ id }) => id);
+      const isCut = (one: number, other: number): boolean =>
+        !forwards(`host${one}`) || !forwards(`host${other}`);
+      const pairs = nodes.flatMap((one) => nodes.flatMap((other) => (one < other ? { one, other } : [])));
+      if (pairs.some(({ one, other }) => !isCut(one, other))) world.network.heal();
+      for (const { one, other } of pairs) if (isCut(one, other)) world.network.cut(one, other, { link: LAN });
+      for (const node of nodes) connect(node);
     },
     forwards,
   };

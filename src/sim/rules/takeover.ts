@@ -68,7 +68,7 @@ export function createTakeover(deps: TakeoverDeps): Takeover {
 
   return {
     sample() {
-      for (const { id } of config.nodes) {
+      for (const { id } of config.nodes.slice(0, 2)) {
         if (isReplaceable(id)) replaceableAt.set(id, now());
         const hasPeer = history.areLinked() && isManaged(host(3 - id));
         const isVoteless = isManaged(host(id)) ? !canStore(host(id)) : deps.hasLostVote(id);
@@ -85,7 +85,7 @@ export function createTakeover(deps: TakeoverDeps): Takeover {
     ofFence: (target) => ofFence(target, now() - FENCE_MS),
     ofSelfFence(node) {
       const since = now() - RESET_MS;
-      if (!host(node).answers) return 'justified';
+      if (node > 2 || !host(node).answers) return 'justified';
       if (host(node).hasLostFeeder() && history.lastUnmanaged(node) >= since) return 'lost-feeder';
       // Only the daemon can resume these guests, and their lease would prevent a takeover indefinitely.
       if ((abandonedAt.get(node) ?? -Infinity) >= since) return 'suspended-guests';

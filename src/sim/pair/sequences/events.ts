@@ -4,7 +4,6 @@ import type { Action, DiskMode } from '#src/sim/action.ts';
 import type { DiskSpeed } from '#src/sim/data-disks.ts';
 import { isManaged } from '#src/sim/rules/pair-history.ts';
 import type { WorkingResets } from '#src/sim/watchdog.ts';
-import { NODES } from '../config.ts';
 import { pullCords, repairDataDisk, setCable, setDataDisk } from '../faults.ts';
 import type { Pair } from '../pair.ts';
 import { PORTS, type Port } from '../switch.ts';
@@ -27,9 +26,9 @@ export interface PairEvent {
 export const BOOT_MS: Millis = 40_000;
 const FOREVER: Millis = 36_000_000;
 
-function rewire({ lan, active }: Site): void {
+function rewire({ world, lan, active }: Site): void {
   const faultOf = (port: Port): string => port.replace('host', 'lan').replace(/\d/, ':$&');
-  for (const port of PORTS) {
+  for (const port of world.hosts.length > 2 ? ([...PORTS, 'host3', 'bmc3'] as const) : PORTS) {
     const isUp = !active.has('switch') && !active.has(faultOf(port));
     if (isUp !== lan.forwards(port)) lan.set(port, isUp ? 'forwarding' : 'down');
   }
@@ -44,15 +43,17 @@ function applies(action: (node: number) => Action): PairEvent['begin'] {
   return ({ world }, node) => world.apply(action(node));
 }
 
-/** The operator uses the target's peer if its daemon responds. */
+/** The operator uses another host if its daemon responds. */
 function commands(action: (node: number, target: number) => Action): PairEvent['begin'] {
   return ({ world }, target) =>
-    world.apply(action(isManaged(world.host(3 - target)) ? 3 - target : target, target));
+    world.apply(
+      action(world.hosts.find((host) => host.id !== target && isManaged(host))?.id ?? target, target),
+    );
 }
 
-function onBoth(act: PairEvent['begin']): PairEvent['begin'] {
+function onAll(act: PairEvent['begin']): PairEvent['begin'] {
   return (site) => {
-    for (const node of NODES) act(site, node);
+    for (const { id } of site.world.hosts) act(site, id);
   };
 }
 
@@ -81,8 +82,12 @@ function resetsBy(weight: number, by: WorkingResets): PairEvent {
   return {
     weight,
     isGlobal: true,
-    begin: onBoth(applies((node) => ({ kind: 'watchdog-resets', node, by }))),
+    begin: onAll(applies((node) => ({ kind: 'watchdog-resets', node, by }))),
   };
+}
+
+function guestOn({ drbd, where }: Site['world'], node: number): string | undefined {
+  return drbd.devices.flatMap(({ services }) => services).find((id) => where(id).includes(node));
 }
 
 const killDaemon = applies((node) => ({ kind: 'kill-daemon', node, restart: false }));
@@ -92,7 +97,7 @@ const reset = applies((node) => ({ kind: 'reset', node }));
 export const EVENTS = {
   crash: { weight: 5, begin: applies((node) => ({ kind: 'pause', node, ms: FOREVER })) },
   reset: { weight: 2, begin: reset },
-  blackout: { weight: 2, isGlobal: true, begin: onBoth(reset) },
+  blackout: { weight: 2, isGlobal: true, begin: onAll(reset) },
   cords: { weight: 6, begin: pullCords, undo: powerOn },
   /** The host powers off and cannot boot, but its BMC works. */
   mainboard: {
@@ -105,6 +110,14 @@ export const EVENTS = {
       site.setBootTime(node, BOOT_MS);
       site.world.host(node).powerOff('fence');
       powerOn(site, node);
+    },
+  },
+  'guest-crash': {
+    weight: 2,
+    begin({ world }, node) {
+      const service = guestOn(world, node);
+      if (service !== undefined)
+        world.apply({ kind: 'crash', service, resource: service.replace(/^\w+:/, '') });
     },
   },
   cable: {
@@ -132,7 +145,14 @@ export const EVENTS = {
   'witness-slow': witnessDisk(2, 2_000),
   'witness-very-slow': witnessDisk(1, 8_000),
   daemon: { weight: 5, begin: killDaemon, undo: startDaemon },
-  daemons: { weight: 3, isGlobal: true, begin: onBoth(killDaemon), undo: onBoth(startDaemon) },
+  daemons: { weight: 3, isGlobal: true, begin: onAll(killDaemon), undo: onAll(startDaemon) },
+  'daemon-hangs': {
+    weight: 3,
+    begin: applies((node) => ({ kind: 'stop-daemon', node, ms: FOREVER })),
+    undo({ world }, node) {
+      if (!world.host(node).paused) world.host(node).wake();
+    },
+  },
   'daemon-crash': { weight: 2, begin: applies((node) => ({ kind: 'kill-daemon', node, restart: true })) },
   feeder: { weight: 2, begin: ({ world }, node) => world.host(node).killFeeder() },
   'dead-watchdogs': resetsBy(2, 'software'),
@@ -150,7 +170,7 @@ export const EVENTS = {
   migrate: {
     weight: 4,
     begin({ world }, node) {
-      const service = world.config.services.find(({ id }) => world.where(id).includes(node))?.id;
+      const service = guestOn(world, node);
       if (service !== undefined)
         world.apply({ kind: 'operator', node, verb: 'migrate', service, target: 3 - node });
     },
@@ -161,7 +181,7 @@ export const EVENTS = {
   load: {
     weight: 0,
     isGlobal: true,
-    begin: onBoth(({ world }, node) => {
+    begin: onAll(({ world }, node) => {
       world.drbd.setResyncTime(30_000);
       for (const { id: service } of world.config.services)
         world.apply({ kind: 'behave', service, node, operation: 'migrate', manner: 'slow' });

@@ -1,9 +1,8 @@
 /** Generates a sequence of two to four events from a seed. */
 import type { Millis } from '#src/host/ports.ts';
 import { createDice } from '#src/sim/random.ts';
-import { NODES } from '../config.ts';
 import { EVENTS, type EventName } from './events.ts';
-import { SETUPS, type Sequence, type SequenceStep } from './sequence.ts';
+import { SETUPS, type Sequence, type SequenceStep, subjectsOf } from './sequence.ts';
 
 /** An event occurs together with the previous one, during the reaction to it, or in the resulting state. */
 const LONGEST_PAUSES: readonly Millis[] = [1_000, 8_000, 25_000, 70_000, 70_000];
@@ -13,7 +12,7 @@ const RESOLUTION_MS: Millis = 200;
 export function randomSequence(seed: number): Sequence {
   const dice = createDice(seed).fork();
   const setup = dice.chance(0.8)
-    ? 'recommended'
+    ? dice.pick(['recommended', 'recommended', 'recommended', 'recommended', 'pinned', 'third-host'] as const)
     : dice.pick(['no-witness', 'no-self-fencing', 'pdu'] as const);
   const events = (Object.keys(EVENTS) as EventName[])
     .filter((name) => SETUPS[setup].witness || !name.startsWith('witness'))
@@ -29,7 +28,7 @@ export function randomSequence(seed: number): Sequence {
     return {
       after: index === 0 ? 0 : time(LONGEST_PAUSES),
       event,
-      node: 'isGlobal' in EVENTS[event] ? undefined : dice.pick(NODES),
+      node: 'isGlobal' in EVENTS[event] ? undefined : dice.pick(subjectsOf(setup, event)),
       lasts: isUndone ? 1_000 + time(LONGEST_FAULTS) : undefined,
     };
   });

@@ -41,7 +41,7 @@ export async function runSequence(
   };
   const outcome = await outcomeOf(site.world, async () => {
     const client = await site.start();
-    for (const node of NODES) site.setBootTime(node, BOOT_MS);
+    for (const { id } of site.world.hosts) site.setBootTime(id, BOOT_MS);
     await runSteps(site, steps);
     for (const { event } of steps) count(event);
     await site.run(DETECTION_MS);

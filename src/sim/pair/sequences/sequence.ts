@@ -3,11 +3,13 @@
  * setup and the seed. The cable then fails for 60 s, and 15 s into that fault the cords of node1 are pulled permanently.
  */
 import type { Millis } from '#src/host/ports.ts';
-import { AS_IN_THE_GUIDE, RECOMMENDED, type Wiring } from '../config.ts';
+import { AS_IN_THE_GUIDE, NODES, RECOMMENDED, type Wiring } from '../config.ts';
 import { EVENTS, type EventName } from './events.ts';
 
 export const SETUPS = {
   recommended: RECOMMENDED,
+  pinned: { ...RECOMMENDED, pinned: true },
+  'third-host': { ...RECOMMENDED, thirdHost: true },
   'no-self-fencing': { ...RECOMMENDED, watchdog: 'bmc' },
   'no-witness': AS_IN_THE_GUIDE,
   pdu: { ...AS_IN_THE_GUIDE, pdu: true },
@@ -30,6 +32,11 @@ export interface Sequence {
 
 export class SequenceError extends Error {}
 
+/** The third host has neither data disks nor guests. */
+export function subjectsOf(setup: Sequence['setup'], event: EventName): readonly number[] {
+  return setup === 'third-host' && !/^(data-|guest-|migrate)/.test(event) ? [...NODES, 3] : NODES;
+}
+
 export function labelOf({ event, node }: Pick<SequenceStep, 'event' | 'node'>): string {
   return node === undefined ? event : `${event}:${node}`;
 }
@@ -46,12 +53,17 @@ export function printSequence({ setup, seed, steps }: Sequence): string {
 export function parseSequence(text: string): Sequence {
   const [setup = '', seed = '', ...steps] = text.match(/(\+\S+\s+)?\S+/g) ?? [];
   if (!/^\d+$/.test(seed)) throw new SequenceError('a sequence must begin with a setup and a seed');
-  return { setup: keyOf(SETUPS, setup, 'setup'), seed: Number(seed), steps: steps.map(parseStep) };
+  const sequence = { setup: keyOf(SETUPS, setup, 'setup'), seed: Number(seed), steps: steps.map(parseStep) };
+  const wrong = sequence.steps.find(
+    ({ event, node }) => node !== undefined && !subjectsOf(sequence.setup, event).includes(node),
+  );
+  if (wrong !== undefined) throw new SequenceError(`${labelOf(wrong)} is impossible in the setup ${setup}`);
+  return sequence;
 }
 
 function parseStep(token: string): SequenceStep {
   const [, after = '0', name, node, lasts] =
-    /^(?:\+(\d+(?:\.\d+)?)\s+)?([a-z-]+)(?::([12]))?(?:\/(\d+(?:\.\d+)?))?$/.exec(token) ?? [];
+    /^(?:\+(\d+(?:\.\d+)?)\s+)?([a-z-]+)(?::(\d))?(?:\/(\d+(?:\.\d+)?))?$/.exec(token) ?? [];
   if (name === undefined) throw new SequenceError(`"${token}" is not a step, such as "+15 cords:1/60"`);
   const event = keyOf(EVENTS, name, 'event');
   if ('isGlobal' in EVENTS[event] !== (node === undefined))
