@@ -3,8 +3,14 @@
  * the feeder and the reset timer. A keeper keeps running during a package upgrade, so the layout of its file must not change.
  */
 import { programFile } from '#src/host/installation.ts';
-import type { Clock, Keeper, KeptLease } from '#src/host/ports.ts';
-import { openSharedFile, type ResidentDeps, readTime, writeTime } from '#src/host/resident-process.ts';
+import type { Clock, Keeper, KeeperGrant, KeptLease } from '#src/host/ports.ts';
+import {
+  openSharedFile,
+  type ResidentDeps,
+  readTime,
+  type SharedFile,
+  writeTime,
+} from '#src/host/resident-process.ts';
 import { createSupervisor } from '#src/host/resident-supervisor.ts';
 
 /** The file begins with the revision of the settings, which is 0 while they are absent or being written. */
@@ -16,10 +22,20 @@ const NOTE_BYTES = 4_096;
 const PEER_KEYS = '"peerKeys"';
 const PROGRAM = `import(require('node:url').pathToFileURL(args[0]))`;
 
+/** Only the keeper writes this file. For each peer and direction, it holds a time, written twice to reveal a torn read. */
+function openGrants(runDirectory: string, boot: string): SharedFile {
+  return openSharedFile(`${runDirectory}/watchdog-grants-${boot}`);
+}
+
+function offsetOf({ peer, direction }: KeeperGrant): number {
+  return 32 * peer + (direction === 'given' ? 0 : 16);
+}
+
 export function createKeeper(deps: ResidentDeps): Keeper {
-  const { runDirectory } = deps;
+  const { runDirectory, clock } = deps;
   const supervisor = createSupervisor(deps, 'picket-keeper', `${runDirectory}/watchdog-keeper`);
   let written: string | undefined;
+  let grants: SharedFile | undefined;
   return {
     configure(settings) {
       const text = JSON.stringify(settings ?? null);
@@ -40,6 +56,16 @@ export function createKeeper(deps: ResidentDeps): Keeper {
           supervisor.keepRunning(PROGRAM, () => [programFile('daemon/picket-keeper'), runDirectory]);
       });
     },
+    lastGrant(grant) {
+      const [time, copy] =
+        supervisor.withFile(() => {
+          grants ??= openGrants(runDirectory, grant.boot);
+          return grants.read(new Float64Array(2), offsetOf(grant));
+        }) ?? [];
+      // In doubt, the keeper has just given a grant and has received none.
+      if (time === undefined || time !== copy) return grant.direction === 'given' ? clock.now() : -Infinity;
+      return time === 0 ? -Infinity : time - (clock.origin ?? 0);
+    },
     failure: supervisor.failure,
   };
 }
@@ -50,6 +76,7 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
   const feeder = openSharedFile(`${runDirectory}/watchdog-lease`);
   const reset = openSharedFile(`${runDirectory}/watchdog-reset`);
   let last: { readonly revision: number; readonly settings: unknown } | undefined;
+  let grants: SharedFile | undefined;
 
   /** A daemon with an earlier version does not update the settings. See cluster/quorum/watchdog-note.ts. */
   function isDowngraded(): boolean {
@@ -82,6 +109,15 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
     extend(end, resetAt) {
       if (readTime(reset) > 0) writeTime(reset, resetAt + origin);
       if (readTime(feeder) > 0) writeTime(feeder, end + origin);
+    },
+    record(grant, at) {
+      try {
+        grants ??= openGrants(runDirectory, grant.boot);
+        grants.write(Float64Array.of(at + origin, at + origin), offsetOf(grant));
+        return true;
+      } catch {
+        return false;
+      }
     },
   };
 }

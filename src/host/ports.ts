@@ -394,8 +394,17 @@ export interface Watchdogs {
 export interface Keeper {
   /** Replaces its settings (JSON) before returning, and starts it if necessary. Without settings, it renews nothing. */
   configure(settings: object | undefined): void;
+  /** When the keeper of this boot last exchanged such a grant with the peer, or -Infinity. */
+  lastGrant(grant: KeeperGrant): Millis;
   /** Why the keeper is not running. */
   failure(): string | undefined;
+}
+
+export interface KeeperGrant {
+  /** This host's boot. */
+  readonly boot: string;
+  readonly peer: number;
+  readonly direction: 'given' | 'received';
 }
 
 /** The feeder's lease, as the keeper sees it. Times are monotonic. */
@@ -408,6 +417,8 @@ export interface KeptLease {
   end(): Millis | undefined;
   /** Also postpones the reset in software, if one is scheduled. */
   extend(end: Millis, resetAt: Millis): void;
+  /** Makes the grant known to the daemon. Returns false if that failed. */
+  record(grant: KeeperGrant, at: Millis): boolean;
 }
 
 /** Resets this host in software, even if the daemon hangs or has exited. The methods never throw. */

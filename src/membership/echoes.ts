@@ -16,13 +16,14 @@ export interface Echoing {
   /**
    * Milliseconds since this node received the last heartbeat that it has echoed, or is about to echo, for that boot of
    * the peer. The result is capped at this daemon's uptime, because any echo from a previous daemon is older than that.
+   * The grants of this host's keeper count too.
    */
   silence(peer: NodeId, boot: string): Millis;
 }
 
 export function createEchoing(
   detector: Detector,
-  delegate: Pick<MembershipDelegate, 'unanswered' | 'recordedOff'>,
+  delegate: Pick<MembershipDelegate, 'unanswered' | 'recordedOff' | 'keeperGrantedAt'>,
   clock: Clock,
 ): Echoing {
   const began = clock.now();
@@ -56,7 +57,8 @@ export function createEchoing(
         .flatMap((_, link) => echoes(link, now))
         .filter(({ node, incarnation }) => node === peer && incarnation.boot === boot)
         .map((echo) => arrivalTime(echo, now));
-      return now - Math.max(began, lastEchoed.get(keyOf(peer, boot)) ?? began, ...due);
+      const kept = delegate.keeperGrantedAt?.(peer) ?? began;
+      return now - Math.max(began, kept, lastEchoed.get(keyOf(peer, boot)) ?? began, ...due);
     },
   };
 }

@@ -1,10 +1,10 @@
 /**
- * Answers the keeper of a peer whose daemon is down (cluster/quorum/lease-keeper.ts). The keeper uses the witness's
- * protocol on the heartbeat port, with the same protection against replays.
+ * Answers the keeper of a peer (cluster/quorum/lease-keeper.ts), which uses the witness's protocol with the same protection
+ * against replays. The daemon answers on the heartbeat port, and this host's keeper on its own port.
  */
 import type { Random } from '#src/host/ports.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
-import { createSealer } from '#src/wire/seal.ts';
+import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import { type Voter, witnessKeys } from '#src/wire/witness-keys.ts';
 import type { Member, NodeId } from './types.ts';
@@ -23,15 +23,24 @@ export interface LeaseGrantsDeps {
 /** Returns false if the datagram is not from a keeper. */
 export type LeaseGrants = (packet: Uint8Array, reply: (packet: Uint8Array) => void) => boolean;
 
-export function createLeaseGrants({ self, keys, random, isUpgraded, grant }: LeaseGrantsDeps): LeaseGrants {
-  const sealersOf = (voter: Voter) => ({
-    requests: createSealer(witnessKeys(keys, 'request', voter), random),
-    answers: createSealer(witnessKeys(keys, 'answer', voter), random),
-  });
-  const [peer, witness] = [sealersOf('peer'), sealersOf('witness')];
+export function createLeaseGrants({ keys, isUpgraded, ...deps }: LeaseGrantsDeps): LeaseGrants {
+  const grantsWith = (voter: Voter): LeaseGrants =>
+    answerKeepers(
+      deps,
+      createSealer(witnessKeys(keys, 'request', voter), deps.random),
+      createSealer(witnessKeys(keys, 'answer', voter), deps.random),
+    );
+  const [peer, witness] = [grantsWith('peer'), grantsWith('witness')];
+  return (packet, reply) => peer(packet, reply) || (!isUpgraded() && witness(packet, reply));
+}
+
+export function answerKeepers(
+  { self, random, grant }: Pick<LeaseGrantsDeps, 'self' | 'random' | 'grant'>,
+  requests: Pick<Sealer, 'open'>,
+  answers: Pick<Sealer, 'seal'>,
+): LeaseGrants {
   const guard = createReplayGuard(random);
   return (packet, reply) => {
-    const { requests, answers } = witness.requests.open(packet) && !isUpgraded() ? witness : peer;
     const plain = requests.open(packet);
     const request = plain && decodeWitnessRequest(plain);
     if (request === undefined) return false;

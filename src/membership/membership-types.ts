@@ -70,6 +70,10 @@ export interface MembershipDelegate
   heard?(heartbeat: Heartbeat): void;
   /** Whether the keeper of that boot may renew its lease. See lease-grants.ts. */
   grantsLease?(peer: Member): boolean;
+  /** Whether the ledger shows that boot as running, with no fence in progress. */
+  isRecordedAlive?(peer: Member): boolean;
+  /** When this host's keeper last granted the peer a lease. */
+  keeperGrantedAt?(peer: NodeId): Millis;
   /** Whether no node runs the previous release. */
   isUpgraded?(): boolean;
   /** Whether echoes must be withheld from a peer. */

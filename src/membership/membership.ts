@@ -76,7 +76,8 @@ export class Membership {
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
     this.#missingDaemons = createMissingDaemons(config, this.#now, (id) => {
       const { incarnation } = nodeRecord(this.agreement.ledger, id);
-      const wasRunning = incarnation && delegate.resumes?.() && delegate.grantsLease?.({ id, incarnation });
+      const wasRunning =
+        incarnation && delegate.resumes?.() && delegate.isRecordedAlive?.({ id, incarnation });
       return wasRunning ? incarnation.boot : undefined;
     });
     this.#verdicts = createVerdicts({

@@ -31,6 +31,8 @@ export interface WitnessClientDeps extends Pick<Host, 'datagrams' | 'random' | '
   readonly keys: ClusterKeys;
   /** The view to request the vote for, read every keepalive. If undefined, only reachability is checked. */
   readonly wanted: () => Wish | undefined;
+  /** See WitnessRequest.vouched. */
+  readonly vouched?: () => readonly NodeId[];
   /** Called when a vote is granted, refused or expires, or when the witness's reachability changes. */
   readonly changed: () => void;
   readonly sawEpoch: (number: number) => void;
@@ -39,6 +41,8 @@ export interface WitnessClientDeps extends Pick<Host, 'datagrams' | 'random' | '
 export interface WitnessState {
   /** Whether the witness has responded within the last deadtime. */
   readonly reachable: boolean;
+  /** Whether its last response renewed this node's lease, with or without the vote. */
+  readonly acknowledges: boolean;
   /** Milliseconds since the last response, if there was one. */
   readonly silentFor: Millis | undefined;
   /** The view for which this node holds the vote, and since when (wall clock). */
@@ -62,7 +66,7 @@ export interface WitnessClient {
   granted(epoch: Epoch): boolean;
   /** The former holders that the witness reported with its vote for that view. Empty without a valid vote. */
   formerHolders(epoch: Epoch): readonly FormerHolder[];
-  /** When this node sent the last request that was granted, for any view (monotonic ms). */
+  /** When this node sent the last request that the witness acknowledged, for any view (monotonic ms). */
   grantedAt(): Millis | undefined;
   /**
    * The latest time (monotonic ms) at which the witness may have granted that node a request, as of its last response.
@@ -71,7 +75,7 @@ export interface WitnessClient {
   lastGrantTo(node: NodeId): Millis | undefined;
   /**
    * For how long the witness has certainly granted nothing to a node that is not in that view. The result is 0 unless the
-   * view holds the vote, because only its reservation covers the time since the last response.
+   * view holds the vote and has stopped vouching for the node, because only that covers the time since the last response.
    */
   silence(epoch: Epoch, node: NodeId): Millis;
   useKeys(keys: ClusterKeys): void;
@@ -106,6 +110,9 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   const { self, address, clock, keepalive, deadtime, log } = deps;
   const pending = new Map<number, Pending>();
   const waiters = new Set<() => void>();
+  /** For each node, the sequence number of the last request that vouched for it. */
+  const vouchedIn = new Map<NodeId, number>();
+  let acknowledges = false;
   let requests = requestSealers(deps.keys);
   let answers: Sealer = createSealer(witnessKeys(deps.keys, 'answer'), deps.random);
   let socket: DatagramSocket | undefined;
@@ -141,7 +148,9 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     pending.set(sequence, { wish, witness, at: clock.now() });
     const { id: node, incarnation } = self;
     const vote = wish && { ...wish, lease: 2 * deadtime };
-    const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote });
+    const vouched = (deps.vouched?.() ?? []).filter((id) => !wish?.members.includes(id));
+    for (const id of vouched) vouchedIn.set(id, sequence);
+    const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote, vouched });
     for (const sealer of requests) socket?.send(sealer.seal(plain), address);
   }
 
@@ -175,7 +184,6 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
   }
 
   function accept(epoch: Epoch, { sequence: asked, former }: WitnessAnswer, at: Millis): void {
-    grantedAt = Math.max(at, grantedAt ?? at);
     const order = compareEpochs(epoch, grant?.epoch);
     if (order < 0 || (order === 0 && grant !== undefined && at <= grant.at)) return;
     const isNew = order > 0;
@@ -217,6 +225,8 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     if (holder !== undefined && !isOwn) deps.sawEpoch(holder.number);
     witness = answer.witness;
     const { wish } = request;
+    if (request.witness === witness) acknowledges = answer.granted || answer.vouched === true;
+    if (answer.granted || answer.vouched) grantedAt = Math.max(request.at, grantedAt ?? request.at);
     // Retry if the request did not contain the witness's current name, which was unknown or has changed.
     if (request.witness !== witness) send(wish);
     else if (wish !== undefined && answer.granted) accept(wish.epoch, answer, request.at);
@@ -297,7 +307,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     grantedAt: () => grantedAt,
     lastGrantTo,
     silence(epoch, node) {
-      if (grant === undefined || !granted(epoch)) return 0;
+      if (grant === undefined || !granted(epoch) || grant.sequence <= (vouchedIn.get(node) ?? 0)) return 0;
       return clock.now() - (lastGrantTo(node) ?? grant.heldSince);
     },
     key: () => (isReachable() ? lastKey : undefined),
@@ -308,6 +318,7 @@ export function createWitnessClient(deps: WitnessClientDeps): WitnessClient {
     get state() {
       return {
         reachable: isReachable(),
+        acknowledges: acknowledges && isReachable(),
         silentFor: lastAnswer === undefined ? undefined : clock.now() - lastAnswer,
         grant: grant && { epoch: grant.epoch, since: grant.since },
         holders,

@@ -9,6 +9,7 @@ import { sameJson } from '#src/host/json.ts';
 import {
   type Cancel,
   HostError,
+  type KeeperGrant,
   type KeptLease,
   type Millis,
   type Watchdog,
@@ -88,6 +89,8 @@ export function createSimWatchdog(
   let resetAt: Millis | undefined;
 
   let keeper: { settings: object | undefined } | undefined;
+  const grants = new Map<string, Millis>();
+  const keyOf = ({ peer, direction }: KeeperGrant): string => direction + peer;
 
   /** See host/keeper-process.ts. */
   function configureKeeper(settings: object | undefined): void {
@@ -105,6 +108,10 @@ export function createSimWatchdog(
       extend(end, at) {
         if (feeder !== undefined) feeder.deadline = end;
         if (resetAt !== undefined) scheduleReset(at);
+      },
+      record(grant, at) {
+        grants.set(keyOf(grant), at);
+        return true;
       },
     });
   }
@@ -222,6 +229,7 @@ export function createSimWatchdog(
         configure(settings) {
           if (!life.over) configureKeeper(settings);
         },
+        lastGrant: (grant) => grants.get(keyOf(grant)) ?? -Infinity,
         failure: () => undefined,
       },
       resetTimer: {
@@ -287,6 +295,7 @@ export function createSimWatchdog(
       killed = undefined;
       scheduleReset(undefined);
       keeper = undefined;
+      grants.clear();
       cancelCall();
       endFeeder();
       calls.length = 0;

@@ -2925,6 +2925,9 @@ export namespace picket {
         /** WitnessRequest incarnations. */
         incarnations: picket.Member.$Properties[];
 
+        /** WitnessRequest vouched. */
+        vouched: number[];
+
         /**
          * Encodes the specified WitnessRequest message. Does not implicitly {@link picket.WitnessRequest.verify|verify} messages.
          * @param message WitnessRequest message or plain object to encode
@@ -2972,6 +2975,9 @@ export namespace picket {
 
             /** WitnessRequest incarnations */
             incarnations?: (picket.Member.$Properties[]|null);
+
+            /** WitnessRequest vouched */
+            vouched?: (number[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -3039,6 +3045,9 @@ export namespace picket {
         /** WitnessAnswer peer. */
         peer: number;
 
+        /** WitnessAnswer vouched. */
+        vouched: boolean;
+
         /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @param message WitnessAnswer message or plain object to encode
@@ -3101,6 +3110,9 @@ export namespace picket {
 
             /** WitnessAnswer peer */
             peer?: (number|null);
+
+            /** WitnessAnswer vouched */
+            vouched?: (boolean|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

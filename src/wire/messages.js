@@ -7473,6 +7473,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<number>|null} [members] WitnessRequest members
          * @property {number|null} [lease] WitnessRequest lease
          * @property {Array.<picket.Member.$Properties>|null} [incarnations] WitnessRequest incarnations
+         * @property {Array.<number>|null} [vouched] WitnessRequest vouched
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7500,6 +7501,7 @@ export const picket = $root.picket = (() => {
         const WitnessRequest = function (properties) {
             this.members = [];
             this.incarnations = [];
+            this.vouched = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -7571,6 +7573,14 @@ export const picket = $root.picket = (() => {
         WitnessRequest.prototype.incarnations = $util.emptyArray;
 
         /**
+         * WitnessRequest vouched.
+         * @member {Array.<number>} vouched
+         * @memberof picket.WitnessRequest
+         * @instance
+         */
+        WitnessRequest.prototype.vouched = $util.emptyArray;
+
+        /**
          * Encodes the specified WitnessRequest message. Does not implicitly {@link picket.WitnessRequest.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessRequest
@@ -7603,6 +7613,8 @@ export const picket = $root.picket = (() => {
             if (message.incarnations != null && message.incarnations.length)
                 for (let i = 0; i < message.incarnations.length; ++i)
                     $root.picket.Member.encode(message.incarnations[i], writer.uint32(/* id 8, wireType 2 =*/66).fork(), _depth + 1).ldelim();
+            if (message.vouched != null && message.vouched.length)
+                writer.uint32(/* id 9, wireType 2 =*/74).uint32s(message.vouched);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7717,6 +7729,20 @@ export const picket = $root.picket = (() => {
                         message.incarnations.push($root.picket.Member.decode(reader, reader.size(), $undefined, _depth + 1));
                         continue;
                     }
+                case 9: {
+                        if (wireType === 2) {
+                            if (!(message.vouched && message.vouched.length))
+                                message.vouched = [];
+                            reader.uint32s(message.vouched);
+                            continue;
+                        }
+                        if (wireType !== 0)
+                            break;
+                        if (!(message.vouched && message.vouched.length))
+                            message.vouched = [];
+                        message.vouched.push(reader.uint32());
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -7755,6 +7781,7 @@ export const picket = $root.picket = (() => {
          * @property {Array.<picket.LastGrant.$Properties>|null} [grants] WitnessAnswer grants
          * @property {string|null} [diskFault] WitnessAnswer diskFault
          * @property {number|null} [peer] WitnessAnswer peer
+         * @property {boolean|null} [vouched] WitnessAnswer vouched
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7894,6 +7921,14 @@ export const picket = $root.picket = (() => {
         WitnessAnswer.prototype.peer = 0;
 
         /**
+         * WitnessAnswer vouched.
+         * @member {boolean} vouched
+         * @memberof picket.WitnessAnswer
+         * @instance
+         */
+        WitnessAnswer.prototype.vouched = false;
+
+        /**
          * Encodes the specified WitnessAnswer message. Does not implicitly {@link picket.WitnessAnswer.verify|verify} messages.
          * @function encode
          * @memberof picket.WitnessAnswer
@@ -7937,6 +7972,8 @@ export const picket = $root.picket = (() => {
                 writer.uint32(/* id 16, wireType 2 =*/130).string(message.diskFault);
             if (message.peer != null && $Object.hasOwnProperty.call(message, "peer") && message.peer !== 0)
                 writer.uint32(/* id 17, wireType 0 =*/136).uint32(message.peer);
+            if (message.vouched != null && $Object.hasOwnProperty.call(message, "vouched") && message.vouched !== false)
+                writer.uint32(/* id 18, wireType 0 =*/144).bool(message.vouched);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -8093,6 +8130,15 @@ export const picket = $root.picket = (() => {
                             message.peer = value;
                         else
                             delete message.peer;
+                        continue;
+                    }
+                case 18: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.vouched = value;
+                        else
+                            delete message.vouched;
                         continue;
                     }
                 }

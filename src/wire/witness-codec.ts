@@ -27,6 +27,7 @@ export function encodeWitnessRequest({
   sequence,
   witness,
   vote,
+  vouched = [],
 }: WitnessRequest): Uint8Array {
   return picket.WitnessRequest.encode({
     node,
@@ -37,6 +38,7 @@ export function encodeWitnessRequest({
     members: [...(vote?.members ?? [])],
     lease: vote?.lease ?? 0,
     incarnations: (vote?.incarnations ?? []).map(writeMember),
+    vouched: [...vouched],
   }).finish();
 }
 
@@ -59,6 +61,7 @@ export function decodeWitnessRequest(bytes: Uint8Array): WitnessRequest | undefi
       sequence: readNumber(wire.sequence),
       witness: readName(wire.witness),
       vote,
+      ...(wire.vouched.length > 0 && { vouched: readIds(wire.vouched) }),
     };
   });
 }
@@ -82,6 +85,7 @@ export function encodeWitnessAnswer(answer: WitnessAnswer): Uint8Array {
     uptime: history === undefined ? 0 : Math.max(1, writeAge(history.uptime)),
     grants: (history?.grants ?? []).map((one) => ({ node: one.node, age: writeAge(one.age) })),
     ...(answer.peer && { peer: answer.peer }),
+    ...(answer.vouched && { vouched: true }),
     ...(answer.diskFault && { diskFault: answer.diskFault.slice(0, MAX_FAULT_LENGTH) }),
   }).finish();
 }
@@ -103,6 +107,7 @@ export function decodeWitnessAnswer(bytes: Uint8Array): WitnessAnswer | undefine
       former: wire.former.flatMap(readFormerHolder),
       ...(wire.uptime > 0 && { history: { uptime: wire.uptime, grants } }),
       ...(wire.peer > 0 && { peer: wire.peer }),
+      ...(wire.vouched && { vouched: true as const }),
       ...(wire.diskFault && { diskFault: wire.diskFault }),
     };
   });

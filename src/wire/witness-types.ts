@@ -10,6 +10,8 @@ export interface WitnessRequest {
   /** The random name that the witness chose at startup, as 32 hex digits, or empty if unknown. */
   readonly witness: string;
   readonly vote: VoteWish | undefined;
+  /** The nodes outside the view that the sender still acknowledges, and that the witness may acknowledge too. */
+  readonly vouched?: readonly NodeId[];
 }
 
 /** The view or proposed view for which the vote is requested. */
@@ -41,6 +43,8 @@ export interface WitnessAnswer {
   readonly diskFault?: string | undefined;
   /** The node that answers a keeper. Absent from the witness. */
   readonly peer?: NodeId;
+  /** The holder vouches for the node, so this answer renews its lease as a grant does. It gives no vote. */
+  readonly vouched?: true;
 }
 
 /** When the witness last granted each node a request. A node that is not listed has had no grant for `uptime`. */

@@ -269,6 +269,10 @@ export const CHECKS: readonly Check[] = [
   selfFence('KEEPER UNCOUNTED_GRANT', 'violation'),
   selfFence('KEEPER LATE_SETTINGS', 'violation'),
   selfFence('KEEPER LATE_CLOCK', 'violation'),
+  selfFence('HOSTS', 'safe'),
+  selfFence('HOSTS LATE_RECORD', 'violation'),
+  selfFence('HOSTS STILL_VOUCHING', 'violation'),
+  selfFence('HOSTS OLD_REPORT', 'violation'),
   ...[
     '',
     'NO_NEUTRAL',

@@ -12,13 +12,15 @@
  * | renew, start, stop  | watchdog-policy.ts leaseEnd; watchdog-controller.ts forbidsStart |
  * | check, write, close | host/watchdog-feeder.ts; the kernel's watchdog_dev.c |
  * | keeper's steps      | cluster/quorum/lease-keeper.ts; membership/lease-grants.ts |
+ * | acknowledge, record | cluster/quorum/lease-keeper.ts; host/keeper-process.ts; membership/echoes.ts |
+ * | vouch, withdraw     | membership/witness-client.ts; membership/witness/server.ts |
  * | depend, rely        | cluster/quorum/role-keeper.ts; cluster/quorum/keeper-settings.ts |
  * | take over, fence    | membership/witness/rule.ts; cluster/fencing/self-fence-timeout.ts |
  *
  * Without a lease, the daemon is its own feeder, which is one of these behaviors. Each -D switch disables one rule.
  * README.md lists the switches.
  */
-#ifdef KEEPER   /* The keeper multiplies the number of states. */
+#if defined(KEEPER) || defined(HOSTS)   /* These multiply the number of states. */
 #define LEASE   4
 #define TIMEOUT 2
 #else
@@ -65,6 +67,12 @@ byte kept = 0;        /* the time until the deadline that the keeper is about to
 #else
 #define isReliedOn true
 #endif
+#ifdef HOSTS
+/* The survivor's keeper acknowledges the target too, and so does the witness while the survivor vouches for the target. */
+bool isUnrecorded = false;   /* The keeper has sent an acknowledgment that its daemon cannot see yet. */
+bool isVouchedFor = false;
+byte reported = 0;           /* `granted` as the survivor infers it from the witness's last answer */
+#endif
 #ifdef SOFTWARE
 byte untilReset = LEASE + SOFTWARE * TIMEOUT;   /* the device never fires; see cluster/quorum/software-reset.ts */
 #endif
@@ -75,6 +83,10 @@ byte untilReset = LEASE + SOFTWARE * TIMEOUT;   /* the device never fires; see c
 #define WITNESS_SILENCE (held + LEASE)
 #elif defined(RELEASED_WITNESS)
 #define WITNESS_SILENCE held
+#elif defined(HOSTS) && defined(STILL_VOUCHING)
+#define WITNESS_SILENCE reported
+#elif defined(HOSTS)
+#define WITNESS_SILENCE (isVouchedFor -> 0 : reported)
 #else
 #define WITNESS_SILENCE granted
 #endif
@@ -102,7 +114,11 @@ end:
 #if defined(KEEPER) && !defined(LATE_CLOCK)
        kept = (kept > 0 -> kept - 1 : 0);
 #endif
+#ifdef HOSTS
+       OLDER(reported, NEEDED);
+#else
        if :: isTakenOver -> OLDER(held, NEEDED) :: else fi;
+#endif
 #ifdef SOFTWARE
        untilReset--;
        isReset = (untilReset == 0)
@@ -165,7 +181,29 @@ end:
 #endif
 #endif
 
+#ifdef HOSTS
+  :: d_step { /* acknowledge */
+       !isReset -> known = 0;
+#ifdef LATE_RECORD
+       isUnrecorded = true
+#else
+       echoed = 0
+#endif
+     }
+  :: d_step { isUnrecorded -> isUnrecorded = false; echoed = 0 }   /* record */
+  :: d_step { isVouchedFor = true }   /* vouch */
+  :: d_step { !isReset && isVouchedFor -> granted = 0 }
+  :: d_step { /* withdraw */
+       isVouchedFor -> isVouchedFor = false;
+#ifndef OLD_REPORT
+       reported = granted
+#endif
+     }
+  :: d_step { reported = granted }
+  :: d_step { !isTakenOver -> isTakenOver = true; reported = granted }
+#else
   :: d_step { !isTakenOver -> isTakenOver = true }
+#endif
   :: d_step { /* fence */
        isReliedOn && isTakenOver && YOUNGER(echoed, WITNESS_SILENCE) >= NEEDED;
        assert(isReset || !owns)

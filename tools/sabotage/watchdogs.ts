@@ -7,7 +7,7 @@ export const WATCHDOGS: readonly Sabotage[] = [
     what: 'A host without a daemon renews its lease although no majority acknowledges it.',
     rules: ['S1', 'S2'],
     patches: [
-      { file: 'cluster/quorum/lease-keeper.ts', find: 'if (!answer.granted) return;', replace: '' },
+      { file: 'cluster/quorum/lease-keeper.ts', find: 'if (!answer.granted && !answer.vouched) return;', replace: '' },
     ],
     seeds: 0,
     scenario: 'host-without-a-daemon-is-spared',

@@ -7,7 +7,7 @@ import { isSpared, lastFenceFacts } from '#src/cluster/ledger/records.ts';
 import { includesMember, sameEpoch } from '#src/membership/epoch.ts';
 import { nodeRecord } from '#src/membership/ledger.ts';
 import type { Membership } from '#src/membership/membership.ts';
-import type { Ledger, Member } from '#src/membership/types.ts';
+import type { Ledger, Member, NodeId } from '#src/membership/types.ts';
 import type { Reply, Request } from '#src/wire/frames.ts';
 
 /**
@@ -22,11 +22,24 @@ export function isEchoWithheld(ledger: Ledger, { id, incarnation }: Member): boo
   return lastFenceFacts(ledger, id)?.record.unanswered === true;
 }
 
-/** Whether the keeper of that boot may renew its lease, because no fence of the node is in progress or complete. */
-export function grantsLease(ledger: Ledger, { id, incarnation }: Member): boolean {
+/** Whether the ledger shows that boot as running, with no fence in progress. */
+export function isRecordedAlive(ledger: Ledger, { id, incarnation }: Member): boolean {
   const { standing, incarnation: recorded } = nodeRecord(ledger, id);
   if (recorded?.boot !== incarnation.boot) return false;
   return standing === 'member' || standing === 'held' || isSpared(ledger, id);
+}
+
+/** The node's boot, if that is recorded as off. No process of this host grants it a lease. */
+export function fencedBoot(ledger: Ledger, node: NodeId): string | undefined {
+  const { standing, incarnation } = nodeRecord(ledger, node);
+  return standing === 'fenced' ? incarnation?.boot : undefined;
+}
+
+/** Whether the keeper of that boot may renew its lease. Without quorum, this node is not fencing it. */
+export function grantsLease(ledger: Ledger, keeper: Member, isQuorate: boolean): boolean {
+  return isQuorate
+    ? isRecordedAlive(ledger, keeper)
+    : fencedBoot(ledger, keeper.id) !== keeper.incarnation.boot;
 }
 
 /** Replies only to the coordinator of the locally active view, because the reply is valid only in that view. */

@@ -21,15 +21,15 @@ import {
 } from '#src/cluster/ledger/watchdog-terms.ts';
 import { isWitnessedPair, mayBeWaived, witnessRole } from '#src/cluster/ledger/witness-role.ts';
 import { canReadTimer } from '#src/fencing/agents/device-list.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Cancel, KeeperGrant, Millis } from '#src/host/ports.ts';
 import type { MergeInput } from '#src/membership/agreement.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
 import type { MembershipDelegate } from '#src/membership/membership-types.ts';
 import { judgeQuorum, type QuorumVerdict } from '#src/membership/quorum.ts';
 import type { Epoch, Member, NodeId, View } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
-import { hasMajorityWithHeld } from './held-peers.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
@@ -38,7 +38,7 @@ import { createTimerFeeder } from './timer-feeder.ts';
 import { createQuorumWatch, type QuorumWatch, type QuorumWatchDeps } from './watch.ts';
 import { createWatchdogController, type WatchdogController } from './watchdog-controller.ts';
 import { createWatchdogNotes } from './watchdog-note.ts';
-import { supportOf } from './watchdog-policy.ts';
+import { type Support, supportOf } from './watchdog-policy.ts';
 import { createWatchdogTest } from './watchdog-test.ts';
 
 export interface QuorumControllerDeps
@@ -80,6 +80,8 @@ export interface QuorumController
   votePromised(): boolean;
   /** See ledger/witness-role.ts. */
   isIndependent(): boolean;
+  /** See MembershipDelegate. */
+  keeperGrantedAt(peer: NodeId): Millis;
   /** See ledger/upgrade.ts. */
   isUpgraded(): boolean;
   /** For the coordinator: whether the lost node must fence itself as its published terms state. */
@@ -115,6 +117,7 @@ export function quorumDelegate(
     MembershipDelegate,
     | 'proposing'
     | 'viewStored'
+    | 'keeperGrantedAt'
     | 'votePromised'
     | 'quorate'
     | 'feedsBmc'
@@ -126,6 +129,7 @@ export function quorumDelegate(
   return {
     proposing: (epoch, members) => quorum().proposing(epoch, members),
     viewStored: () => quorum().watchdog?.updateKeeper(),
+    keeperGrantedAt: (peer) => quorum().keeperGrantedAt(peer),
     votePromised: () => quorum().votePromised(),
     quorate: () => quorum().now().quorate,
     feedsBmc: () => quorum().bmcTimer.feedsBmc(),
@@ -159,7 +163,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     verdict: watch.now,
     hasView: () => membership().agreement.activeView !== undefined,
     agreeing,
-    hasMajorityWithHeld: () => hasMajorityWithHeld(deps),
+    isAcknowledged,
     exempt: () => membership().state === 'left',
     armed: () => watchdog?.armed() === true,
     hasLease: () => watchdog?.hasFeeder() === true,
@@ -209,7 +213,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           votes: watch.votes(),
           self: deps.self.id,
           now: clock.now(),
-          peers: membership().peers(),
+          peers: acknowledgments(),
           // Without a feeder, the other nodes wait less than a lease after the last grant. See resetAfterGrant.
           witnessedAt: hasFeeder ? watch.grantedAt() : watch.holdsVote() ? clock.now() : undefined,
           quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
@@ -232,6 +236,33 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
    */
   function guardsDisks(): boolean {
     return watchdog?.guardsDisks() === true;
+  }
+
+  function keeperGrant(peer: NodeId, direction: KeeperGrant['direction']): Millis {
+    const keeper = watchdog?.hasFeeder() ? watchdogs?.keeper : undefined;
+    return keeper?.lastGrant({ boot: deps.boot, peer, direction }) ?? -Infinity;
+  }
+
+  /** For each peer, the age of the last acknowledgment by any of its processes. */
+  function acknowledgments(): Support['peers'] {
+    return membership()
+      .peers()
+      .map(({ id, unheardFor = Infinity }) => ({
+        id,
+        unheardFor: Math.min(unheardFor, clock.now() - keeperGrant(id, 'received')),
+      }));
+  }
+
+  /** No proof depends on this, so a host whose kernel reports a closed port is included. */
+  function isAcknowledged(): boolean {
+    const { agreement, lacksDaemon } = membership();
+    const hosts = acknowledgments().filter(
+      ({ id, unheardFor = Infinity }) =>
+        unheardFor < config().heartbeat.deadtime ||
+        lacksDaemon(id, nodeRecord(agreement.ledger, id).incarnation?.boot),
+    );
+    const ids = [deps.self.id, ...hosts.map(({ id }) => id)];
+    return judgeQuorum({ ...watch.votes(), twoNode: false }, ids, watch.isWitnessed()).quorate;
   }
 
   function isUpgraded(): boolean {
@@ -303,6 +334,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     },
     proposing: watch.proposing,
     votePromised: watch.promised,
+    keeperGrantedAt: (peer) => keeperGrant(peer, 'given'),
     isIndependent,
     isBoundByTerms: ({ epoch }, node) =>
       !mayBeWaived(witnessRole(membership().agreement.ledger), deps.self.incarnation.boot) &&

@@ -1,7 +1,6 @@
 /**
- * Decides how a node that cannot write its ledger and its peers depend on each other. That node is in no view and has no
- * vote, but the peers that it acknowledges keep their services, and it keeps its own. A node without a daemon likewise
- * depends on its peers.
+ * Decides whether a peer depends on this node for its majority. A node that cannot write its ledger, or has no daemon, is in
+ * no view, but it and its peers keep their services while they acknowledge each other.
  */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { isSpared } from '#src/cluster/ledger/records.ts';
@@ -20,25 +19,6 @@ function heardPeers({ membership }: Deps): readonly PeerView[] {
   return membership()
     .peers()
     .filter(({ state }) => isHeard(state));
-}
-
-/**
- * Whether the active view would have a majority with the responding peers that are held or between views. This only
- * postpones a stop. If such a peer joins another majority, that majority must still fence this node.
- */
-export function hasMajorityWithHeld(deps: Deps): boolean {
-  const { activeView, ledger } = deps.membership().agreement;
-  // A view without quorum cannot record a hold, and a peer whose disk was repaired needs a moment to rejoin.
-  const held = heardPeers(deps).filter(({ id, heartbeat, incarnation }) => {
-    const record = nodeRecord(ledger, id);
-    const mayRejoin =
-      record.standing === 'held' ||
-      (record.standing === 'member' && record.incarnation?.boot === incarnation?.boot);
-    return heartbeat?.unwritable === true || (mayRejoin && heartbeat?.view === undefined);
-  });
-  if (activeView === undefined || held.length === 0) return false;
-  const nodes = new Set([...activeView.members, ...held].map(({ id }) => id));
-  return judgeQuorum(votesOf(deps.config()), [...nodes]).quorate;
 }
 
 /** Why a peer would lose its services if this node left. A handover would prevent that, but both nodes must store it. */

@@ -1,5 +1,6 @@
 /** Derives what the keeper (lease-keeper.ts) needs to renew the lease without the daemon. */
 import type { NodeContext } from '#src/cluster/base/context.ts';
+import { fencedBoot } from '#src/cluster/fencing/withheld-echoes.ts';
 import type { FeedingRules } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
@@ -45,10 +46,13 @@ export function keeperSettings(
     keys: keys.witness,
     peerKeys: facts.isUpgraded() ? keys.peer : undefined,
     routes: routesOf(facts),
+    fenced: facts
+      .config()
+      .nodes.flatMap(({ id }) => fencedBoot(facts.membership().agreement.ledger, id) ?? []),
   };
 }
 
-function routesOf({ self, config, membership }: KeeperFacts): KeeperSettings['routes'] {
+function routesOf({ self, config, membership, isUpgraded }: KeeperFacts): KeeperSettings['routes'] {
   const { nodes, quorum } = config();
   const own = nodes.find(({ id }) => id === self)?.addresses ?? [];
   // An older daemon would report the requests as datagrams with a wrong key.
@@ -59,11 +63,11 @@ function routesOf({ self, config, membership }: KeeperFacts): KeeperSettings['ro
   const toPeers = nodes
     .filter(({ id }) => mayGrant(id))
     .flatMap(({ addresses }) =>
-      addresses.map(({ ip, port }, link) => ({
-        from: own[link]?.ip ?? '',
-        to: { host: ip, port },
-        isPeer: true,
-      })),
+      addresses.flatMap(({ ip, port }, link) => {
+        const toDaemon = { from: own[link]?.ip ?? '', to: { host: ip, port }, isPeer: true };
+        const toKeeper = { ...toDaemon, port: (own[link]?.port ?? 0) + 1, to: { host: ip, port: port + 1 } };
+        return isUpgraded() ? [toDaemon, toKeeper] : [toDaemon];
+      }),
     );
   if (quorum.witness === undefined) return toPeers;
   const { host, port } = quorum.witness;

@@ -1,10 +1,13 @@
 /**
- * The keeper renews the watchdog's lease while the daemon is down or hung, so that the host is reset only if another node
- * may be taking over. It runs in its own process, and applies the daemon's rule (watchdog-policy.ts) to two kinds of
- * acknowledgment that a fence by timeout waits for:
+ * The keeper renews the watchdog's lease while the daemon does not, so that the host is reset only if another node may be
+ * taking over. It runs in its own process, and applies the daemon's rule (watchdog-policy.ts) to the acknowledgments that a
+ * fence by timeout waits for:
  *
- * - The witness's grants for the view that holds the vote. They end when a peer takes the vote. The keeper never moves it.
+ * - The witness's grants for the view that holds the vote, or for which its holder vouches. The keeper never moves the vote.
  * - The grants of the peers' daemons (membership/lease-grants.ts). They end when the peers decide to fence this node.
+ * - The grants of the peers' keepers. A keeper gives them only while it is renewing its own lease.
+ *
+ * The keeper records the grants for its daemon, which uses the received ones, and counts the given ones as its own echoes.
  */
 import {
   type Address,
@@ -15,8 +18,9 @@ import {
   pause,
 } from '#src/host/ports.ts';
 import { sameIncarnation } from '#src/membership/epoch.ts';
+import { answerKeepers } from '#src/membership/lease-grants.ts';
 import type { Votes } from '#src/membership/quorum.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import type { Member, NodeId } from '#src/membership/types.ts';
 import type { DerivedKey } from '#src/wire/keys.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
 import { decodeWitnessAnswer, encodeWitnessRequest } from '#src/wire/witness-codec.ts';
@@ -36,7 +40,9 @@ export interface KeeperSettings {
   readonly voteLease: Millis;
   /** Absent if the lease requires no majority. */
   readonly votes?: Votes | undefined;
-  readonly routes: readonly { readonly from: string; readonly to: Address; readonly isPeer?: boolean }[];
+  readonly routes: readonly Route[];
+  /** The boots that are recorded as off, and get no grant. */
+  readonly fenced?: readonly string[];
   readonly keys: KeeperKeys;
   /** Absent until all nodes are upgraded. The peers then use `keys`, like the witness. */
   readonly peerKeys?: KeeperKeys | undefined;
@@ -49,7 +55,13 @@ export interface LeaseKeeperDeps extends Pick<Host, 'clock' | 'datagrams' | 'ran
   readonly lease: KeptLease;
 }
 
-type Route = KeeperSettings['routes'][number];
+interface Route {
+  readonly from: string;
+  /** The keeper's own port, for a route to another keeper. Both then send, so a stateful firewall needs no rule for it. */
+  readonly port?: number;
+  readonly to: Address;
+  readonly isPeer?: boolean;
+}
 
 const INTERVAL_MS: Millis = 500;
 /** The witness tracks sequence numbers by incarnation, so the keeper uses a start counter that no daemon reaches. */
@@ -96,19 +108,32 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
   const ofPeers = settings.peerKeys === undefined ? ofWitness : sealersOf(settings.peerKeys);
   const sealersFor = ({ isPeer }: Route) => (isPeer ? ofPeers : ofWitness);
   const sockets = new Map<string, DatagramSocket | undefined>();
-  const pending = new Map<number, { readonly route: Route; readonly at: Millis }>();
+  const pending = new Map<number, { readonly route: Route; readonly witness: string; readonly at: Millis }>();
   const lastAnswers = new Map<Route, WitnessAnswer>();
   /** When the last granted request was sent, by voter. */
   const grants = new Map<NodeId, Millis>();
   let sequence = 0;
+  let attemptedAt: Millis = -Infinity;
+  const socketOf = ({ from, port = 0 }: Route): string => `${from} ${port}`;
+  const answerers = ofPeers.requests.map((requests, key) =>
+    answerKeepers({ self: node, random, grant }, requests, ofPeers.answers[key] as Sealer),
+  );
+
+  /** The grant is recorded before it is sent, so that the daemon cannot miss it in a fence by timeout. */
+  function grant({ id, incarnation }: Member): boolean {
+    const now = clock.now();
+    if (lease.settings() !== settings || now - attemptedAt > settings.lease) return false;
+    if (settings.fenced?.includes(incarnation.boot)) return false;
+    return lease.record({ boot, peer: id, direction: 'given' }, now);
+  }
 
   function send(route: Route): void {
     const { witness = '', holder } = lastAnswers.get(route) ?? {};
     const vote = holder?.members.includes(node) ? { ...holder, lease: settings.voteLease } : undefined;
-    pending.set(++sequence, { route, at: clock.now() });
+    pending.set(++sequence, { route, witness, at: clock.now() });
     const plain = encodeWitnessRequest({ node, incarnation, sequence, witness, vote });
     for (const sealer of sealersFor(route).requests)
-      sockets.get(route.from)?.send(sealer.seal(plain), route.to);
+      sockets.get(socketOf(route))?.send(sealer.seal(plain), route.to);
   }
 
   /** Each socket serves either the witness or the peers, so it accepts only their keys. */
@@ -122,10 +147,24 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
     if (sealers !== sealersFor(request.route) || (sealers !== ofPeers && answer.peer !== undefined)) return;
     pending.delete(answer.sequence);
     lastAnswers.set(request.route, answer);
-    if (!answer.granted) return;
+    if (request.witness !== answer.witness) send(request.route);
+    if (!answer.granted && !answer.vouched) return;
     const voter = answer.peer ?? WITNESS;
-    grants.set(voter, Math.max(request.at, grants.get(voter) ?? request.at));
+    const at = Math.max(request.at, grants.get(voter) ?? request.at);
+    grants.set(voter, at);
+    if (voter !== WITNESS) lease.record({ boot, peer: voter, direction: 'received' }, at);
     extend();
+  }
+
+  function open(route: Route): Promise<DatagramSocket | undefined> {
+    const arrived = (packet: Uint8Array, from: Address): void => {
+      const reply = (answer: Uint8Array): void => sockets.get(socketOf(route))?.send(answer, from);
+      if (route.port === undefined || !answerers.some((answer) => answer(packet, reply)))
+        receive(sealersFor(route), packet);
+    };
+    return datagrams
+      .open({ host: route.from, port: route.port ?? 0 }, arrived, () => {})
+      .catch(() => undefined);
   }
 
   function extend(): void {
@@ -142,19 +181,12 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
   return {
     settings,
     async attempt() {
+      attemptedAt = clock.now();
       extend();
       for (const [old, { at }] of pending) if (clock.now() - at > settings.lease) pending.delete(old);
       // The requests are sent even if no majority is required, because they show the peers that this host still works.
       for (const route of settings.routes) {
-        const open = (): Promise<DatagramSocket | undefined> =>
-          datagrams
-            .open(
-              { host: route.from, port: 0 },
-              (packet) => receive(sealersFor(route), packet),
-              () => {},
-            )
-            .catch(() => undefined);
-        sockets.set(route.from, sockets.get(route.from) ?? (await open()));
+        sockets.set(socketOf(route), sockets.get(socketOf(route)) ?? (await open(route)));
         send(route);
       }
     },

@@ -20,8 +20,8 @@ export interface NoQuorumDeps extends Pick<NodeContext, 'clock' | 'log' | 'confi
   readonly hasView: () => boolean;
   /** Whether enough nodes are reachable to form a view, but they have not agreed on one yet. */
   readonly agreeing?: () => boolean;
-  /** See hasMajorityWithHeld. */
-  readonly hasMajorityWithHeld?: () => boolean;
+  /** Whether a majority of the hosts responds, with or without their daemons. The policy does not apply while it does. */
+  readonly isAcknowledged?: () => boolean;
   /** Whether this node has left the cluster, in which case its services are not touched. */
   readonly exempt: () => boolean;
   /** Whether the watchdog resets this node unless it is fed. */
@@ -49,7 +49,7 @@ export interface NoQuorum {
 
 /** The delay before another attempt to stop the services that are still running. */
 const RETRY_MS: Millis = 5_000;
-const POSTPONED = 'the services on this node keep running while its held peers respond';
+const POSTPONED = 'the services on this node keep running while a majority of the hosts responds';
 
 export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   const { clock, log, emit } = deps;
@@ -72,7 +72,7 @@ export function createNoQuorum(deps: NoQuorumDeps): NoQuorum {
   }
 
   function isPostponed(): boolean {
-    return !applied && policy() !== 'freeze' && deps.hasMajorityWithHeld?.() === true;
+    return !applied && policy() !== 'freeze' && deps.isAcknowledged?.() === true;
   }
 
   function affected(): readonly string[] {

@@ -66,6 +66,8 @@ export interface QuorumWatch {
   mayFenceAtStartUp(): boolean;
   readonly grantedAt: WitnessClient['grantedAt'];
   readonly lastGrantTo: WitnessClient['lastGrantTo'];
+  /** See WitnessState.acknowledges. */
+  isWitnessed(): boolean;
   /** See WitnessClient.silence. Infinity if the members are a majority without the witness. */
   witnessSilence(view: View, node: NodeId): Millis;
   readonly formerHolders: WitnessClient['formerHolders'];
@@ -98,10 +100,20 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       ...ports,
       log,
       wanted,
+      vouched,
       changed,
       sawEpoch: (number) => deps.membership().agreement.sawEpoch(number),
     });
   const place = witness === undefined ? '' : `${witness.host} port ${witness.port}`;
+
+  /** The peers that this node has just acknowledged. A peer that has died is not listed, so its fence takes no longer. */
+  function vouched(): readonly NodeId[] {
+    const { agreement, echoing } = deps.membership();
+    return deps.config().nodes.flatMap(({ id }) => {
+      const boot = nodeRecord(agreement.ledger, id).incarnation?.boot;
+      return id !== self.id && boot !== undefined && echoing.silence(id, boot) < deadtime / 2 ? id : [];
+    });
+  }
 
   function votes(): Votes {
     const counted = votesIn(deps.config(), deps.membership().agreement.ledger, self.incarnation.boot);
@@ -279,6 +291,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
       return held !== undefined && client?.granted(held.epoch) === true;
     },
     grantedAt: () => client?.grantedAt(),
+    isWitnessed: () => client?.state.acknowledges === true,
     lastGrantTo: (node) => client?.lastGrantTo(node),
     witnessSilence({ epoch, members }, node) {
       const isMajority = judgeQuorum({ ...votes(), twoNode: false }, idsOf(members)).quorate;

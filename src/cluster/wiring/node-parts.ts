@@ -17,7 +17,7 @@ import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
 import { canReplace, servesNothing } from '#src/cluster/fencing/futile-hold.ts';
 import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
 import { createRefutation } from '#src/cluster/fencing/refutation.ts';
-import { grantsLease, isEchoWithheld } from '#src/cluster/fencing/withheld-echoes.ts';
+import { grantsLease, isEchoWithheld, isRecordedAlive } from '#src/cluster/fencing/withheld-echoes.ts';
 import { guardGuests } from '#src/cluster/guests/guarded-agents.ts';
 import { createGuestManager } from '#src/cluster/guests/manager.ts';
 import { isSharedResourceWarning } from '#src/cluster/health/own-warnings.ts';
@@ -172,7 +172,8 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       disksDown: () => departure.disksDown,
       doubting: () => local.dropQueued(),
       unanswered: isUnanswered,
-      grantsLease: (peer) => grantsLease(membership.agreement.ledger, peer),
+      grantsLease: (peer) => grantsLease(membership.agreement.ledger, peer, quorum.now().quorate),
+      isRecordedAlive: (peer) => isRecordedAlive(membership.agreement.ledger, peer),
       isUpgraded: () => quorum.isUpgraded(),
       recordedOff: (peer) => refutation.recordedOff(peer),
       heard: (heartbeat) => refutation.heard(heartbeat),

@@ -2,9 +2,9 @@
 
 import type { Host, Millis } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
-import { sameEpoch } from '#src/membership/epoch.ts';
+import { sameEpoch, sameIncarnation } from '#src/membership/epoch.ts';
 import { createSealer, type Sealer } from '#src/wire/seal.ts';
-import type { NodeId } from '#src/wire/types.ts';
+import type { Epoch, NodeId } from '#src/wire/types.ts';
 import { decodeWitnessRequest, encodeWitnessAnswer } from '#src/wire/witness-codec.ts';
 import type { VotingKey } from '#src/wire/witness-keys.ts';
 import type { GrantHistory, WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
@@ -40,6 +40,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
   let holder: Holder | undefined = deps.initial && { ...deps.initial, heard: clock.now() };
   const startedAt = clock.now();
   const lastGrants = new Map<NodeId, Millis>();
+  let vouching: { readonly epoch: Epoch; readonly nodes: readonly NodeId[] } | undefined;
   const { name, isReplayed } = createReplayGuard(random);
   const enqueue = createQueue();
   let waiting = 0;
@@ -88,6 +89,17 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     return { granted, why };
   }
 
+  /**
+   * A node without a daemon or a writable disk cannot take the vote, so it needs this acknowledgment if the holder dies.
+   * Only the daemon that proposed the view can vouch, because only that daemon fences by timeout.
+   */
+  function isVouchedFor({ node, incarnation, vouched = [] }: WitnessRequest): boolean {
+    const epoch = holder?.epoch;
+    if (epoch?.proposer === node && sameIncarnation(epoch.incarnation, incarnation))
+      vouching = { epoch, nodes: vouched };
+    return vouching?.nodes.includes(node) === true && sameEpoch(vouching.epoch, epoch);
+  }
+
   async function handle(packet: Uint8Array): Promise<Uint8Array | undefined> {
     const plain = requests.open(packet);
     const request = plain === undefined ? undefined : decodeWitnessRequest(plain);
@@ -96,7 +108,8 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     const known = request.witness === name();
     if (known && isReplayed(request)) return undefined;
     const verdict = known ? await judge(request) : { granted: false, why: 'the witness has restarted' };
-    if (verdict.granted) lastGrants.set(node, clock.now());
+    const vouched = known && isVouchedFor(request);
+    if (verdict.granted || vouched) lastGrants.set(node, clock.now());
     const former = (holder?.former ?? []).map((one) => ({ ...one, boots: holder?.boots?.[one.node] ?? [] }));
     const answer: WitnessAnswer = {
       node,
@@ -104,6 +117,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
       sequence,
       witness: name(),
       ...verdict,
+      ...(vouched && { vouched }),
       holder,
       former,
     };
