@@ -53,6 +53,7 @@ export interface MembershipDelegate
   /** See cluster/fencing/futile-hold.ts. */
   servesNothing?(): boolean;
   canReplace?(held: NodeId): boolean;
+  awaitsStart?(): boolean;
   disksDown?(): Heartbeat['disksDown'];
   feedsBmc?(): boolean;
   lacksWitness?(): boolean;

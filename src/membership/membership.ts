@@ -48,6 +48,9 @@ export class Membership {
   readonly #heartbeats: HeartbeatExchange;
   readonly #sessions: SessionPool;
   readonly #confirmedDown = new Set<NodeId>();
+  /** The nodes that have been in a view with this daemon. */
+  readonly #met = new Set<NodeId>();
+  #peerJoiningAt: Millis = -Infinity;
   readonly #admission: Admission;
   readonly #viewless = createViewless();
   readonly #sealer: Sealer;
@@ -393,9 +396,14 @@ export class Membership {
     return this.#restarting.held(id);
   }
 
-  /** See Heartbeat.unwritable. A node whose I/O waits for a fence cannot request one, so it has nothing left to protect. */
+  /**
+   * See Heartbeat.unwritable. A node whose I/O waits for a fence cannot request one, so it has nothing left to protect.
+   * A peer that has just booted cannot take over, but resumes that I/O when its DRBD connects.
+   */
   get asksToBeHeld(): boolean {
-    return this.agreement.disk.isUnwritable && this.#deps.delegate.awaitsFence?.() !== true;
+    if (!this.agreement.disk.isUnwritable) return false;
+    const { config, delegate } = this.#deps;
+    return delegate.awaitsFence?.() !== true || this.#now() - this.#peerJoiningAt < config.initdead;
   }
 
   /**
@@ -406,7 +414,8 @@ export class Membership {
     const { state, heartbeat, incarnation } = this.peer(id) ?? {};
     if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
     const { delegate } = this.#deps;
-    if (heartbeat.servesNothing === true && delegate.canReplace?.(id) === true) return false;
+    const isFutile = heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
+    if (isFutile && delegate.canReplace?.(id) === true) return false;
     return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
   }
 
@@ -491,6 +500,7 @@ export class Membership {
     this.#reminding.active();
     // Every member has stored the view, so its earlier failures no longer matter.
     for (const { id } of view.members) this.#admission.able(id);
+    for (const { id } of view.members) this.#met.add(id);
     this.#viewless.forget();
     this.#heartbeats.sendNow();
     this.#deps.delegate.viewActive(view);
@@ -519,6 +529,7 @@ export class Membership {
       this.#deps.delegate.heard?.(heartbeat);
       this.#restarting.heard(heartbeat);
       this.#missingDaemons.heard(heartbeat);
+      if (heartbeat.state === 'joining') this.#peerJoiningAt = at;
       // The failed writes must not exclude the peer once its disk has been repaired.
       if (heartbeat.unwritable === true) this.#admission.able(heartbeat.sender);
       if (this.agreement.heard(heartbeat)) this.#proposing.overtaken();

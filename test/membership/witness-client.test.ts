@@ -38,6 +38,7 @@ function fixture(adapt = (server: WitnessServer): WitnessServer => server) {
   let up = true;
   let changes = 0;
   const seen: number[] = [];
+  const vouched = new Map<number, number[]>();
   const node = (id: number, wanted: () => Wish | undefined) => {
     const client = createWitnessClient({
       self: member(id),
@@ -50,6 +51,7 @@ function fixture(adapt = (server: WitnessServer): WitnessServer => server) {
       clock: late,
       log: SILENT,
       wanted,
+      vouched: () => vouched.get(id) ?? [],
       changed: () => void changes++,
       sawEpoch: (number) => void seen.push(number),
     });
@@ -65,6 +67,7 @@ function fixture(adapt = (server: WitnessServer): WitnessServer => server) {
       return client;
     },
     seen,
+    vouched,
     changes: () => changes,
     cut() {
       up = false;
@@ -178,6 +181,26 @@ test('a view that takes over the vote learns when its former member was last gra
   cut();
   await pass(10);
   expect(survivor.silence(alone.epoch, 2)).toBe(0);
+});
+
+test('the witness acknowledges a node without the vote only while the proposer vouches for it', async () => {
+  const { asking, pass, vouched } = fixture();
+  const view = { epoch: epoch(1, 1), members: [1, 2] };
+  const proposer = await asking(1, () => view);
+  await asking(2, () => view);
+  const outsider = await asking(3, () => undefined);
+  vouched.set(2, [3]).set(3, [3]);
+  await pass(2);
+  expect(outsider.grantedAt()).toBeUndefined();
+  vouched.set(1, [3]);
+  await pass(2);
+  expect([outsider.grantedAt(), outsider.state.grant]).toEqual([4_000, undefined]);
+  outsider.stop();
+  await pass(3);
+  expect(proposer.silence(view.epoch, 3)).toBe(0);
+  vouched.delete(1);
+  await pass(1);
+  expect(proposer.silence(view.epoch, 3)).toBe(4_000);
 });
 
 test('with a witness of an earlier version, the time counts from when the view obtained the vote', async () => {

@@ -197,6 +197,10 @@ export function confirmPeer(peer: string): Advice {
 function remediesOf({ decision }: DrbdCall, self: string, peer: string): readonly Advice[] {
   if (decision?.remedy === undefined) return [];
   if (decision.remedy === 'confirm-peer') return [confirmPeer(peer)];
+  if (decision.remedy === 'reset-this-node') {
+    const reset = run(self, 'systemctl', 'reboot', '--force', '--force');
+    return [advise`if ${peer} will not return, reset ${self} so that it checks its file system: ${reset}`];
+  }
   const fence = { ...picket('fence', self), on: peer };
   return [advise`to restart the services of ${self} from the copies on ${peer}, run there: ${fence}`];
 }

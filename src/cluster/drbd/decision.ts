@@ -31,6 +31,8 @@ export interface DrbdFacts {
   readonly connected: boolean;
   /** Quorum of this node's active view; undefined if there is none, or if it is unconfirmed after a stall. */
   readonly quorum: { readonly quorate: boolean; readonly reason: string } | undefined;
+  /** Whether this node cannot write its ledger, and can therefore fence no peer. */
+  readonly isUnwritable?: boolean;
   readonly peer: {
     readonly name: string;
     readonly standing: NodeRecord['standing'];
@@ -77,7 +79,7 @@ export type DrbdDecision = {
   /** Event that ends the wait. */
   readonly ends: string;
   /** What an operator can do if that event does not occur. */
-  readonly remedy?: 'fence-this-node' | 'confirm-peer';
+  readonly remedy?: 'fence-this-node' | 'reset-this-node' | 'confirm-peer';
 };
 
 export function decideDrbd(facts: DrbdFacts): DrbdDecision {
@@ -107,6 +109,10 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
   if (isFrozen(drbd) && facts.overtaken !== undefined) {
     const why = `${peer.name} may have newer data, because ${facts.overtaken}`;
     return decision('wait', why, `${reconnected}, or you reset this node`);
+  }
+  if (quorum === undefined && facts.isUnwritable && !peer.heard) {
+    const wait = decision('wait', 'this node cannot write the cluster state', `it can write again, or ${reconnected}`);
+    return { ...wait, remedy: 'reset-this-node' };
   }
   if (quorum === undefined)
     return decision('wait', 'this node has not joined a view', 'this node joins a view');

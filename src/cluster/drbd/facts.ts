@@ -103,6 +103,7 @@ export function drbdFacts(
     drbd,
     connected: isSeen && connectionTo(drbd, note)?.state === 'Connected',
     quorum: isSure ? deps.quorum() : undefined,
+    isUnwritable: membership.agreement.disk.isUnwritable,
     peer: {
       name: peer.name,
       standing,

@@ -1,14 +1,17 @@
 /**
  * Ends the hold of a node that cannot write its ledger once none of its services works. That node can neither restart nor
- * migrate them, so only a fence restores them.
+ * migrate them, so only a fence restores them. A hold that began at startup also ends if it keeps a service down.
  */
 
 import { healthRecord, type NetworkState } from '#src/cluster/ledger/health-records.ts';
 import { lacksCarrier, networksOf } from '#src/cluster/ledger/network-records.ts';
+import { prerequisiteRecordOf } from '#src/cluster/ledger/prerequisite-records.ts';
+import { serviceEntry } from '#src/cluster/ledger/records.ts';
 import { servicesOn } from '#src/cluster/ledger/services-on.ts';
 import type { ClusterConfig } from '#src/config/model.ts';
-import type { NodeId } from '#src/membership/types.ts';
+import type { Ledger, NodeId } from '#src/membership/types.ts';
 import type { LocalServices } from '#src/resources/node/local-types.ts';
+import { wantsStart } from '#src/resources/rules/service-record.ts';
 import { canTakeOver, disklessDependent, type RankFacts } from './host-rank.ts';
 
 /** Whether every service is stopped on this node, or has lost all of its networks. */
@@ -28,6 +31,14 @@ export function servesNothing(
   });
 }
 
+/** Whether a service is down, and cannot start during a hold. */
+export function awaitsStart({ services }: ClusterConfig, ledger: Ledger): boolean {
+  return services.some(({ id }) => {
+    const entry = serviceEntry(ledger, id);
+    return entry !== undefined && wantsStart(entry);
+  });
+}
+
 /** Whether a member could run the held node's services. A network that has just returned may soon work on that node too. */
 export function canReplace(facts: RankFacts, held: NodeId): boolean {
   const { config, ledger, view } = facts;
@@ -35,6 +46,7 @@ export function canReplace(facts: RankFacts, held: NodeId): boolean {
   if (services.length === 0 || view === undefined || disklessDependent(facts, held) !== undefined)
     return false;
   return view.members.some(({ id, incarnation }) => {
+    if ((prerequisiteRecordOf(ledger, id)?.boot ?? incarnation.boot) !== incarnation.boot) return false;
     const networks = services.flatMap((one) =>
       networksOf(healthRecord(ledger, id), incarnation.boot, one.id),
     );

@@ -6,7 +6,7 @@
  */
 
 import { SILENT_LOSS } from '#src/conditions/legacy.ts';
-import type { ClusterConfig, ServiceConfig } from '#src/config/model.ts';
+import type { ClusterConfig } from '#src/config/model.ts';
 import { withDescendants } from '#src/config/resources/order.ts';
 import type { RequestedFenceAction } from '#src/fencing/fence-types.ts';
 import type { Millis } from '#src/host/ports.ts';
@@ -379,18 +379,11 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
   return !lostNodes(input, context, base).every(mayBeHeld);
 }
 
-/** Whether all missing nodes are alive but cannot write, and no service needs the start that their hold would block. */
+/** Whether all missing nodes are alive but cannot write. If a service needs a start, the hold ends later (futile-hold.ts). */
 function holdsAtStartUp(input: Merge, context: MergeContext, base: Ledger): boolean {
-  const missing = lostNodes(input, context, base);
-  const isUnwritable = (id: NodeId): boolean =>
-    ['member', 'held'].includes(nodeRecord(base, id).standing) && context.isHeldUnwritable?.(id) === true;
-  const reports = input.acceptances.flatMap(({ services }) => services);
-  const needsNoStart = ({ id }: ServiceConfig): boolean => {
-    const { state, owner = 0 } = serviceEntry(base, id) ?? {};
-    if (state !== 'started') return state === 'disabled';
-    return missing.includes(owner) || reports.some((one) => one.service === id && one.state === 'running');
-  };
-  return missing.every(isUnwritable) && context.config.services.every(needsNoStart);
+  return lostNodes(input, context, base).every(
+    (id) => ['member', 'held'].includes(nodeRecord(base, id).standing) && context.isHeldUnwritable?.(id) === true,
+  );
 }
 
 function whyHeld(id: NodeId, { held }: MergeContext): Pick<NodeRecord, 'why' | 'unwritable'> {

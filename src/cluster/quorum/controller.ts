@@ -31,6 +31,7 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { eitherTimer, type OwnTimer } from './bmc-timer.ts';
 import { keeperKeys, keeperSettings } from './keeper-settings.ts';
+import { WITNESS } from './lease-keeper.ts';
 import { createNoQuorum } from './no-quorum.ts';
 import { yieldToPeer } from './precedence.ts';
 import { type RoleKeeper, type RoleKeeperDeps, startRoleKeeper } from './role-keeper.ts';
@@ -215,7 +216,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
           now: clock.now(),
           peers: acknowledgments(),
           // Without a feeder, the other nodes wait less than a lease after the last grant. See resetAfterGrant.
-          witnessedAt: hasFeeder ? watch.grantedAt() : watch.holdsVote() ? clock.now() : undefined,
+          witnessedAt: hasFeeder ? witnessedAt() : watch.holdsVote() ? clock.now() : undefined,
           quorate: watch.now().quorate || isHeldByPeer() || isIndependent(),
         }),
       keeperSettings: (...terms) =>
@@ -243,6 +244,10 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     return keeper?.lastGrant({ boot: deps.boot, peer, direction }) ?? -Infinity;
   }
 
+  function witnessedAt(): Millis {
+    return Math.max(watch.grantedAt() ?? -Infinity, keeperGrant(WITNESS, 'received'));
+  }
+
   /** For each peer, the age of the last acknowledgment by any of its processes. */
   function acknowledgments(): Support['peers'] {
     return membership()
@@ -256,13 +261,15 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
   /** No proof depends on this, so a host whose kernel reports a closed port is included. */
   function isAcknowledged(): boolean {
     const { agreement, lacksDaemon } = membership();
+    const { deadtime } = config().heartbeat;
     const hosts = acknowledgments().filter(
       ({ id, unheardFor = Infinity }) =>
-        unheardFor < config().heartbeat.deadtime ||
+        unheardFor < deadtime ||
         lacksDaemon(id, nodeRecord(agreement.ledger, id).incarnation?.boot),
     );
     const ids = [deps.self.id, ...hosts.map(({ id }) => id)];
-    return judgeQuorum({ ...watch.votes(), twoNode: false }, ids, watch.isWitnessed()).quorate;
+    const isWitnessed = watch.isWitnessed() || clock.now() - keeperGrant(WITNESS, 'received') < deadtime;
+    return judgeQuorum({ ...watch.votes(), twoNode: false }, ids, isWitnessed).quorate;
   }
 
   function isUpgraded(): boolean {

@@ -66,7 +66,8 @@ interface Route {
 const INTERVAL_MS: Millis = 500;
 /** The witness tracks sequence numbers by incarnation, so the keeper uses a start counter that no daemon reaches. */
 const FIRST_COUNT = 2 ** 31;
-const WITNESS = 0;
+/** The witness among the voters, where the others are node IDs. */
+export const WITNESS = 0;
 
 /** Resolves when the watchdog has been disarmed. */
 export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {
@@ -152,7 +153,7 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
     const voter = answer.peer ?? WITNESS;
     const at = Math.max(request.at, grants.get(voter) ?? request.at);
     grants.set(voter, at);
-    if (voter !== WITNESS) lease.record({ boot, peer: voter, direction: 'received' }, at);
+    lease.record({ boot, peer: voter, direction: 'received' }, at);
     extend();
   }
 

@@ -45,7 +45,9 @@ export function allowsStartUpFence({
     return boot !== undefined && boot !== nodeRecord(ledger, id).incarnation?.boot;
   });
   // A peer that cannot write forms no view, so nothing records that it has continued without this node.
-  const isSpared = isIdle && peers.some(servesWithoutLedger);
+  // If the ledger still shows that peer as present, the view holds it instead of fencing it.
+  const isHeld = (id: NodeId): boolean => ['member', 'held'].includes(nodeRecord(ledger, id).standing);
+  const isSpared = isIdle && peers.some((id) => servesWithoutLedger(id) && !isHeld(id));
   const isServingAlone = hasUnknownView || isSpared || (hasRunAlone && peers.some(mayBeServing));
   if (!isServingAlone) return true;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');

@@ -273,6 +273,8 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
     async proposing(epoch, incarnations) {
       const members = idsOf(incarnations);
       if (client === undefined || useful({ epoch, members }) === undefined) return;
+      // This node could not store the view, and the witness would stop acknowledging it in the holder's name.
+      if (deps.membership().agreement.disk.isUnwritable) return;
       const isDecisive = !count(members, false).quorate;
       // If the proposal failed because the peer has died or cannot write, the moved vote would contradict
       // `lastVote` (witness-role.ts).

@@ -14,7 +14,7 @@ import { localEvent } from '#src/cluster/events/local-events.ts';
 import { fenceAgentRunsOf } from '#src/cluster/fencing/agent-runs.ts';
 import { createContainment } from '#src/cluster/fencing/containment.ts';
 import { createFenceTimes } from '#src/cluster/fencing/fence-times.ts';
-import { canReplace, servesNothing } from '#src/cluster/fencing/futile-hold.ts';
+import { awaitsStart, canReplace, servesNothing } from '#src/cluster/fencing/futile-hold.ts';
 import { raceTermsOf } from '#src/cluster/fencing/race-terms.ts';
 import { createRefutation } from '#src/cluster/fencing/refutation.ts';
 import { grantsLease, isEchoWithheld, isRecordedAlive } from '#src/cluster/fencing/withheld-echoes.ts';
@@ -167,6 +167,7 @@ export function wireParts(node: NodeDeps, hooks: NodeHooks): NodeParts {
       awaitsFence: (): boolean => drbd.waits().length > 0,
       replicatesDisks: () => local.prerequisites.known('drbd').length > 0,
       servesNothing: () => servesNothing(config(), local, watches.networks()),
+      awaitsStart: (): boolean => awaitsStart(config(), context.ledger()),
       canReplace: (held) =>
         canReplace({ config: config(), ledger: context.ledger(), view: membership.usableView }, held),
       disksDown: () => departure.disksDown,

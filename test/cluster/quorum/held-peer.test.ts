@@ -66,14 +66,14 @@ test('no guest reboots if both daemons restart', async () => {
   expect(statusOf(world, 2).nodes[0]?.standing).toBe('member');
 });
 
-test('a peer that has rebooted fences the held node promptly, so that its reboot can repair the disk', async () => {
-  const { world, until, run, setBootTime, client } = await holdNode1();
-  for (const node of [1, 2]) setBootTime(node, 30_000);
+test('a peer that has rebooted updates its copies before it fences the held node to start its guest', async () => {
+  const { world, run, setBootTime, client } = await holdNode1();
+  setBootTime(2, 30_000);
   world.apply({ kind: 'reset', node: 2 });
-  await until('the fence', () => world.host(1).losses > 0, 90_000);
-  world.apply({ kind: 'disk', node: 1, mode: 'ok' });
+  await run(29_000);
+  expect(JSON.stringify(statusOf(world, 1))).toContain('if node2 will not return, reset node1');
   await run(70_000);
-  expect(client.guests().map(({ servedBy }) => servedBy)).not.toContain(undefined);
+  expect(guestsOf(client)).toEqual(['node 2, 1 boots', 'node 2, 1 boots']);
 });
 
 test('the peer prints a remedy if DRBD needs a fence that fails', async () => {

@@ -64,7 +64,7 @@ async function isRenewed(servers: Readonly<Record<string, Server>>, isUpgraded =
   const extend = (next: number): void => {
     end = next;
   };
-  const lease = { isOver: () => false, settings: () => settings, end: () => end, extend };
+  const lease = { isOver: () => false, settings: () => settings, end: () => end, extend, record: () => true };
   void runLeaseKeeper({ clock, datagrams, random, lease });
   await timeline.run(LEASE, () => {});
   return end > LEASE;

@@ -7,7 +7,7 @@ const missing = await libvirtMissing();
 /** The guest needs longer for these writes than the lease and the watchdog's timeout together. */
 const WRITES = 100;
 
-test.skipIf(missing)('the new keeper holds its lease with the grants of the peer alone', async () => {
+test.skipIf(missing)('the new keeper holds its lease with the grants of the peer, and then of its keeper', async () => {
   const { hosts, lab, upgrade } = await releasedPair((xml) =>
     xml.replace('<watchdog', '$& timeout="5s" lease="8s"'),
   );
@@ -26,6 +26,8 @@ test.skipIf(missing)('the new keeper holds its lease with the grants of the peer
   ]);
   const count = await hosts.guest('db').ticks();
   await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + WRITES);
+  await lab.exec('n2', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']);
+  await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + 2 * WRITES);
   expect(await hosts.boots('db')).toBe(1);
-  expect((await lab.powerLog('n1')).map(({ what }) => what)).toEqual(['boot']);
+  for (const host of ['n1', 'n2']) expect((await lab.powerLog(host)).map(({ what }) => what)).toEqual(['boot']);
 });
