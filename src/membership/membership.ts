@@ -414,7 +414,8 @@ export class Membership {
     const { state, heartbeat, incarnation } = this.peer(id) ?? {};
     if (heartbeat?.unwritable !== true || incarnation === undefined || !isHeard(state)) return false;
     const { delegate } = this.#deps;
-    const isFutile = heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
+    const isFutile =
+      heartbeat.servesNothing === true || (!this.#met.has(id) && delegate.awaitsStart?.() === true);
     if (isFutile && delegate.canReplace?.(id) === true) return false;
     return delegate.barred({ id, incarnation }) === undefined && delegate.awaitsFence?.() !== true;
   }

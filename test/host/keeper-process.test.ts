@@ -86,7 +86,8 @@ test('the keeper renews the lease only with a grant, and exits when the watchdog
   await expect.poll(() => readTime(feeder), SOON).toBeGreaterThan(first + HOUR);
   expect(readTime(reset)).toBeGreaterThan(first + HOUR);
 
-  const grantOf = (direction: 'given' | 'received') => keeper.lastGrant({ boot: settings.boot, peer: 2, direction });
+  const grantOf = (direction: 'given' | 'received') =>
+    keeper.lastGrant({ boot: settings.boot, peer: 2, direction });
   expect(grantOf('received')).toBeGreaterThan(first - HOUR - (clock.origin ?? 0));
   expect(grantOf('received')).toBeLessThan(clock.now());
   expect(grantOf('given')).toBe(-Infinity);

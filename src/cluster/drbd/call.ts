@@ -4,6 +4,7 @@ import type { DrbdFencePeerCommand, DrbdFencePeerResult } from '#src/api/types/c
 import { type Advice, advise } from '#src/conditions/advise.ts';
 import { condition } from '#src/conditions/catalog.ts';
 import { confirmDown, picket } from '#src/conditions/picket.ts';
+import { run } from '#src/conditions/step.ts';
 import type { Condition } from '#src/conditions/types.ts';
 import type { Cancel, Clock, Millis } from '#src/host/ports.ts';
 import type { Agreement } from '#src/membership/agreement.ts';

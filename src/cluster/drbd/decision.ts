@@ -111,7 +111,11 @@ export function decideDrbd(facts: DrbdFacts): DrbdDecision {
     return decision('wait', why, `${reconnected}, or you reset this node`);
   }
   if (quorum === undefined && facts.isUnwritable && !peer.heard) {
-    const wait = decision('wait', 'this node cannot write the cluster state', `it can write again, or ${reconnected}`);
+    const wait = decision(
+      'wait',
+      'this node cannot write the cluster state',
+      `it can write again, or ${reconnected}`,
+    );
     return { ...wait, remedy: 'reset-this-node' };
   }
   if (quorum === undefined)

@@ -382,7 +382,8 @@ function isLost(id: NodeId, input: Merge, context: MergeContext, base: Ledger): 
 /** Whether all missing nodes are alive but cannot write. If a service needs a start, the hold ends later (futile-hold.ts). */
 function holdsAtStartUp(input: Merge, context: MergeContext, base: Ledger): boolean {
   return lostNodes(input, context, base).every(
-    (id) => ['member', 'held'].includes(nodeRecord(base, id).standing) && context.isHeldUnwritable?.(id) === true,
+    (id) =>
+      ['member', 'held'].includes(nodeRecord(base, id).standing) && context.isHeldUnwritable?.(id) === true,
   );
 }
 

@@ -264,8 +264,7 @@ export function createQuorumController(deps: QuorumControllerDeps): QuorumContro
     const { deadtime } = config().heartbeat;
     const hosts = acknowledgments().filter(
       ({ id, unheardFor = Infinity }) =>
-        unheardFor < deadtime ||
-        lacksDaemon(id, nodeRecord(agreement.ledger, id).incarnation?.boot),
+        unheardFor < deadtime || lacksDaemon(id, nodeRecord(agreement.ledger, id).incarnation?.boot),
     );
     const ids = [deps.self.id, ...hosts.map(({ id }) => id)];
     const isWitnessed = watch.isWitnessed() || clock.now() - keeperGrant(WITNESS, 'received') < deadtime;

@@ -17,7 +17,8 @@ async function started() {
 
 const kill = (node: number) => (pair: Pair) => pair.world.host(node).killDaemon();
 const hang = (node: number) => (pair: Pair) => pair.world.host(node).stopDaemon(90_000);
-const readOnly = (node: number) => (pair: Pair) => pair.world.apply({ kind: 'disk', node, mode: 'read-only' });
+const readOnly = (node: number) => (pair: Pair) =>
+  pair.world.apply({ kind: 'disk', node, mode: 'read-only' });
 
 test.each([
   ['one daemon has exited', [kill(1)], 30_000],

@@ -7,27 +7,31 @@ const missing = await libvirtMissing();
 /** The guest needs longer for these writes than the lease and the watchdog's timeout together. */
 const WRITES = 100;
 
-test.skipIf(missing)('the new keeper holds its lease with the grants of the peer, and then of its keeper', async () => {
-  const { hosts, lab, upgrade } = await releasedPair((xml) =>
-    xml.replace('<watchdog', '$& timeout="5s" lease="8s"'),
-  );
-  const keeper = async () => (await lab.exec('n1', ['pgrep', '-x', 'picket-keeper'])).stdout;
-  await expect.poll(keeper, WITHIN).not.toBe('');
-  const released = await keeper();
-  await upgrade('n1');
-  expect(await keeper()).toBe(released);
-  await upgrade('n2');
-  await expect.poll(keeper, WITHIN).not.toBeOneOf(['', released]);
+test.skipIf(missing)(
+  'the new keeper holds its lease with the grants of the peer, and then of its keeper',
+  async () => {
+    const { hosts, lab, upgrade } = await releasedPair((xml) =>
+      xml.replace('<watchdog', '$& timeout="5s" lease="8s"'),
+    );
+    const keeper = async () => (await lab.exec('n1', ['pgrep', '-x', 'picket-keeper'])).stdout;
+    await expect.poll(keeper, WITHIN).not.toBe('');
+    const released = await keeper();
+    await upgrade('n1');
+    expect(await keeper()).toBe(released);
+    await upgrade('n2');
+    await expect.poll(keeper, WITHIN).not.toBeOneOf(['', released]);
 
-  await lab.setBootDelay('w', 'never');
-  await Promise.all([
-    lab.kill('w'),
-    lab.exec('n1', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']),
-  ]);
-  const count = await hosts.guest('db').ticks();
-  await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + WRITES);
-  await lab.exec('n2', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']);
-  await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + 2 * WRITES);
-  expect(await hosts.boots('db')).toBe(1);
-  for (const host of ['n1', 'n2']) expect((await lab.powerLog(host)).map(({ what }) => what)).toEqual(['boot']);
-});
+    await lab.setBootDelay('w', 'never');
+    await Promise.all([
+      lab.kill('w'),
+      lab.exec('n1', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']),
+    ]);
+    const count = await hosts.guest('db').ticks();
+    await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + WRITES);
+    await lab.exec('n2', ['sh', '-c', 'touch /run/held; kill -KILL $(cat /run/picketd.pid)']);
+    await expect.poll(() => hosts.guest('db').ticks(), WITHIN).toBeGreaterThan(count + 2 * WRITES);
+    expect(await hosts.boots('db')).toBe(1);
+    for (const host of ['n1', 'n2'])
+      expect((await lab.powerLog(host)).map(({ what }) => what)).toEqual(['boot']);
+  },
+);
