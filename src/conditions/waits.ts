@@ -105,7 +105,7 @@ export const WAITS = {
     impact: () => 'its services keep running',
     render: ({ node }: Named<'node'>) => ({
       ends: [
-        advise`${node} rejoins. If it misses the deadline, it is treated as lost and fenced. To see its log, run on ${node}: ${run(node, 'journalctl', '-u', 'picket')}`,
+        advise`${node} rejoins. If it misses the deadline, it is treated as lost. To see its log, run on ${node}: ${run(node, 'journalctl', '-u', 'picket')}`,
       ],
     }),
   },
@@ -165,17 +165,19 @@ export const WAITS = {
     render: (facts: LostNode & Named<'cause'>) => lost(facts, facts.cause, confirmsOff(facts)),
   },
   'fence.spared': {
+    severity: 'critical',
     area: 'fencing',
-    meaning: 'A host without a daemon is not fenced, because one of its guests could not start elsewhere.',
+    meaning: 'A host has lost only its daemon, and is not fenced because no service is waiting for that.',
     title: ({ node }) => `${node} has lost its daemon, and is not being fenced`,
-    impact: () =>
-      'its services keep running unmanaged, and no services are started. With self-fencing, losing the witness or another node can now reset the hosts',
+    impact: () => 'its services run unmonitored, and no service can move. Starting a service fences it',
     render: ({ node }: Named<'node' | 'cause'>) => ({
       ends: [
         `${node} rejoins`,
-        `another node can take over all of its guests, as after the end of a standby, and fences ${node}`,
-        { ...advise`to start its daemon, run on ${node}: ${startDaemon(node)}`, manual: true },
-        resetHung(node),
+        `a service is down or suspended, and ${node} is fenced to restore it`,
+        manual(advise`to start its daemon, run on ${node}: ${startDaemon(node)}`),
+        manual(
+          advise`to reset ${node} and restart its services on another node, run: ${picket('fence', node)}`,
+        ),
       ],
     }),
   },

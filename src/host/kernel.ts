@@ -42,6 +42,7 @@ export function createKernel(options: KernelOptions = {}): Kernel {
       const routed = routedOver(routes, address);
       return routed !== undefined && states.get(routed)?.carrier === false ? false : undefined;
     },
+    interfaceOf: (address) => network().interfaceOf.get(address),
     mtu: (address) => {
       const { interfaceOf, states } = network();
       const name = interfaceOf.get(address);

@@ -370,6 +370,8 @@ export interface Kernel {
   bootId(): string;
   /** Whether the interface with this address has carrier. Undefined if that cannot be determined. */
   carrier(address: string): boolean | undefined;
+  /** The name of the interface with this address. */
+  interfaceOf?(address: string): string | undefined;
   /** The MTU of the interface with this address, in bytes. Undefined if it cannot be determined. */
   mtu(address: string): number | undefined;
 }

@@ -45,6 +45,7 @@ export interface HeartbeatExchangeDeps extends Pick<Host, 'datagrams' | 'clock' 
   /** Processes an authenticated heartbeat and returns whether it was accepted. */
   readonly heard: (heartbeat: Heartbeat, link: number, at: Millis) => boolean;
   readonly answerKeeper?: LeaseGrants;
+  readonly keeperHeard?: (peer: NodeId, link: number) => void;
   /** Called when that link to the peer appears to drop large packets. */
   readonly narrowed: (peer: NodeId, link: number) => void;
 }
@@ -181,7 +182,11 @@ export function createHeartbeatExchange(deps: HeartbeatExchangeDeps): HeartbeatE
     const plain = deps.sealer.open(packet);
     const heard = plain === undefined ? undefined : (deps.readHeartbeat ?? decodeHeartbeat)(plain);
     if (heard === undefined) {
-      if (deps.answerKeeper?.(packet, (reply) => sockets.get(link)?.send(reply, from, true))) return;
+      if (deps.answerKeeper?.(packet, (reply) => sockets.get(link)?.send(reply, from, true))) {
+        for (const [peer, { host }] of links[link]?.peers ?? [])
+          if (host === from.host) deps.keeperHeard?.(peer, link);
+        return;
+      }
       counts.refused++;
       refusals.note(link, from, clock.now(), rejectionReason(packet, plain !== undefined));
       return;

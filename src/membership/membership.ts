@@ -79,8 +79,9 @@ export class Membership {
     this.echoing = createEchoing(this.#detector, delegate, ports.clock);
     this.#missingDaemons = createMissingDaemons(config, this.#now, (id) => {
       const { incarnation } = nodeRecord(this.agreement.ledger, id);
-      const wasRunning =
-        incarnation && delegate.resumes?.() && delegate.isRecordedAlive?.({ id, incarnation });
+      const isSameBoot =
+        nodeRecord(this.agreement.ledger, self.id).incarnation?.boot === self.incarnation.boot;
+      const wasRunning = incarnation && isSameBoot && delegate.isRecordedAlive?.({ id, incarnation });
       return wasRunning ? incarnation.boot : undefined;
     });
     this.#verdicts = createVerdicts({
@@ -146,6 +147,7 @@ export class Membership {
         });
         return this.#leaseGrants(packet, reply);
       },
+      keeperHeard: (peer, link) => this.#missingDaemons.responded(peer, link),
       narrowed: (peer, link) => freeSession(this.#sessions, config.links, peer, link),
     });
     this.#sessions = createSessionPool({
@@ -423,6 +425,7 @@ export class Membership {
   /** See MissingDaemons.includes. */
   readonly lacksDaemon: MissingDaemons['includes'] = (id, boot) => this.#missingDaemons.includes(id, boot);
   readonly keeperBoot: MissingDaemons['keeperBoot'] = (id) => this.#missingDaemons.keeperBoot(id);
+  readonly silentLinks: MissingDaemons['silentLinks'] = (id) => this.#missingDaemons.silentLinks(id);
 
   /** See StallCheck. */
   get stallCheck(): Pick<StallCheck, 'confirmed' | 'since' | 'last'> {
@@ -531,6 +534,7 @@ export class Membership {
       this.#restarting.heard(heartbeat);
       this.#missingDaemons.heard(heartbeat);
       if (heartbeat.state === 'joining') this.#peerJoiningAt = at;
+      this.#missingDaemons.responded(heartbeat.sender, link);
       // The failed writes must not exclude the peer once its disk has been repaired.
       if (heartbeat.unwritable === true) this.#admission.able(heartbeat.sender);
       if (this.agreement.heard(heartbeat)) this.#proposing.overtaken();
@@ -554,6 +558,7 @@ export class Membership {
 
   #refused(peer: NodeId, link: number): void {
     this.#missingDaemons.portClosed(peer);
+    this.#missingDaemons.responded(peer, link);
     this.#restarting.refused(peer);
     const change = this.#detector.refused(peer, link, this.#now());
     if (change !== undefined) this.#changed(change);

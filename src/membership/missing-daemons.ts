@@ -5,12 +5,17 @@
  */
 import type { Millis } from '#src/host/ports.ts';
 import type { Heartbeat } from '#src/wire/types.ts';
+import { MISSED_KEEPALIVES } from './peer-machine.ts';
 import type { NodeId } from './types.ts';
 
 export interface MissingDaemons {
-  heard(heartbeat: Pick<Heartbeat, 'sender' | 'incarnation'>): void;
+  heard(heartbeat: Pick<Heartbeat, 'sender' | 'incarnation' | 'unwritable' | 'servesNothing'>): void;
   portClosed(peer: NodeId): void;
   keeperHeard(peer: NodeId, boot: string): void;
+  /** Records any sign of the host on that link. */
+  responded(peer: NodeId, link: number): void;
+  /** The links without such a sign for a deadtime. */
+  silentLinks(peer: NodeId): readonly number[];
   /** The boot whose keeper is sending requests, if any. A keeper does so only after that boot has been in a view. */
   keeperBoot(peer: NodeId): string | undefined;
   /** Whether that boot is still running, and its daemon is down or has only just returned. */
@@ -25,13 +30,20 @@ interface Signs {
 }
 
 export function createMissingDaemons(
-  { deadtime, initdead }: Readonly<Record<'deadtime' | 'initdead', Millis>>,
+  {
+    keepalive,
+    deadtime,
+    initdead,
+    links,
+  }: Readonly<Record<'keepalive' | 'deadtime' | 'initdead', Millis>> & { readonly links: readonly unknown[] },
   now: () => Millis,
-  /** The peer's boot, if the previous daemon knew a moment ago that it was running. */
+  /** The peer's boot, if it was running when this host last had a daemon. */
   inheritedBoot: (peer: NodeId) => string | undefined,
 ): MissingDaemons {
   const peers = new Map<NodeId, Signs>();
   const keepers = new Map<NodeId, string>();
+  const daemons = new Map<NodeId, { readonly count: number; readonly heardAt: Millis }>();
+  const respondedAt = new Map<string, Millis>();
   const began = now();
 
   function current(peer: NodeId): Signs | undefined {
@@ -42,14 +54,21 @@ export function createMissingDaemons(
   const missing = (peer: NodeId, boot: string): void =>
     void peers.set(peer, { boot, aliveAt: now(), missingAt: now() });
 
+  function includes(peer: NodeId, boot: string | undefined): boolean {
+    const signs = current(peer);
+    // A daemon that has returned gets as long to rejoin as at startup.
+    return signs !== undefined && signs.boot === boot && now() - signs.missingAt < 2 * initdead;
+  }
+
   return {
-    heard({ sender, incarnation: { boot } }) {
-      const before = current(sender);
-      peers.set(sender, {
-        boot,
-        aliveAt: now(),
-        missingAt: before?.boot === boot ? before.missingAt : -Infinity,
-      });
+    heard({ sender, incarnation: { boot, count }, unwritable, servesNothing }) {
+      const before = current(sender)?.boot === boot ? current(sender) : undefined;
+      // A daemon that keeps crashing may restart too quickly for a report of a closed port.
+      const hasRestarted = before !== undefined && daemons.get(sender)?.count !== count;
+      const cannotRejoin = unwritable === true && servesNothing !== true && includes(sender, boot);
+      daemons.set(sender, { count, heardAt: now() });
+      if (hasRestarted || cannotRejoin) missing(sender, boot);
+      else peers.set(sender, { boot, aliveAt: now(), missingAt: before?.missingAt ?? -Infinity });
     },
     portClosed(peer) {
       const boot = current(peer)?.boot ?? (now() - began < deadtime ? inheritedBoot(peer) : undefined);
@@ -57,13 +76,14 @@ export function createMissingDaemons(
     },
     keeperHeard(peer, boot) {
       keepers.set(peer, boot);
-      missing(peer, boot);
+      // A keeper also sends requests next to a daemon that receives nothing, and is about to stop its services.
+      const hasDaemon = now() - (daemons.get(peer)?.heardAt ?? -Infinity) < MISSED_KEEPALIVES * keepalive;
+      if (!hasDaemon || includes(peer, boot)) missing(peer, boot);
     },
+    responded: (peer, link) => void respondedAt.set(`${peer} ${link}`, now()),
+    silentLinks: (peer) =>
+      [...links.keys()].filter((link) => now() - (respondedAt.get(`${peer} ${link}`) ?? began) >= deadtime),
     keeperBoot: (peer) => (current(peer)?.boot === keepers.get(peer) ? keepers.get(peer) : undefined),
-    includes(peer, boot) {
-      const signs = current(peer);
-      // A daemon that has returned gets as long to rejoin as at startup.
-      return signs !== undefined && signs.boot === boot && now() - signs.missingAt < 2 * initdead;
-    },
+    includes,
   };
 }

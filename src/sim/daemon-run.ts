@@ -179,6 +179,7 @@ export async function runDaemon(
       ...(parts.programs.has(HTTP_PROGRAM) && { webhooks: createWebhooks(commands) }),
       kernel: {
         carrier: (address) => hasCarrier(parts.sessions.network, self.id, address),
+        interfaceOf: (host) => `br${parts.sessions.network.find({ host, port: PORT })?.link}`,
         mtu: () => parts.wires.network.hostMtu,
       },
       watchdogs: parts.watchdogs,

@@ -65,7 +65,7 @@ export const ExpectedFailover = object({
             fence: duration('From the power-off command to the proof'),
             total: duration(),
           },
-          'Null if an operator must confirm that the node is down',
+          'Null if an operator must fence the node, or confirm that it is down',
         ),
       ),
     }),

@@ -5,7 +5,6 @@ import type { NodeContext } from '#src/cluster/base/context.ts';
 import type { ConfigCoordinator } from '#src/cluster/config/coordinator.ts';
 import { createRepairCheck } from '#src/cluster/coordinator/repairs.ts';
 import { letInKey } from '#src/cluster/fencing/fence-loop.ts';
-import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
 import { type ClusterHealth, createClusterHealth } from '#src/cluster/health/cluster-health.ts';
 import { type ClusterMemory, createClusterMemory } from '#src/cluster/health/cluster-memory.ts';
 import {
@@ -18,7 +17,7 @@ import type { LetIn } from '#src/cluster/ledger/fence-record.ts';
 import { whyCannotStart } from '#src/cluster/ledger/fitness-records.ts';
 import { heldReason } from '#src/cluster/ledger/held-nodes.ts';
 import type { Doubt } from '#src/cluster/ledger/merge-view.ts';
-import { faultText, lostByMove, regainedByMove } from '#src/cluster/ledger/network-records.ts';
+import { faultText, regainedByMove } from '#src/cluster/ledger/network-records.ts';
 import { settleReboots } from '#src/cluster/ledger/reboot-records.ts';
 import type { CoordinatorParts } from '#src/cluster/operations/coordinator-parts.ts';
 import { createRebootCoordinator } from '#src/cluster/operations/reboot/coordinator.ts';
@@ -34,10 +33,9 @@ import { createDrain } from '#src/cluster/services/drain.ts';
 import type { Perform } from '#src/cluster/services/migration-runner.ts';
 import { createReturns } from '#src/cluster/services/returns.ts';
 import { headStartOf } from '#src/cluster/services/start-batches.ts';
-import { strandedGuest } from '#src/cluster/services/stranded-guests.ts';
 import type { ServiceConfig } from '#src/config/model.ts';
 import { nameOfNode } from '#src/config/node-names.ts';
-import type { Cancel, Millis } from '#src/host/ports.ts';
+import type { Cancel } from '#src/host/ports.ts';
 import { nodeKey, nodeRecord } from '#src/membership/ledger.ts';
 import { MISSED_KEEPALIVES } from '#src/membership/peer-machine.ts';
 import type { QuorumVerdict } from '#src/membership/quorum.ts';
@@ -46,8 +44,12 @@ import { canMoveExternally, migratableAmong, mustLend } from '#src/resources/mig
 import { isOverdue } from '#src/resources/rules/unmanaged.ts';
 import { createViewFences, type ViewFencesDeps } from './fences.ts';
 import { partitionWarning } from './partition-warning.ts';
+import { createSparing, type SparingDeps } from './sparing.ts';
 
-export interface CoordinatorDeps extends ViewFencesDeps, Pick<NodeContext, 'log'> {
+export interface CoordinatorDeps
+  extends ViewFencesDeps,
+    Pick<NodeContext, 'log'>,
+    Pick<SparingDeps, 'storageAwaitsFence' | 'silentNetworks'> {
   /** Unlike `ledger`, this includes the changes since the view was formed. */
   readonly currentLedger: NodeContext['ledger'];
   readonly doubts: readonly Doubt[];
@@ -63,8 +65,6 @@ export interface CoordinatorDeps extends ViewFencesDeps, Pick<NodeContext, 'log'
   readonly shutdownDeadline: Pick<ShutdownDeadline, 'remaining' | 'isHalfOver'>;
   /** Nodes whose daemon is restarting or cannot write its ledger. No service starts while the cluster waits for them. */
   readonly held: () => readonly NodeId[];
-  /** Whether storage is blocked until the lost nodes have been fenced. */
-  readonly storageAwaitsFence: () => boolean;
   /** Describes a node that is recorded as off but still sends heartbeats. No service starts while there is one. */
   readonly falseFence: () => string | undefined;
   readonly configuration: Pick<ConfigCoordinator, 'startsBlocked' | 'heldBack' | 'notReady' | 'isChanging'>;
@@ -90,16 +90,12 @@ export interface Coordinator extends CoordinatorParts {
   stop(): Promise<void>;
 }
 
-/** A few inputs of the placement are not in the ledger, so a prediction also expires. */
-const PREDICTION_REUSE_MS: Millis = 15_000;
-
 export function createCoordinator(deps: CoordinatorDeps): Coordinator {
   const { self, view, config, ledger, clock } = deps;
   const members = new Set(view.members.map((member) => member.id));
   const nodeName = (id: NodeId): string => nameOfNode(config().nodes, id);
   /** Members whose departure is being recorded. They can no longer cancel it, so no service is placed on them. */
   const gone = new Set<NodeId>();
-  const predictions = new Map<NodeId, { key: readonly unknown[]; why: string | undefined }>();
   let stopped = false;
   let again = evaluateAfterMissedHeartbeats();
 
@@ -150,47 +146,10 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     return silent === undefined ? undefined : `${nodeName(silent)} has missed heartbeats`;
   }
 
-  /** See FenceFacts.spared. A spared node blocks all starts, so it must not delay the failover of another node. */
-  function whySpared(node: NodeId): string | undefined {
-    const lacksDaemon = (id: NodeId): boolean =>
-      deps.membership.lacksDaemon(id, nodeRecord(ledger, id).incarnation?.boot);
-    if (!fences.lost().every(lacksDaemon) || deps.storageAwaitsFence() || shutdown.current() !== undefined)
-      return undefined;
-    const current = deps.currentLedger();
-    const dependent = disklessDependent({ config: config(), ledger: current, view: deps.view }, node);
-    if (dependent !== undefined)
-      return `${dependent} has no local disk, and is using the copy on ${nodeName(node)}`;
-    // The prediction takes about 0.1 s for 300 guests, which is too long to repeat every second.
-    const key = [current, config(), Math.floor(clock.now() / PREDICTION_REUSE_MS)];
-    if (predictions.get(node)?.key.every((part, index) => part === key[index]) !== true)
-      predictions.set(node, { key, why: whyStranded(node) });
-    return predictions.get(node)?.why;
-  }
-
-  function whyStranded(node: NodeId): string | undefined {
-    return strandedGuest(
-      {
-        services,
-        clock,
-        members,
-        nodeName,
-        standby: (id) => (deps.toLeave().has(id) ? 'it is waiting to leave' : directives.standbyText(id)),
-        startsBlocked: () => directives.startsBlocked(false),
-        isGuest: (service) => canMoveExternally(service, deps.agents),
-        isDisconnected: (service, id) => prerequisites.unready(id, service).copy?.fault === 'disconnected',
-        lostNetwork(service, from, to) {
-          const lost = lostByMove(health.networks(from, service), health.networks(to, service));
-          return lost && `${nodeName(to)}: ${faultText(lost)}`;
-        },
-      },
-      node,
-    );
-  }
-
   const { fences, selfFences } = createViewFences({
     ...deps,
     nodeName,
-    whySpared,
+    whySpared: (node) => whySpared(node),
     isStopped: () => stopped,
     fenced: (node, why) => {
       // The power-on is scheduled only after this callback has returned.
@@ -255,6 +214,19 @@ export function createCoordinator(deps: CoordinatorDeps): Coordinator {
     isChanging: deps.configuration.isChanging,
     maintenance: () => directives.maintenance() !== undefined,
     changed,
+  });
+
+  const whySpared = createSparing({
+    ...deps,
+    ledger: deps.currentLedger,
+    nodeName,
+    lost: fences.lost,
+    services,
+    unready: prerequisites.unready,
+    isGuest: (service) => canMoveExternally(service, deps.agents),
+    isShuttingDown: () => shutdown.current() !== undefined,
+    areStartsRestricted: () => directives.startsBlocked(false) !== undefined,
+    networks: (service) => health.networks(self, service),
   });
 
   const checkRepairs = createRepairCheck({

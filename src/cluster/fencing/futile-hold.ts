@@ -14,14 +14,14 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import { wantsStart } from '#src/resources/rules/service-record.ts';
 import { canTakeOver, disklessDependent, type RankFacts } from './host-rank.ts';
 
-/** Whether every service is stopped on this node, or has lost all of its networks. */
+/** Whether every service on this node is stopped, has failed its check, or has lost all of its networks. */
 export function servesNothing(
   config: ClusterConfig,
-  local: Pick<LocalServices, 'localState'>,
+  local: Pick<LocalServices, 'localState' | 'hasFailed'>,
   networks: readonly NetworkState[],
 ): boolean {
   return config.services.every(({ id }) => {
-    if (local.localState(id) === 'stopped') return true;
+    if (local.localState(id) === 'stopped' || local.hasFailed(id)) return true;
     const used = networks.filter(({ services }) => services.includes(id));
     return (
       config.onNetworkLoss === 'migrate' &&

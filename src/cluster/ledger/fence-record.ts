@@ -51,7 +51,7 @@ export interface FenceFacts {
    * The members no longer acknowledge the node's heartbeats, so it must stop its services or be reset by its watchdog.
    */
   readonly unanswered?: true;
-  /** The node has lost only its daemon, and a fence would stop a guest that cannot start elsewhere. See `lastError`. */
+  /** The node has lost only its daemon, and is not being fenced. See coordinator/sparing.ts. */
   readonly spared?: boolean;
 }
 

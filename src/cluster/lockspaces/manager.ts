@@ -9,6 +9,7 @@ import { createLockspaceKeeper, type LockspaceKeeper } from '#src/cluster/locksp
 import { createLockspaceRounds, type LockspaceRounds } from '#src/cluster/lockspaces/rounds.ts';
 import { createShare, type Share } from '#src/cluster/lockspaces/share.ts';
 import {
+  isBlocked,
   NOTHING_SHOWN,
   readShown,
   type ShownLockspaces,
@@ -47,6 +48,8 @@ export interface LockspaceManager {
   /** The lockspaces in this node's kernel. The node must not keep using them without the other nodes. */
   here: LockspaceKeeper['names'];
   mayHaveAny: LockspaceKeeper['mayHaveAny'];
+  /** As coordinator: whether a lockspace is blocked by a node outside the view. */
+  awaitsFence(): boolean;
   /** As coordinator: whether a member has lockspaces. */
   has: LockspaceRounds['has'];
   /** The lockspace state seen by the coordinator of the active view, for the status on any member. */
@@ -138,6 +141,15 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
     return new Set([...standing('held'), ...held]);
   }
 
+  /** The absent nodes whose kernels still take part in the lockspaces, which use the first link. */
+  function withoutDaemon(): ReadonlySet<NodeId> {
+    const { lacksDaemon, silentLinks } = parts.membership();
+    const reachable = boots(standing('lost')).flatMap(([id, boot]) =>
+      lacksDaemon(id, boot) && !silentLinks(id).includes(0) ? id : [],
+    );
+    return new Set([...restarting(), ...reachable]);
+  }
+
   function absent(): ReadonlySet<NodeId> {
     return new Set([...standing('lost'), ...restarting()]);
   }
@@ -159,7 +171,7 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
   function show({ epoch, members }: View, undecided: string | undefined): void {
     const plans = rounds?.known() ?? [];
     const before = shown.lockspaces;
-    const seen = { plans, restarting: restarting(), undecided, nodeName, now: clock.wall(), before };
+    const seen = { plans, withoutDaemon: withoutDaemon(), undecided, nodeName, now: clock.wall(), before };
     const present = members.map(({ id }) => id);
     const next = showLockspaces({
       ...seen,
@@ -226,6 +238,7 @@ export function createLockspaceManager(parts: LockspaceManagerDeps): LockspaceMa
     onReport: () => rounds?.recheck(),
     here: () => keeper?.names() ?? [],
     mayHaveAny: () => keeper?.mayHaveAny() === true,
+    awaitsFence: () => rounds?.known().some((plan) => isBlocked(plan, withoutDaemon())) === true,
     has: (member) => isNeeded() && rounds?.has(member) === true,
     shown: () => (sameEpoch(agreement().activeView?.epoch, shown.epoch) ? shown : NOTHING_SHOWN),
     warnings: () => keeper?.warnings() ?? [],

@@ -20,8 +20,8 @@ export interface ShownLockspaces {
 
 export interface ShownInput {
   readonly plans: readonly LockspacePlan[];
-  /** The nodes whose daemon is restarting. Their kernels keep running, so the lockspaces are not blocked. */
-  readonly restarting: ReadonlySet<NodeId>;
+  /** The nodes whose daemon is restarting or down. Their kernels keep running, so the lockspaces are not blocked. */
+  readonly withoutDaemon: ReadonlySet<NodeId>;
   /** Why the view cannot make decisions. Undefined if it can. */
   readonly undecided: string | undefined;
   readonly nodeName: (id: NodeId) => string;
@@ -60,7 +60,7 @@ export function readShown(value: unknown): ShownLockspaces {
 function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
   const { nodeName, now, before } = input;
   const { name, members } = plan;
-  const isRunning = plan.kind === 'settled' || isComplete(plan, input.restarting);
+  const isRunning = plan.kind === 'settled' || isComplete(plan, input.withoutDaemon);
   const state = isRunning ? 'running' : 'blocked';
   const nodes = isRunning ? [...new Set([...members, ...plan.waitsFor])].toSorted((a, b) => a - b) : members;
   const waitsFor = isRunning ? [] : plan.waitsFor.map(nodeName);
@@ -75,13 +75,17 @@ function showOne(plan: LockspacePlan, input: ShownInput): LockspaceStatus {
   };
 }
 
+export function isBlocked(plan: LockspacePlan, withoutDaemon: ReadonlySet<NodeId>): boolean {
+  return plan.kind === 'waits' && !isComplete(plan, withoutDaemon);
+}
+
 /** Whether only daemons are missing: the lockspace is running in all kernels, and no join or leave is pending. */
 function isComplete(
   { waitsFor, fresh, left, stopped }: LockspacePlan,
-  restarting: ReadonlySet<NodeId>,
+  withoutDaemon: ReadonlySet<NodeId>,
 ): boolean {
   const isAsked = stopped || fresh.length > 0 || left.length > 0;
-  return !isAsked && waitsFor.length > 0 && waitsFor.every((node) => restarting.has(node));
+  return !isAsked && waitsFor.length > 0 && waitsFor.every((node) => withoutDaemon.has(node));
 }
 
 function whyBlocked(

@@ -50,5 +50,7 @@ export function allowsStartUpFence({
   const isSpared = isIdle && peers.some((id) => servesWithoutLedger(id) && !isHeld(id));
   const isServingAlone = hasUnknownView || isSpared || (hasRunAlone && peers.some(mayBeServing));
   if (!isServingAlone) return true;
+  // This node's ledger does not list the services that the peer has taken over, so they would appear to be down.
+  if (peers.some((id) => keeperBoot(id) !== undefined)) return false;
   return !services.flatMap(startOrder).some(({ type }) => type === 'drbd');
 }

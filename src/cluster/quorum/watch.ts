@@ -168,8 +168,7 @@ export function createQuorumWatch(deps: QuorumWatchDeps): QuorumWatch {
   function mayBeServing(node: NodeId): boolean {
     const peer = deps.membership().peer(node);
     if (isHeard(peer?.state)) return peer?.heartbeat?.contained !== true;
-    // Without a watchdog, a silent host may have hung, and only a fence restarts it.
-    if (deps.config().watchdog === undefined || deps.watches === undefined) return false;
+    if (deps.watches === undefined) return false;
     const { hosts, powerUp } = deps.watches();
     if (deps.membership().keeperBoot(node) !== undefined || hosts.answering().has(node)) return true;
     // A host that only has power may hang in its boot, so it gets one boot time. After a blackout, the fence waits that long.

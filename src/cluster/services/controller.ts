@@ -130,7 +130,7 @@ export interface ServiceController
   /** See OrderRunner.dropDoubts. */
   dropDoubts(service: string): void;
   /** Returns a controller with the same entries and facts, whose effects go to the given ports. See dry-run.ts. */
-  copy(ports: CopyPorts & Partial<Pick<ServiceControllerDeps, 'startsBlocked'>>): ServiceController;
+  copy(ports: CopyPorts): ServiceController;
   /** The services and their assigned nodes. */
   readonly index: ServiceIndex;
   stop(): void;

@@ -6,6 +6,7 @@ import {
   type CoordinatorDeps,
   createCoordinator,
 } from '#src/cluster/coordinator/coordinator.ts';
+import { createSilentNetworks } from '#src/cluster/coordinator/silent-networks.ts';
 import { doubtedDevices } from '#src/cluster/fence-devices/doubted-devices.ts';
 import { confirmedCommands } from '#src/cluster/fencing/confirmed-commands.ts';
 import { findFalseFence } from '#src/cluster/fencing/false-fence.ts';
@@ -108,7 +109,8 @@ export function coordinate(
     hasFixedStopTimeout: (id) => id !== self && !hasAbility(membership.peer(id), 'extends-stop-timeout'),
     shutdownDeadline: parts.shutdown.deadline,
     held: () => heldNodes(config(), self, membership),
-    storageAwaitsFence: () => parts.drbd.waits().length > 0 || parts.lockspaces.mayHaveAny(),
+    storageAwaitsFence: () => parts.drbd.waits().length > 0 || parts.lockspaces.awaitsFence(),
+    silentNetworks: createSilentNetworks({ self, config, membership, quorum, kernel: ports.kernel }),
     falseFence: () =>
       findFalseFence({
         ledger: agreement.ledger,

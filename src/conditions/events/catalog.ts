@@ -175,7 +175,7 @@ const CATALOG = {
     ),
     spared: nodeEvent(
       'warning',
-      'a host without a daemon is not fenced, because one of its guests could not start elsewhere',
+      'a host without a daemon is not fenced, because no service is waiting for that',
       'node',
       'failover',
     ),

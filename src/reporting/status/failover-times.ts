@@ -76,12 +76,14 @@ export function expectedFailovers(input: FailoverInput): readonly ExpectedFailov
   });
 }
 
-/** Returns null if the node cannot be fenced after this failure. */
+/** Returns null if the node is not fenced automatically after this failure. */
 export function failoverTime(
   input: FailoverInput,
   node: NodeConfig,
   kind: FailureKind,
 ): (Phases & { readonly total: Millis }) | null {
+  // The keeper shows that the host still works.
+  if (kind === 'daemon-hang' && input.config.watchdog?.lease !== undefined) return null;
   const options = [byDevice(input, node, kind), byWatchdog(input, node)];
   const [best] = options.flatMap((one) => one ?? []).toSorted((a, b) => totalOf(a) - totalOf(b));
   return best === undefined ? null : { ...best, total: totalOf(best) };

@@ -71,6 +71,8 @@ export interface LocalServices {
   /** Stops monitoring. A running service becomes `may-run`, and the configuration it started with is discarded. */
   release(serviceId: string): void;
   localState(serviceId: string): LocalState;
+  /** Whether the running service has failed its check, and has not been stopped or found running since. */
+  hasFailed(serviceId: string): boolean;
   /** Whether a start has begun in this boot, and no stop has succeeded since. This survives a daemon restart. */
   hasBegun(serviceId: string): boolean;
   /** When this daemon last began to start or receive the service, in monotonic ms; -Infinity if it never has. */

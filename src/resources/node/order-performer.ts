@@ -30,7 +30,7 @@ export interface Local {
   /** The configuration with which the service was started or found; undefined if it is stopped. */
   active: ServiceConfig | undefined;
   /** The last failure that a monitor reported, with the name of the resource. */
-  failure?: string;
+  failure?: string | undefined;
   /** The number of callers that wait for a stop that is not graceful. */
   forcedStops: number;
   /** The state of the service's independent resources. */
@@ -59,6 +59,7 @@ export interface Performer {
 
 export function step(service: Local, type: LocalStep['type']): void {
   service.phase = advance(service.phase, type);
+  if (service.phase !== 'broken') service.failure = undefined;
 }
 
 /**

@@ -25,7 +25,7 @@ function shown(seen: readonly (readonly [node: number, Lockspace])[], around: Ar
   const answers = new Map(seen.map(([node, lockspace]) => [node, [lockspace]]));
   return showLockspaces({
     plans: planLockspaces({ seen: answers, absent: new Set([...lost, ...restarting]) }),
-    restarting: new Set(restarting),
+    withoutDaemon: new Set(restarting),
     undecided,
     nodeName: (id) => `node${id}`,
     reset: (id) => advise`reset node${id}`,

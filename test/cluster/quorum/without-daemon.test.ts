@@ -1,4 +1,4 @@
-/** A host without a daemon keeps its guests, unless its peer can take them over, or may be doing so. */
+/** A host without a daemon keeps its guests, unless its peer may be taking them over. See also fencing/sparing.test.ts. */
 import { describe, expect, test } from 'vitest';
 import { AS_IN_THE_GUIDE, RECOMMENDED } from '#src/sim/pair/config.ts';
 import { pullCords, setCable, setDataDisk, stopPicket } from '#src/sim/pair/faults.ts';
@@ -79,7 +79,8 @@ test('a host depends on acknowledgments again once the witness has returned', as
   pair.lan.set('bmc2', 'down');
   await pair.run(10_000);
   pair.kill(2);
-  await pair.run(45_000);
+  setCable(pair, 'no-carrier');
+  await pair.run(60_000);
   expect([pair.losses(), pair.servers()]).toEqual([
     [0, 1],
     [1, 1],
@@ -98,32 +99,11 @@ describe.each([
     return pair;
   }
 
-  test('waits for the daemon, and reports why', async () => {
-    const pair = await sparing();
-    const wait = statusOf(pair.world, 1).conditions?.find(({ code }) => code === 'fence.spared');
-    expect(wait?.text).toMatch(/no other node can take over service:guest\d \(node1: .*standby/);
-    expect(wait?.steps.map(({ command }) => command.join(' '))).toEqual([
-      'systemctl start picket',
-      'picket fence node2',
-    ]);
-    await pair.recoversWithoutReboot();
-  });
-
   test('keeps waiting after a restart of its own daemon', async () => {
     const pair = await sparing();
     pair.world.host(1).restartDaemon();
     await pair.run(130_000);
     await pair.recoversWithoutReboot();
-  });
-
-  test('fences the host as soon as it can take over', async () => {
-    const pair = await sparing();
-    await pair.standby(false);
-    await pair.run(30_000);
-    expect([pair.losses(), pair.servers()]).toEqual([
-      [0, 1],
-      [1, 1],
-    ]);
   });
 
   test('fences the host on request', async () => {
@@ -151,7 +131,7 @@ describe.each([
 });
 
 test('a host without guests is spared while it has the only disk', async () => {
-  const pair = await started();
+  const pair = await started(AS_IN_THE_GUIDE);
   await pair.standby();
   setDataDisk(pair, 2, true);
   await pair.run(10_000);
@@ -161,10 +141,6 @@ test('a host without guests is spared while it has the only disk', async () => {
     [0, 0],
     [2, 2],
   ]);
-  for (const service of ['service:guest1', 'service:guest2'])
-    pair.world.apply({ kind: 'operator', node: 2, verb: 'disable', service });
-  await pair.run(20_000);
-  expect(pair.losses()).toEqual([1, 0]);
 });
 
 test('a node that is waiting to leave does not fence a host for guests that it would then stop', async () => {
@@ -183,15 +159,9 @@ test('a daemon that returns during a failing fence rejoins without a reset', asy
   pair.lan.set('bmc1', 'down');
   await pair.run(25_000);
   pair.kill(1);
-  await pair.run(15_400);
-  await pair.recoversWithoutReboot();
-});
-
-test('a hung daemon is spared too', async () => {
-  const pair = await started();
-  await pair.standby();
-  pair.world.host(2).stopDaemon(50_000);
-  await pair.run(50_000);
+  setCable(pair, 'no-carrier');
+  await pair.run(30_400);
+  setCable(pair, 'up');
   await pair.recoversWithoutReboot();
 });
 
@@ -255,7 +225,8 @@ test.each(['its BMC', 'its power'])('a spared host without %s is fenced by timeo
   await pair.run(60_000);
   if (lacks === 'its BMC') pair.lan.set('bmc2', 'down');
   else pullCords(pair, 2);
+  setCable(pair, 'no-carrier');
   await pair.standby(false);
-  await pair.run(15_000);
+  await pair.run(lacks === 'its BMC' ? 30_000 : 15_000);
   expect(pair.servers()).toEqual([1, 1]);
 });

@@ -1,0 +1,159 @@
+/**
+ * Decides whether a lost node that lacks only its daemon is fenced. Its services presumably still work, so it is spared
+ * until a service is down or suspended, and the fence would restore that service. Sparing only delays a fence: the node
+ * remains lost, and no service starts elsewhere.
+ */
+import type { NodeContext } from '#src/cluster/base/context.ts';
+import { disklessDependent } from '#src/cluster/fencing/host-rank.ts';
+import type { ClusterPrerequisites } from '#src/cluster/health/cluster-prerequisites.ts';
+import { copyRecordOf } from '#src/cluster/ledger/drbd-records.ts';
+import type { NetworkState } from '#src/cluster/ledger/health-records.ts';
+import type { ServiceController } from '#src/cluster/services/controller.ts';
+import { peerGrace } from '#src/config/membership/peer-grace.ts';
+import type { ServiceConfig } from '#src/config/model.ts';
+import { mayRunOn as isAllowedOn } from '#src/config/services/may-run.ts';
+import type { Millis } from '#src/host/ports.ts';
+import { nodeRecord } from '#src/membership/ledger.ts';
+import type { Membership } from '#src/membership/membership.ts';
+import type { NodeId, View } from '#src/membership/types.ts';
+import { returnsTo } from '#src/resources/flapping.ts';
+import { isMigrating } from '#src/resources/rules/migrating.ts';
+import { isOnItsWay } from '#src/resources/rules/relations.ts';
+import { establishedState, mayRunOn, wantsStart } from '#src/resources/rules/service-record.ts';
+
+export interface SparingDeps extends Pick<NodeContext, 'clock' | 'config' | 'log' | 'ledger' | 'nodeName'> {
+  readonly view: View;
+  readonly membership: Pick<Membership, 'lacksDaemon' | 'keeperBoot'>;
+  readonly lost: () => readonly NodeId[];
+  readonly services: Pick<ServiceController, 'index' | 'entry' | 'ranks' | 'stopWaits'>;
+  readonly unready: ClusterPrerequisites['unready'];
+  readonly isGuest: (service: ServiceConfig) => boolean;
+  readonly isShuttingDown: () => boolean;
+  /** Whether an operator has restricted starts, which a fence would not change. */
+  readonly areStartsRestricted: () => boolean;
+  /** Whether this node's DRBD or a lockspace is blocked until the lost nodes are fenced or reconnected. */
+  readonly storageAwaitsFence: () => boolean;
+  /** See silent-networks.ts. */
+  readonly silentNetworks: (node: NodeId) => readonly string[];
+  /** The service's networks on this node. */
+  readonly networks: (service: ServiceConfig) => readonly NetworkState[];
+}
+
+/** The ports of a switch that has restarted come up as much as 30 s apart. */
+const UNREACHABLE_MS: Millis = 45_000;
+
+/** Returns a function that gives the reason why a node is spared, or undefined. It must be called about once per second. */
+export function createSparing(deps: SparingDeps): (node: NodeId) => string | undefined {
+  const { clock, config, membership, services, view } = deps;
+  const members = view.members.map(({ id }) => id);
+  /** Since when each fault that may end automatically has been present. */
+  const faults = new Map<string, Millis>();
+
+  function hasLasted(fault: string, isPresent: boolean, ms: Millis): boolean {
+    if (!isPresent) faults.delete(fault);
+    else if (!faults.has(fault)) faults.set(fault, clock.now());
+    return isPresent && clock.now() - (faults.get(fault) ?? 0) >= ms;
+  }
+
+  function lacksDaemon(node: NodeId): boolean {
+    return membership.lacksDaemon(node, nodeRecord(deps.ledger(), node).incarnation?.boot);
+  }
+
+  const ownerOf = ({ id }: ServiceConfig): NodeId => services.entry(id)?.owner ?? 0;
+
+  /** The members on which the service could start after the fence. */
+  function targetsOf({ id }: ServiceConfig): readonly NodeId[] {
+    if (services.entry(id)?.frozen === true || deps.areStartsRestricted()) return [];
+    return services
+      .ranks(id, { withGroup: true, anyNetwork: true })
+      .flatMap(({ node, eligible }) => (eligible && members.includes(node) ? node : []));
+  }
+
+  const canStart = (service: ServiceConfig): boolean => targetsOf(service).length > 0;
+
+  /** DRBD suspends a Primary that loses its peer, until one of the copies has been outdated. */
+  function hasLostPeerCopy(member: NodeId, service: ServiceConfig): boolean {
+    const { start, copy } = deps.unready(member, service);
+    if (start !== undefined || copy?.fault !== 'disconnected') return false;
+    const mark = copyRecordOf(deps.ledger(), member, copy.resource)?.diverged;
+    return mark === undefined || mark.isPending === true;
+  }
+
+  function isSuspended(service: ServiceConfig, node: NodeId): boolean {
+    const owner = ownerOf(service);
+    if (members.includes(owner))
+      return hasLostPeerCopy(owner, service) && isAllowedOn(service, config(), node);
+    return owner === node && members.some((id) => hasLostPeerCopy(id, service)) && canStart(service);
+  }
+
+  function isUnreachable(service: ServiceConfig, silent: readonly string[]): boolean {
+    if (config().onNetworkLoss !== 'migrate') return false;
+    const networks = deps.networks(service);
+    const isLost = ({ name, state }: NetworkState): boolean =>
+      silent.includes(name) && (state === 'up' || state === 'flapping');
+    return networks.length > 0 && networks.every(isLost) && canStart(service);
+  }
+
+  /** Whether the service is down, and cannot start or complete its operation until the lost nodes are fenced. */
+  function isDown(service: ServiceConfig, lost: readonly NodeId[]): boolean {
+    const entry = services.entry(service.id);
+    if (entry === undefined) return false;
+    if (wantsStart(entry)) {
+      const targets = targetsOf(service);
+      // A restart in place does not wait for the lost nodes.
+      return targets.length > 0 && !targets.includes(returnsTo(entry));
+    }
+    // A migrating guest would stay paused on its target.
+    if (isMigrating(entry)) return mayRunOn(entry).some((id) => lost.includes(id));
+    if (entry.after === 'stop' || entry.after === 'disable') return false;
+    if (!lost.includes(entry.owner)) return isStopBlocked(service, lost);
+    const isInterrupted = isOnItsWay(entry) && establishedState(entry) !== 'started';
+    const hasCrashed = establishedState(entry) === 'started' && !lacksDaemon(entry.owner);
+    return (isInterrupted || hasCrashed) && canStart(service);
+  }
+
+  function isStopBlocked({ id }: ServiceConfig, lost: readonly NodeId[]): boolean {
+    const hasLostDependent = services.index.dependents(id).some((one) => lost.includes(ownerOf(one)));
+    return hasLostDependent && services.stopWaits(id) !== undefined;
+  }
+
+  /** A lost DRBD connection gets as much time to recover as between members. */
+  function whyStorageWaits(node: NodeId): string | undefined {
+    const isBlocked = deps.storageAwaitsFence() || config().services.some((one) => isSuspended(one, node));
+    const grace = peerGrace(config().heartbeat.deadtime);
+    return hasLasted(`storage ${node}`, isBlocked, grace) ? 'I/O is suspended' : undefined;
+  }
+
+  function whyServiceWaits(node: NodeId): string | undefined {
+    const lost = deps.lost();
+    const down = config().services.find((one) => isDown(one, lost));
+    if (down !== undefined) return `${down.id} is down`;
+    const silent = deps.silentNetworks(node);
+    const cutOff = services.index.on(node).find((one) => ownerOf(one) === node && isUnreachable(one, silent));
+    return hasLasted(`network ${node}`, cutOff !== undefined, UNREACHABLE_MS)
+      ? `${cutOff?.id} has lost its network`
+      : undefined;
+  }
+
+  return (node) => {
+    if (!lacksDaemon(node) || deps.isShuttingDown()) return undefined;
+    const name = deps.nodeName(node);
+    const dependent = disklessDependent({ config: config(), ledger: deps.ledger(), view }, node);
+    // A closed port is weaker evidence than a keeper, and other services than guests restart quickly.
+    const hasKeeper = membership.keeperBoot(node) !== undefined;
+    if (!hasKeeper && dependent === undefined && !services.index.on(node).some(deps.isGuest))
+      return undefined;
+    // The fence would suspend the diskless service, so it must not begin only for a start.
+    const need = whyStorageWaits(node) ?? (dependent === undefined ? whyServiceWaits(node) : undefined);
+    if (need !== undefined) {
+      deps.log.warn(
+        { node: name, reason: need },
+        'a service is waiting for the fence of a host without a daemon',
+      );
+      return undefined;
+    }
+    return dependent === undefined
+      ? 'a fence would restore no service'
+      : `${dependent} has no local disk, and is using the copy on ${name}`;
+  };
+}
