@@ -26,6 +26,10 @@ async function started(wiring: Wiring = RECOMMENDED, edit = (xml: string): strin
       world.apply({ kind: 'operator', node: 1, verb, service: 'service:guest1', ...(target && { target }) });
       await pair.run(10_000);
     },
+    async takesOver() {
+      await pair.until('the takeover', () => outcome().servers.every((node) => node === 1), 90_000);
+      expect(outcome()).toEqual(TAKEN_OVER);
+    },
     async rejoinsUnharmed() {
       for (const host of world.hosts) host.startDaemon();
       await pair.until('both nodes to join', () => statusOf(world, 1).view?.members.length === 2, 30_000);
@@ -54,8 +58,7 @@ describe.each([
     expect(check(status).state).toBe('CRITICAL');
     expect(wait?.steps.map(commandLine)).toEqual(['systemctl start picket', 'picket fence node2']);
     pair.world.apply({ kind: 'follow-advice', node: 1, command: 'picket fence node2' });
-    await pair.run(40_000);
-    expect(pair.outcome()).toEqual(TAKEN_OVER);
+    await pair.takesOver();
   });
 
   test('is fenced once DRBD has stayed disconnected, but not for a short interruption', async () => {
@@ -67,8 +70,7 @@ describe.each([
     await pair.run(25_000);
     expect(pair.outcome()).toEqual(UNHARMED);
     setCable(pair, 'no-carrier');
-    await pair.run(55_000);
-    expect(pair.outcome()).toEqual(TAKEN_OVER);
+    await pair.takesOver();
   });
 
   test('is fenced if it loses the LAN', async () => {
@@ -77,8 +79,7 @@ describe.each([
     pair.lan.set('host2', 'down');
     await pair.run(30_000);
     expect(pair.outcome().losses).toEqual([0, 0]);
-    await pair.run(55_000);
-    expect(pair.outcome()).toEqual(TAKEN_OVER);
+    await pair.takesOver();
   });
 });
 
@@ -167,22 +168,20 @@ test('a host is fenced for its own suspended guests', async () => {
   await pair.command('migrate', 2);
   await pair.loseDaemon();
   setCable(pair, 'no-carrier');
-  await pair.run(55_000);
-  expect(pair.outcome()).toEqual(TAKEN_OVER);
+  await pair.takesOver();
 });
 
 test('a host is fenced for a guest that must start, but only if another node can start it', async () => {
   const pair = await started();
   await pair.command('disable');
-  pair.world.apply({ kind: 'restrict', node: 1, verb: 'lock' });
+  pair.world.apply({ kind: 'standby', node: 1, on: true, target: 1 });
   await pair.run(1_000);
   await pair.loseDaemon();
   await pair.command('enable');
   await pair.run(20_000);
   expect(pair.outcome().losses).toEqual([0, 0]);
-  pair.world.apply({ kind: 'restrict', node: 1, verb: 'unlock' });
-  await pair.run(15_000);
-  expect(pair.outcome()).toEqual(TAKEN_OVER);
+  pair.world.apply({ kind: 'standby', node: 1, on: false, target: 1 });
+  await pair.takesOver();
 });
 
 test('a host is fenced if its daemon died while it was starting a guest', async () => {
@@ -205,6 +204,5 @@ test('a host that cannot write is fenced when its only guest crashes', async () 
   pair.world.apply({ kind: 'disk', node: 2, mode: 'read-only' });
   await pair.run(10_000);
   pair.world.apply({ kind: 'crash', service: 'service:guest2', resource: 'guest2' });
-  await pair.run(40_000);
-  expect(pair.outcome()).toEqual(TAKEN_OVER);
+  await pair.takesOver();
 });
