@@ -319,7 +319,7 @@ const MAY_BLOCK: Readonly<Record<string, string>> = {
   'host/resident-process.ts':
     'Atomics.wait closeSync fstatSync openSync readFileSync readSync writeFileSync writeSync',
   'host/reset-timer.ts': 'fstatSync openSync readFileSync readSync statSync writeSync',
-  'host/watchdog-feeder.ts': 'openSync readFileSync readSync writeSync',
+  'host/watchdog-feeder.ts': 'node:child_process openSync readFileSync readSync writeSync',
   // /proc, sysfs and configfs.
   'host/lock-manager.ts': 'existsSync mkdirSync readdirSync rmdirSync writeFileSync',
   'host/process-table.ts': 'readFileSync readdirSync',

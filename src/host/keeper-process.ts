@@ -12,6 +12,7 @@ import {
   writeTime,
 } from '#src/host/resident-process.ts';
 import { createSupervisor } from '#src/host/resident-supervisor.ts';
+import { createFeederCheck } from '#src/host/watchdog-feeder.ts';
 
 /** The file begins with the revision of the settings, which is 0 while they are absent or being written. */
 const LENGTH_OFFSET = 32;
@@ -110,6 +111,7 @@ export function openKeptLease(runDirectory: string, { now, origin = 0 }: Clock):
       if (readTime(reset) > 0) writeTime(reset, resetAt + origin);
       if (readTime(feeder) > 0) writeTime(feeder, end + origin);
     },
+    checkFeeder: createFeederCheck(`${runDirectory}/watchdog-lease`),
     record(grant, at) {
       try {
         grants ??= openGrants(runDirectory, grant.boot);

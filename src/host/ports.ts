@@ -419,6 +419,8 @@ export interface KeptLease {
   end(): Millis | undefined;
   /** Also postpones the reset in software, if one is scheduled. */
   extend(end: Millis, resetAt: Millis): void;
+  /** Replaces a feeder that has died since the last call. */
+  checkFeeder(device: string): void;
   /** Makes the grant known to the daemon. Returns false if that failed. */
   record(grant: KeeperGrant, at: Millis): boolean;
 }

@@ -38,7 +38,7 @@ export interface ResidentDeps {
   readonly runDirectory: string;
 }
 
-interface Program {
+export interface Program {
   readonly title: string;
   /** JavaScript that can use `fs`, `args`, `sleep` and `now`. It is inline, because an upgrade may have replaced the files. */
   readonly code: string;
@@ -48,17 +48,22 @@ interface Program {
   readonly log: string;
 }
 
-export async function launchResident(
-  commands: ResidentDeps['commands'],
-  { title, code, args, lock, log }: Program,
-  exited: (how: string, code?: number) => void,
-): Promise<ProcessId> {
+export function residentCommand({ title, code, args, lock }: Omit<Program, 'log'>): {
+  readonly file: string;
+  readonly args: readonly string[];
+  readonly env: { readonly PATH: string };
+} {
   const flock = ['--nonblock', '--no-fork', `--conflict-exit-code=${LOCKED}`, lock];
   const node = [process.execPath, ...NODE_OPTIONS, '--eval', PRELUDE + code, title, koffiFile(), ...args];
-  const started = await commands.launch(
-    { file: 'flock', args: [...flock, ...node], env: { PATH: USUAL_PATH }, log },
-    exited,
-  );
+  return { file: 'flock', args: [...flock, ...node], env: { PATH: USUAL_PATH } };
+}
+
+export async function launchResident(
+  commands: ResidentDeps['commands'],
+  program: Program,
+  exited: (how: string, code?: number) => void,
+): Promise<ProcessId> {
+  const started = await commands.launch({ ...residentCommand(program), log: program.log }, exited);
   // The daemon has already reported a refusal for its own threads.
   void requestRealTime(commands, started.pid);
   return started;

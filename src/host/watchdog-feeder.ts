@@ -8,6 +8,7 @@
  *
  * A feeder keeps running during a package upgrade, so the layout of its file must not change.
  */
+import { spawn } from 'node:child_process';
 import { getSystemErrorName } from 'node:util';
 import { hostError } from '#src/host/host-error.ts';
 import {
@@ -18,11 +19,14 @@ import {
   pause,
   type Watchdog,
 } from '#src/host/ports.ts';
+import { requestRealTime } from '#src/host/real-time.ts';
 import {
   LOCKED,
   launchResident,
   openSharedFile,
+  type Program,
   type ResidentDeps,
+  residentCommand,
   TIME_OFFSET,
   writeTime,
 } from '#src/host/resident-process.ts';
@@ -72,6 +76,29 @@ try {
   process.exitCode = ${ERRNO_BASE} - error.errno;
 }`;
 
+function feederProgram(path: string, device: string): Omit<Program, 'log'> {
+  return { title: 'picket-feeder', code: PROGRAM, args: [path, device], lock: path };
+}
+
+/**
+ * For the keeper: returns a function that starts another feeder if the device has not been fed since its last call. The lock
+ * ends that feeder if the previous one is only slow.
+ */
+export function createFeederCheck(path: string): (device: string) => void {
+  const file = openLeaseFile(path);
+  let last: number | undefined;
+  return (device) => {
+    const { feedings } = file.report();
+    if (feedings === last) {
+      const { file: program, args, env } = residentCommand(feederProgram(path, device));
+      spawn(program, args, { env, detached: true, stdio: 'ignore' })
+        .on('error', (error) => console.error(error.message))
+        .unref();
+    }
+    last = feedings;
+  };
+}
+
 export interface FeederRequest {
   readonly device: string;
   /** See Watchdogs.open. */
@@ -119,7 +146,9 @@ export async function openFeeder(deps: ResidentDeps, request: FeederRequest): Pr
       return end;
     };
     renew();
-    if (!isAlive()) await start(deps, device, file, renew);
+    // A feeder that the keeper has started lacks the priority.
+    if (isAlive()) void requestRealTime(commands, file.report().process.pid);
+    else await start(deps, device, file, renew);
     const isStalled = createStallCheck(facts.timeout);
     let isOpen = true;
     return {
@@ -154,7 +183,7 @@ export async function openFeeder(deps: ResidentDeps, request: FeederRequest): Pr
 async function start(deps: ResidentDeps, device: string, file: LeaseFile, renew: () => void): Promise<void> {
   const { commands, clock } = deps;
   const log = `${deps.runDirectory}/watchdog-feeder.log`;
-  const program = { title: 'picket-feeder', code: PROGRAM, args: [file.path, device], lock: file.path, log };
+  const program = { ...feederProgram(file.path, device), log };
   let failure: HostError | undefined;
   const exited = (how: string, code = 0): void => {
     const errno = ERRNO_BASE - code;

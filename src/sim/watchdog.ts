@@ -63,6 +63,12 @@ export interface SimWatchdog extends BmcWatchdog {
   powerLost(): void;
 }
 
+interface Feeder {
+  cancel: Cancel;
+  feed(): void;
+  restart(): Feeder;
+}
+
 /**
  * `onExpire` is called when the watchdog is not fed in time, or `onMissed` if no reset works. While the host `isPaused`, so
  * are its processes.
@@ -82,8 +88,11 @@ export function createSimWatchdog(
   /** The calls to the device, in order. The first one is in progress. */
   const calls: (() => void)[] = [];
   let cancelCall: Cancel = () => {};
-  let feeder: { deadline: Millis; cancel: Cancel; readonly feed: () => void } | undefined;
-  let killed: typeof feeder;
+  let feeder: Feeder | undefined;
+  let killed: Feeder | undefined;
+  let wasFeederMissing = false;
+  /** The end of the feeder's lease. */
+  let deadline: Millis = -Infinity;
   let resets: WorkingResets = 'both';
   let cancelReset: Cancel = () => {};
   let resetAt: Millis | undefined;
@@ -101,12 +110,14 @@ export function createSimWatchdog(
     runKeeper?.({
       isOver: () => keeper !== mine,
       settings: () => mine.settings,
-      end: () =>
-        Number.isFinite(feeder?.deadline) && timeline.now < (resetAt ?? Infinity)
-          ? feeder?.deadline
-          : undefined,
+      end: () => (Number.isFinite(deadline) && timeline.now < (resetAt ?? Infinity) ? deadline : undefined),
+      checkFeeder() {
+        // The real check needs two calls to detect a dead feeder.
+        if (feeder === undefined && wasFeederMissing) feeder = killed?.restart();
+        wasFeederMissing = feeder === undefined;
+      },
       extend(end, at) {
-        if (feeder !== undefined) feeder.deadline = end;
+        deadline = end;
         if (resetAt !== undefined) scheduleReset(at);
       },
       record(grant, at) {
@@ -164,11 +175,15 @@ export function createSimWatchdog(
     feeder = undefined;
   }
 
-  function startFeeder(device: string, timeout: Millis): NonNullable<typeof feeder> {
-    const started = { deadline: -Infinity, cancel: () => {}, feed: () => feed(device, timeout) };
+  function startFeeder(device: string, timeout: Millis): Feeder {
+    const started: Feeder = {
+      cancel: () => {},
+      feed: () => feed(device, timeout),
+      restart: () => startFeeder(device, timeout),
+    };
     const wait = (): void => {
       started.cancel = timeline.after(FEEDER_MS, () => {
-        if (isPaused() || timeline.now >= started.deadline) return wait();
+        if (isPaused() || timeline.now >= deadline) return wait();
         call(() => {
           feed(device, timeout);
           if (feeder === started) wait();
@@ -186,19 +201,20 @@ export function createSimWatchdog(
       throw new HostError('EIO', 'cannot start the feeder');
     feeder ??= startFeeder(device, timeout);
     const mine = feeder;
-    mine.deadline = leaseEnd();
+    deadline = leaseEnd();
     return {
       ...factsOf(device, timeout),
       async feed() {
         if (!life.over && killed === mine)
           throw new HostError('ESRCH', `the process that feeds ${device} exited`);
-        if (!life.over) mine.deadline = leaseEnd();
+        if (!life.over) deadline = leaseEnd();
         return true;
       },
       close: (disarm) =>
         new Promise((resolve) => {
           if (!disarm || life.over) return resolve();
           endFeeder();
+          deadline = -Infinity;
           call(() => {
             stop();
             life.enter(resolve, 'input');
@@ -293,6 +309,7 @@ export function createSimWatchdog(
     hasLostFeeder: () => killed !== undefined && feeder === undefined,
     powerLost() {
       killed = undefined;
+      deadline = -Infinity;
       scheduleReset(undefined);
       keeper = undefined;
       grants.clear();

@@ -2,7 +2,7 @@
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
-import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { expect, onTestFinished, test } from 'vitest';
 import { keeperKeys } from '#src/cluster/quorum/keeper-settings.ts';
@@ -98,6 +98,17 @@ test('the keeper renews the lease only with a grant, and exits when the watchdog
 
   writeTime(feeder, -1);
   await expect.poll(() => started.map((one) => real.alive(one)), SOON).toEqual([false, false]);
+});
+
+test('the keeper starts one feeder if the device is not fed', async () => {
+  const { runDirectory, feeder } = await fixture();
+  const device = `${runDirectory}/device`;
+  await writeFile(device, '');
+  const lease = openKeptLease(runDirectory, clock);
+  for (let call = 0; call < 3; call++) lease.checkFeeder(device);
+  await expect.poll(() => readFile(device, 'latin1'), SOON).toContain('\0');
+  writeTime(feeder, -1);
+  await expect.poll(() => readFile(device, 'latin1'), SOON).toMatch(/^\0+V$/);
 });
 
 test.each([

@@ -1,7 +1,6 @@
 /** Derives what the keeper (lease-keeper.ts) needs to renew the lease without the daemon. */
 import type { NodeContext } from '#src/cluster/base/context.ts';
 import { fencedBoot } from '#src/cluster/fencing/withheld-echoes.ts';
-import type { FeedingRules } from '#src/cluster/ledger/watchdog-terms.ts';
 import type { Millis } from '#src/host/ports.ts';
 import { hasAbility } from '#src/membership/peer-view.ts';
 import type { Votes } from '#src/membership/quorum.ts';
@@ -10,6 +9,7 @@ import type { LocalServices } from '#src/resources/node/local-types.ts';
 import type { ClusterKeys } from '#src/wire/keys.ts';
 import { type Voter, witnessKeys } from '#src/wire/witness-keys.ts';
 import type { KeeperKeys, KeeperSettings } from './lease-keeper.ts';
+import type { WatchdogSettings } from './watchdog-machine.ts';
 
 export interface KeeperFacts extends Pick<NodeContext, 'self' | 'boot' | 'config' | 'membership'> {
   readonly local: Pick<LocalServices, 'localState'>;
@@ -25,7 +25,7 @@ const KEEPALIVES_BEFORE_RENEWAL = 3;
 /** Undefined until the node has joined in this boot. Its keeper would otherwise hold the vote of an earlier boot. */
 export function keeperSettings(
   facts: KeeperFacts,
-  { lease, strict }: FeedingRules,
+  { device, lease, strict }: WatchdogSettings,
   resetAfter: Millis,
 ): KeeperSettings | undefined {
   const { self: node, boot, votes, keys } = facts;
@@ -38,6 +38,7 @@ export function keeperSettings(
   return {
     node,
     boot,
+    device,
     lease,
     renewAfter: Math.min(KEEPALIVES_BEFORE_RENEWAL * keepalive, lease / 2),
     resetAfter,

@@ -31,6 +31,7 @@ import { supportOf } from './watchdog-policy.ts';
 export interface KeeperSettings {
   readonly node: NodeId;
   readonly boot: string;
+  readonly device?: string;
   readonly lease: Millis;
   /** How much of the lease must have elapsed before the keeper renews it. A working daemon does so earlier. */
   readonly renewAfter: Millis;
@@ -77,6 +78,9 @@ export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {
     const settings = lease.settings() as KeeperSettings | undefined;
     const end = settings && lease.end();
     if (settings === undefined || end === undefined) continue;
+    // A working daemon replaces the feeder itself.
+    if (renewal?.isActive() && settings.device !== undefined && end > clock.now())
+      lease.checkFeeder(settings.device);
     if (end - clock.now() > settings.lease - settings.renewAfter) continue;
     if (renewal?.settings !== settings) {
       renewal?.close();
@@ -89,6 +93,8 @@ export async function runLeaseKeeper(deps: LeaseKeeperDeps): Promise<void> {
 
 interface Renewal {
   readonly settings: KeeperSettings;
+  /** Whether the keeper, and not the daemon, has been renewing the lease. */
+  isActive(): boolean;
   attempt(): Promise<void>;
   close(): void;
 }
@@ -115,6 +121,7 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
   const grants = new Map<NodeId, Millis>();
   let sequence = 0;
   let attemptedAt: Millis = -Infinity;
+  const isActive = (): boolean => clock.now() - attemptedAt <= settings.lease;
   const socketOf = ({ from, port = 0 }: Route): string => `${from} ${port}`;
   const answerers = ofPeers.requests.map((requests, key) =>
     answerKeepers({ self: node, random, grant }, requests, ofPeers.answers[key] as Sealer),
@@ -122,10 +129,9 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
 
   /** The grant is recorded before it is sent, so that the daemon cannot miss it in a fence by timeout. */
   function grant({ id, incarnation }: Member): boolean {
-    const now = clock.now();
-    if (lease.settings() !== settings || now - attemptedAt > settings.lease) return false;
+    if (lease.settings() !== settings || !isActive()) return false;
     if (settings.fenced?.includes(incarnation.boot)) return false;
-    return lease.record({ boot, peer: id, direction: 'given' }, now);
+    return lease.record({ boot, peer: id, direction: 'given' }, clock.now());
   }
 
   function send(route: Route): void {
@@ -181,6 +187,7 @@ function createRenewal(deps: LeaseKeeperDeps, settings: KeeperSettings): Renewal
 
   return {
     settings,
+    isActive,
     async attempt() {
       attemptedAt = clock.now();
       extend();

@@ -40,6 +40,7 @@ import {
   NO_WATCHDOG,
   nextWatchdogState,
   type WatchdogEvent,
+  type WatchdogSettings,
   type WatchdogState,
 } from './watchdog-machine.ts';
 import type { WatchdogNote, WatchdogNotes } from './watchdog-note.ts';
@@ -58,7 +59,7 @@ export interface WatchdogControllerDeps
   /** When this node sent the last heartbeat that a majority has acknowledged. See watchdog-policy.ts. */
   readonly supportedAt: (hasFeeder: boolean) => Millis | undefined;
   /** See keeper-settings.ts. */
-  readonly keeperSettings?: (rules: FeedingRules, resetAfter: Millis) => object | undefined;
+  readonly keeperSettings?: (settings: WatchdogSettings, resetAfter: Millis) => object | undefined;
   /** See FeedingInput. */
   readonly owns: () => boolean;
   /** Whether no view has been active since this daemon started. */

@@ -117,7 +117,7 @@ export const CMAN = element(
     ),
     no_quorum_grace: may(
       time(0, HOUR),
-      'How long a node that has lost quorum leaves its services unchanged.',
+      'How long a node that has lost quorum leaves its services unchanged. It does so for as long as a majority of the hosts responds.',
       'deadtime',
     ),
     no_quorum_policy: may(

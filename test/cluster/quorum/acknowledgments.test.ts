@@ -52,6 +52,15 @@ test.each([
   expect([pair.losses(), pair.world.where('service:guest1')]).toEqual([[0, 1], [1]]);
 });
 
+test.each([0, 30_000])('the keeper replaces a feeder that dies %i ms after the daemon', async (after) => {
+  const pair = await started();
+  for (const node of [1, 2]) kill(node)(pair);
+  await pair.run(after);
+  pair.world.host(1).killFeeder();
+  await pair.run(30_000);
+  expect(pair.losses()).toEqual([0, 0]);
+});
+
 test('the witness stops acknowledging a host that its peer is fencing by timeout', async () => {
   const pair = await started();
   kill(1)(pair);
