@@ -10,6 +10,7 @@ import { mapTexts } from '#src/config/safe-text.ts';
 import { withoutOutput } from '#src/config/secrets/quoted-output.ts';
 import { type Cancel, type Clock, type Millis, waitAtMost } from '#src/host/ports.ts';
 import { createQueue } from '#src/host/queue.ts';
+import { createTurns } from '#src/host/time-slices.ts';
 import { implement, invoke } from './operation.ts';
 import { OPERATIONS, type ReadControl } from './operations.ts';
 import { type Problem, ProblemError, problem } from './problem.ts';
@@ -66,10 +67,8 @@ export function answerRemote(control: ReadControl, channel: Channel, clock: Cloc
   }
 
   function respond({ id, question: query }: Asked): Promise<void> {
-    // The synchronous part of the query runs in the turn, so that the throttle measures its duration.
-    const run = async (): Promise<unknown> => answerTo(control, query);
     // The catch also handles a response that cannot be sent to the other thread.
-    return new Promise((resolve) => inTurn(() => resolve(run())))
+    return inTurn(() => answerTo(control, query))
       .then((found) => notify({ id, answer: found }))
       .catch((error: unknown) =>
         notify({ id, failed: error instanceof ProblemError ? error.problem : String(error) }),
@@ -116,14 +115,17 @@ export function remoteControl(channel: Channel): ReadControl {
     else if (typeof notification.failed === 'string') asked?.reject(new Error(notification.failed));
     else asked?.reject(new ProblemError(notification.failed));
   });
-  const ask = shared(async (query: Query) => {
+  async function send(query: Query): Promise<unknown> {
     if (open.size >= MAX_PENDING)
       throw new ProblemError(problem(503, 'too many concurrent requests; try again in a second'));
     const asked = Promise.withResolvers<unknown>();
     open.set(++last, asked);
     channel.send({ id: last, question: query } satisfies Asked);
     return asked.promise;
-  });
+  }
+  // Each list of events is a separate large copy, and they would pile up if this thread gets little CPU time.
+  const oneList = createQueue();
+  const ask = shared((query: Query) => (query[0] === 'events' ? oneList(() => send(query)) : send(query)));
   return {
     ...(implement(FOR_EVERYONE, (...query) => ask(query)) as ReadControl),
     onEvent(listener) {
@@ -153,28 +155,5 @@ function shared<Asked, Answer>(ask: (query: Asked) => Promise<Answer>): typeof a
     const answer = next.get(key) ?? begin(query, key);
     next.set(key, answer);
     return answer;
-  };
-}
-
-/**
- * Throttles queries on the daemon's thread. After each query, the thread stays free for as long as that query took, so
- * heartbeats are sent on time under any load. Each `work` is called once, asynchronously and in order of arrival.
- */
-function createTurns(clock: Clock): (work: () => void) => void {
-  const waiting: (() => void)[] = [];
-  let busy = false;
-  const next = (): void => {
-    const work = waiting.shift();
-    busy = work !== undefined;
-    if (work === undefined) return;
-    const began = clock.now();
-    work();
-    clock.after(clock.now() - began, next);
-  };
-  return (work) => {
-    waiting.push(work);
-    if (busy) return;
-    busy = true;
-    clock.after(0, next);
   };
 }

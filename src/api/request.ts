@@ -1,5 +1,4 @@
 /** Finds the operation of an HTTP request, and validates the request against the operation's schemas. */
-import type { IncomingMessage } from 'node:http';
 import * as v from 'valibot';
 import type { NamedOperation, Operation } from './operation.ts';
 import { ROUTES } from './operations.ts';
@@ -7,11 +6,6 @@ import { refuse } from './problem.ts';
 import { shortText } from './types/schema.ts';
 
 type Values = Readonly<Record<string, unknown>>;
-
-/** The default maximum size of a request body, in bytes. */
-export const BODY_LIMIT = 64 * 1024;
-/** How much of an oversized body is read and discarded, so that the client can receive the error response. */
-const DRAIN_LIMIT = 16 * 1024 * 1024;
 
 export type Match =
   | { readonly kind: 'route'; readonly route: NamedOperation; readonly path: Values }
@@ -53,32 +47,6 @@ function decode(text: string): string {
     return decodeURIComponent(text);
   } catch {
     return refuse(400, 'the path contains an invalid % escape');
-  }
-}
-
-/** An empty body reads as `{}`. Throws ProblemError 400 (not a JSON object) or 413 (longer than `limit`). */
-export async function readBody(request: IncomingMessage, limit: number = BODY_LIMIT): Promise<Values> {
-  const chunks: Buffer[] = [];
-  let size = 0;
-  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
-    size += chunk.length;
-    if (size > DRAIN_LIMIT) break;
-    if (size <= limit) chunks.push(chunk);
-  }
-  if (size > limit) refuse(413, `the body exceeds the limit of ${limit} bytes`);
-  if (size === 0) return {};
-  const value = parse(Buffer.concat(chunks));
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    refuse(400, 'the body must be a JSON object');
-  }
-  return value as Record<string, unknown>;
-}
-
-function parse(data: Buffer): unknown {
-  try {
-    return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(data));
-  } catch {
-    return refuse(400, 'the body is not valid JSON');
   }
 }
 
@@ -126,7 +94,7 @@ function parseField(name: string, schema: v.GenericSchema, value: unknown): unkn
     if (hint !== undefined)
       refuse(400, `${name} is missing: ${hint.replace(/^./, (first) => first.toLowerCase())}`);
   }
-  const { issues, output } = v.safeParse(schema, value);
+  const { issues, output } = v.safeParse(schema, value, { abortEarly: true });
   return issues === undefined ? output : refuse(400, `${name} ${issues[0].message}`);
 }
 

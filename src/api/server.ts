@@ -6,15 +6,19 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { Clock, Log, Millis } from '#src/host/ports.ts';
+import { createTurns, immediately, type Turns } from '#src/host/time-slices.ts';
 import openApi from '../../docs/openapi.json' with { type: 'json' };
-import { limitClients } from './client-limit.ts';
-import { streamEvents } from './event-stream.ts';
+import { readBody } from './body.ts';
+import { type EventStream, streamEvents } from './event-stream.ts';
 import { withForcedOff } from './forced-off.ts';
+import { respond, SERVER_OPTIONS, serveClients } from './http-limits.ts';
 import { METRICS_TYPE } from './metrics/exposition.ts';
 import { invoke, type Operation } from './operation.ts';
 import type { ClusterControl, ReadControl } from './operations.ts';
+import { createPendingRequests, type PendingRequest } from './pending-requests.ts';
 import { type Problem, ProblemError, problem, refuse } from './problem.ts';
-import { match, parseRequest, readBody } from './request.ts';
+import { match, parseRequest } from './request.ts';
+import { sharedQuery } from './shared-query.ts';
 
 export type ControlOptions = Served & ServerOptions;
 
@@ -46,8 +50,14 @@ export interface ControlServer {
   close(): Promise<void>;
 }
 
-/** The time limit for receiving a request, and for sending a response. */
-const REQUEST_TIMEOUT: Millis = 30_000;
+type Context = ControlOptions & {
+  readonly streams: Set<EventStream>;
+  readonly inTurn: Turns;
+  /** These responses are large and have no arguments, so concurrent clients share them. */
+  readonly documents: Readonly<Record<'status' | 'metrics', () => Promise<Buffer>>>;
+};
+
+const JSON_TYPE = 'application/json';
 const CLOSE_GRACE: Millis = 1_000;
 const MAX_CONNECTIONS = 256;
 /** The maximum number of event streams, which keep their connections open. */
@@ -56,25 +66,30 @@ const MAX_STREAMS = 192;
 /** Serves until closed. Rejects with HostError or a system error if the socket cannot be created. */
 export async function serveControl(options: ControlOptions): Promise<ControlServer> {
   const { socketPath, sockets } = options;
-  const streams = new Set<() => void>();
-  const server = createServer(
-    {
-      headersTimeout: 10_000,
-      requestTimeout: REQUEST_TIMEOUT,
-      keepAliveTimeout: 5_000,
-      connectionsCheckingInterval: 2_000,
-    },
-    (request, response) => {
-      clients.busy(request.socket, response);
-      void answer(options, streams, request, response);
-    },
+  const streams = new Set<EventStream>();
+  // Only control.sock is served by the thread that sends the heartbeats.
+  const inTurn = options.access === 'write' ? createTurns(options.clock) : immediately;
+  const document = <T>(query: () => T, encode: (found: Awaited<T>) => string): (() => Promise<Buffer>) =>
+    sharedQuery(options.clock, async () => {
+      const found = await inTurn(query);
+      return inTurn(() => Buffer.from(encode(found)));
+    });
+  const documents = {
+    status: document(() => options.control.status(), asJson),
+    metrics: document(() => options.control.metrics(), String),
+  };
+  const context: Context = { ...options, streams, inTurn, documents };
+  const newRequest = createPendingRequests();
+  const server = createServer(SERVER_OPTIONS);
+  const full = problem(
+    503,
+    `the limit of ${MAX_CONNECTIONS} concurrent requests is reached; try again in a second`,
   );
-  const clients = limitClients(server, MAX_CONNECTIONS, (socket) => {
-    sendRawProblem(
-      socket,
-      problem(503, `the limit of ${MAX_CONNECTIONS} concurrent requests is reached; try again in a second`),
-    );
-  });
+  serveClients(
+    server,
+    { maxClients: MAX_CONNECTIONS, refuse: (socket) => sendRawProblem(socket, full) },
+    (request, response) => void answer(context, newRequest(), request, response),
+  );
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => refuseSocket(error, socket));
   const bound = await sockets.claim(socketPath);
   await listen(server, bound);
@@ -88,7 +103,7 @@ export async function serveControl(options: ControlOptions): Promise<ControlServ
     close: async () => {
       await sockets.remove(socketPath);
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
-      for (const end of streams) end();
+      for (const stream of streams) stream.end();
       const cancel = options.clock.after(CLOSE_GRACE, () => server.closeAllConnections());
       await closed;
       cancel();
@@ -105,30 +120,32 @@ function listen(server: Server, path: string): Promise<void> {
 }
 
 async function answer(
-  options: ControlOptions,
-  streams: Set<() => void>,
+  context: Context,
+  pending: PendingRequest,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  response.on('error', () => response.destroy());
   try {
-    await dispatch(options, streams, request, response);
+    await dispatch(context, pending, request, response);
   } catch (error) {
     if (error instanceof ProblemError) {
-      sendProblem(request, response, error.problem);
+      sendProblem(response, error.problem);
     } else if (!request.readableAborted && !response.destroyed) {
-      options.log.error({ err: error, url: request.url }, 'internal error in an API request');
-      sendProblem(request, response, problem(500, 'internal error; see the log of picketd for details'));
+      context.log.error({ err: error, url: request.url }, 'internal error in an API request');
+      sendProblem(response, problem(500, 'internal error; see the log of picketd for details'));
     }
+  } finally {
+    pending.end();
   }
 }
 
 async function dispatch(
-  options: ControlOptions,
-  streams: Set<() => void>,
+  context: Context,
+  pending: PendingRequest,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
+  const { control, streams, inTurn, documents } = context;
   const method = request.method ?? 'GET';
   const [pathname = '/', search = ''] = splitOnce(request.url ?? '/');
   const found = match(method, pathname);
@@ -140,33 +157,39 @@ async function dispatch(
     refuse(405, `${pathname} accepts ${found.allowed.join(' or ')}, not ${method}`);
   }
   const { route, path } = found;
-  if (options.access === 'read' && route.access !== 'everyone') refuse(403, deniedMessage(route));
-  const fields = parseRequest(
-    route,
-    path,
-    new URLSearchParams(search),
-    await readBody(request, route.bodyLimit),
-  );
-  const { control } = options;
+  if (context.access === 'read' && route.access !== 'everyone') refuse(403, deniedMessage(route));
+  const body = await readBody(request, { limit: route.bodyLimit, admitLarge: pending.admitLarge, inTurn });
+  const refusal = pending.admit(`${route.method} ${route.path}`);
+  if (refusal !== undefined) throw refusal;
+  const fields = await inTurn(() => parseRequest(route, path, new URLSearchParams(search), body));
+  const send = (type: string, data: () => string | Buffer): Promise<void> =>
+    inTurn(() => {
+      if (!response.destroyed) respond(response, 200, headersFor(type), data());
+    });
+  const sendJson = (value: unknown): Promise<void> => send(JSON_TYPE, () => asJson(value));
   switch (route.name) {
     case 'stream': {
+      if (response.destroyed) return;
       if (streams.size >= MAX_STREAMS)
         refuse(503, `the limit of ${MAX_STREAMS} event streams is reached; close some of them`);
       const after = (fields['after'] as number | undefined) ?? lastEventId(request);
-      const end = streamEvents(response, control, options.clock, after);
-      streams.add(end);
-      response.on('close', () => streams.delete(end));
-      return;
+      const stream = streamEvents(response, context, after);
+      streams.add(stream);
+      response.on('close', () => streams.delete(stream));
+      return stream.caughtUp;
     }
-    case 'metrics':
-      return send(response, 200, METRICS_TYPE, await control.metrics());
+    case 'status':
+    case 'metrics': {
+      const data = await documents[route.name]();
+      return send(route.name === 'status' ? JSON_TYPE : METRICS_TYPE, () => data);
+    }
     case 'openApi':
-      return sendJson(response, openApi);
+      return sendJson(openApi);
     default: {
       const { name } = route;
       const call = (): unknown => invoke(control, name, route.toArgs(fields));
-      const result = await (method === 'GET' ? call() : withForcedOff(control, call));
-      return sendJson(response, route.reply.encode(result, fields));
+      const result = await inTurn(() => (method === 'GET' ? call() : withForcedOff(control, call)));
+      return sendJson(route.reply.encode(result, fields));
     }
   }
 }
@@ -188,27 +211,16 @@ function lastEventId(request: IncomingMessage): number | undefined {
   return typeof text === 'string' && /^\d{1,15}$/.test(text) ? Number(text) : undefined;
 }
 
-function sendProblem(request: IncomingMessage, response: ServerResponse, document: Problem): void {
-  if (response.headersSent || response.destroyed) return;
-  // The rest of the request will not be read, so the connection cannot be reused.
-  if (!request.complete) response.setHeader('connection', 'close');
-  send(response, document.status, 'application/problem+json', `${JSON.stringify(document)}\n`);
+function sendProblem(response: ServerResponse, document: Problem): void {
+  respond(response, document.status, headersFor('application/problem+json'), asJson(document));
 }
 
-function sendJson(response: ServerResponse, value: unknown): void {
-  send(response, 200, 'application/json', `${JSON.stringify(value)}\n`);
+function asJson(value: unknown): string {
+  return `${JSON.stringify(value)}\n`;
 }
 
-function send(response: ServerResponse, status: number, type: string, text: string): void {
-  if (response.destroyed) return;
-  const data = Buffer.from(text);
-  response.setTimeout(REQUEST_TIMEOUT, () => response.destroy());
-  response.writeHead(status, {
-    'content-type': type,
-    'content-length': data.length,
-    'cache-control': 'no-store',
-  });
-  response.end(data);
+function headersFor(type: string): Record<string, string> {
+  return { 'content-type': type, 'cache-control': 'no-store' };
 }
 
 /** Responds directly on the socket to a malformed or timed-out request, and closes the socket. */

@@ -1,8 +1,8 @@
 /** The real Sessions: TCP with TLS 1.2 and a pre-shared key (RFC 5489). Peers without the key are rejected. */
 import { constants } from 'node:crypto';
-import type { Socket } from 'node:net';
 import { type ConnectionOptions, connect, createServer } from 'node:tls';
 import { createConnection } from '#src/host/connection.ts';
+import { limitHandshakes } from '#src/host/handshakes.ts';
 import { errorCode, hostError } from '#src/host/host-error.ts';
 import {
   type Address,
@@ -23,7 +23,6 @@ const TLS = {
   secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
 } as const;
 const MIN_HANDSHAKE_MS = 5_000;
-/** Unauthenticated peers can hold this many sockets, each until its handshake times out. */
 const MAX_CONNECTIONS = 512;
 
 export function createSessions(): Sessions {
@@ -45,15 +44,9 @@ function listen(
     },
   });
   server.maxConnections = MAX_CONNECTIONS;
-  const unauthenticated = new Map<string, Socket>();
-  server.on('connection', (socket: Socket) => {
-    const name = remoteName(socket);
-    unauthenticated.set(name, socket);
-    socket.once('close', () => unauthenticated.delete(name));
-  });
+  const abortHandshakes = limitHandshakes(server);
   server.on('tlsClientError', (_error, socket) => socket.destroy());
   server.on('secureConnection', (socket) => {
-    unauthenticated.delete(remoteName(socket));
     accept(createConnection(socket, { host: socket.remoteAddress ?? '', port: socket.remotePort ?? 0 }));
   });
   return new Promise((resolve, reject) => {
@@ -63,7 +56,7 @@ function listen(
       resolve({
         close: () => {
           server.close();
-          for (const socket of unauthenticated.values()) socket.destroy();
+          abortHandshakes();
         },
       });
     });
@@ -105,10 +98,6 @@ function dial(localHost: string, remote: Address, psk: Psk, timeout: Millis): Pr
       resolve(connection);
     });
   });
-}
-
-function remoteName(socket: Socket): string {
-  return `${socket.remoteAddress} ${socket.remotePort}`;
 }
 
 function dialError(code: string, remote: Address, why: string): HostError {

@@ -1,4 +1,4 @@
-/** Divides a long computation, so that the heartbeats can be sent in between. */
+/** Divides long computations, so that the heartbeats can be sent in between. */
 import { type Clock, type Millis, pause } from './ports.ts';
 
 const SLICE_MS: Millis = 5;
@@ -18,4 +18,51 @@ export async function mapInSlices<Item, Result>(
     began = clock.now();
   }
   return results;
+}
+
+/** Like `mapInSlices`, for work that is asynchronous but may complete without ever waiting for an event. */
+export async function eachInSlices<Item>(
+  clock: Clock,
+  items: Iterable<Item>,
+  work: (item: Item) => Promise<unknown>,
+): Promise<void> {
+  let began = clock.now();
+  for (const item of items) {
+    await work(item);
+    if (clock.now() - began < SLICE_MS) continue;
+    await pause(clock, 1);
+    began = clock.now();
+  }
+}
+
+/** Runs `work`, and returns its result. Only the synchronous part of `work` belongs to the turn. */
+export type Turns = <T>(work: () => T) => Promise<Awaited<T>>;
+
+/** For a thread that sends no heartbeats. */
+export async function immediately<T>(work: () => T): Promise<Awaited<T>> {
+  return await work();
+}
+
+/**
+ * Throttles the work for clients on the daemon's thread. After each turn, the thread stays free for as long as that turn
+ * took, so heartbeats are sent on time under any load. Each `work` is called asynchronously, in order of arrival.
+ */
+export function createTurns(clock: Clock): Turns {
+  const waiting: (() => void)[] = [];
+  let busy = false;
+  const next = (): void => {
+    const work = waiting.shift();
+    busy = work !== undefined;
+    if (work === undefined) return;
+    const began = clock.now();
+    work();
+    clock.after(clock.now() - began, next);
+  };
+  return (work) =>
+    new Promise((resolve) => {
+      waiting.push(() => resolve(immediately(work)));
+      if (busy) return;
+      busy = true;
+      clock.after(0, next);
+    });
 }

@@ -1,7 +1,7 @@
 /** Event streams send keepalives, and disconnect clients that stop reading. */
 import { connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { KEEPALIVE } from '#src/api/event-stream.ts';
+import { KEEPALIVE, MAX_UNSENT_EVENTS } from '#src/api/event-stream.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { serve } from './serve.ts';
 
@@ -19,7 +19,7 @@ function stream(socketPath: string, headers = ''): () => string {
 
 test('an idle stream sends a keepalive every 15 s', async () => {
   const clock = manualClock();
-  const { socketPath } = await serve({ clock });
+  const { socketPath } = await serve({ clock, access: 'read' });
   const text = stream(socketPath);
   await expect.poll(text).toContain(': picket events');
   expect(text()).not.toContain(': alive');
@@ -46,8 +46,25 @@ test('a client that stops reading is disconnected, so that memory stays bounded'
   socket.pause();
   socket.write('GET /v1/events/stream HTTP/1.1\r\nhost: x\r\n\r\n');
   await expect.poll(() => cluster.listeners()).toBe(1);
-  for (let count = 0; count < 100; count++)
-    cluster.emit({ at: 1, name: 'big', message: 'x'.repeat(100_000) });
+  cluster.emit({ at: 1, name: 'big', message: 'x'.repeat(1_000_000) });
+  await client.status();
+  for (let count = 0; count <= MAX_UNSENT_EVENTS; count++) {
+    cluster.emit({ at: 1, name: 'small', message: '' });
+    if (count % 1_000 === 0) await client.status();
+  }
   await expect.poll(() => cluster.listeners()).toBe(0);
   expect((await client.status()).cluster).toBe('an-cluster');
+});
+
+test('a slow client receives all events in order', async () => {
+  const { socketPath, cluster, client } = await serve();
+  const text = stream(socketPath);
+  await expect.poll(() => cluster.listeners()).toBe(1);
+  for (let count = 0; count < 20; count++) {
+    cluster.emit({ at: 1, name: 'big', message: 'x'.repeat(300_000) });
+    if (count % 2 === 0) await client.status();
+  }
+  await expect
+    .poll(() => [...text().matchAll(/^id: (\d+)$/gm)].map(([, id]) => Number(id)))
+    .toEqual(Array.from({ length: 20 }, (_, index) => index + 1));
 });

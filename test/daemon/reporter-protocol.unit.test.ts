@@ -18,6 +18,10 @@ test('messages arrive intact however the stream is split', () => {
   );
 });
 
+test('a message above the limit is refused before it is received', () => {
+  expect(() => readFrames(() => {})(Buffer.of(0x7f, 0, 0, 0))).toThrow('is too large');
+});
+
 test('the copy follows the state, and unchanged values keep their identity', () => {
   const stamp = fc.constant({
     epoch: { number: 1, proposer: 1, incarnation: { boot: 'a', count: 1 } },

@@ -1,8 +1,10 @@
 /** Sessions carry the ledger between nodes: real TLS on loopback, with the right key, a wrong one and none. */
+import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { SEND_LIMIT } from '#src/host/connection.ts';
+import { MAX_HANDSHAKES } from '#src/host/handshakes.ts';
 import {
   type Address,
   type Connection,
@@ -24,12 +26,13 @@ let nextPort = 22_000 + (process.pid % 10_000);
 
 async function listen(
   accept: (connection: Connection) => void,
+  timeout?: number,
 ): Promise<{ at: Address; listener: SessionListener }> {
   for (;;) {
     const at = { host: '127.0.0.1', port: nextPort };
     nextPort += 1;
     const listener = await sessions
-      .listen(at, () => [psk], accept)
+      .listen(at, () => [psk], accept, timeout)
       .catch((error: { code?: string }) => {
         if (error.code === 'EADDRINUSE') return undefined;
         throw error;
@@ -51,7 +54,10 @@ async function pair(): Promise<{ near: Connection; far: Connection }> {
 }
 
 /** A plain TCP socket without the key. */
-function stranger(at: Address): { socket: Socket; closed: Promise<void> } {
+function stranger(at: Address & { readonly localAddress?: string }): {
+  socket: Socket;
+  closed: Promise<void>;
+} {
   const socket = connect(at);
   const closed = Promise.withResolvers<void>();
   socket.on('error', () => {});
@@ -189,6 +195,21 @@ describe('a peer without the key', () => {
   it('is disconnected if it sends nothing', async () => {
     const { at } = await listen(() => {});
     await stranger(at).closed;
+  });
+
+  it('holds few connections, and displaces no other host', async () => {
+    const { at } = await listen(() => {}, 600_000);
+    const slow = stranger({ ...at, localAddress: '127.0.0.2' });
+    await once(slow.socket, 'connect');
+    const crowd: Socket[] = [];
+    while (crowd.length < 2 * MAX_HANDSHAKES) {
+      const { socket } = stranger(at);
+      crowd.push(socket);
+      await once(socket, 'connect');
+    }
+    await until('most are closed', () => crowd.filter(({ closed }) => !closed).length === MAX_HANDSHAKES - 1);
+    ends.push((await sessions.dial('127.0.0.1', at, psk, 10_000)).close);
+    expect(slow.socket.closed).toBe(false);
   });
 
   it('is disconnected when the listener closes', async () => {

@@ -3,9 +3,10 @@ import { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { readBody } from '#src/api/body.ts';
 import { ROUTES } from '#src/api/operations.ts';
 import { ProblemError } from '#src/api/problem.ts';
-import { match, readBody } from '#src/api/request.ts';
+import { match } from '#src/api/request.ts';
 import { damaged, forAll, forAllAsync } from './damaged.ts';
 
 test('every name survives encoding in a path', () => {

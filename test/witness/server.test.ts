@@ -7,7 +7,7 @@ import { deriveKeys } from '#src/wire/keys.ts';
 import type { WitnessAnswer, WitnessRequest } from '#src/wire/witness-types.ts';
 import { manualClock } from '#test/host/manual-clock.ts';
 import { epoch, incarnation } from '../membership/support/samples.ts';
-import { createAsker, witnessServer } from './support.ts';
+import { createAsker, settle, witnessServer } from './support.ts';
 
 const LEASE = 10_000;
 
@@ -70,6 +70,18 @@ test('the first request is only an introduction and changes nothing', async () =
   const answer = await send(asker.seal(request(1, 1)));
   expect(answer).toMatchObject({ granted: false, why: 'the witness has restarted', holder: undefined });
   expect(written).toEqual([]);
+});
+
+test('datagrams without the key are not queued behind a write that hangs', async () => {
+  const written = Promise.withResolvers<void>();
+  const { ask, asker, request, send } = fixture(() => written.promise);
+  const first = ask(1, 1, [1, 2]);
+  await settle();
+  const strangers = await Promise.all(Array.from({ length: 10_001 }, () => send(new Uint8Array(100))));
+  expect(new Set(strangers)).toEqual(new Set([undefined]));
+  const second = send(asker.seal(request(2, 1, [1, 2])));
+  written.resolve();
+  expect([await first, await second]).toMatchObject([{ granted: true }, { granted: true }]);
 });
 
 test('a vote that cannot be stored is not granted', async () => {

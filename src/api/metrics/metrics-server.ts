@@ -3,7 +3,7 @@
  * authentication, so every client that can reach the address can read the metrics.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { limitClients } from '#src/api/client-limit.ts';
+import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
 import type { Address, Clock, Log, Millis } from '#src/host/ports.ts';
 import type { ReadControl } from '../operations.ts';
 import { METRICS_TYPE } from './exposition.ts';
@@ -15,7 +15,6 @@ export interface MetricsServerOptions {
   readonly log: Log;
 }
 
-const REQUEST_TIMEOUT: Millis = 30_000;
 /** Binding is retried because the address may come up after the daemon. */
 const BIND_RETRY: Millis = 5_000;
 const MAX_CONNECTIONS = 32;
@@ -23,19 +22,14 @@ const MAX_CONNECTIONS = 32;
 /** Returns immediately. A failure to bind is logged, and retried until `close`. */
 export function serveMetrics({ control, address, clock, log }: MetricsServerOptions): { close(): void } {
   const { host, port } = address;
-  const server = createServer(
-    { headersTimeout: 10_000, requestTimeout: REQUEST_TIMEOUT },
-    (request, response) => {
-      clients.busy(request.socket, response);
-      response.on(
-        'close',
-        clock.after(REQUEST_TIMEOUT, () => response.destroy()),
-      );
-      response.on('error', () => response.destroy());
-      void answer(control, request, response);
-    },
-  );
-  const clients = limitClients(server, MAX_CONNECTIONS, (socket) => socket.destroy());
+  const server = createServer(SERVER_OPTIONS);
+  serveClients(server, { maxClients: MAX_CONNECTIONS }, (request, response) => {
+    response.on(
+      'close',
+      clock.after(SERVER_OPTIONS.requestTimeout, () => response.destroy()),
+    );
+    void answer(control, request, response);
+  });
   let cancel = (): void => {};
   let isLogged = false;
   server.on('error', (error) => {
@@ -73,9 +67,7 @@ async function answer(
 }
 
 function send(response: ServerResponse, status: number, text: string, type = 'text/plain'): void {
-  if (response.destroyed) return;
-  response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(text) });
-  response.end(text);
+  respond(response, status, { 'content-type': type }, text);
 }
 
 function end(server: Server): void {

@@ -38,6 +38,9 @@ export function isLoopback(hostname: string): boolean {
 /** Returns the values of the cookies by name. */
 export function cookiesOf({ cookie = '' }: IncomingHttpHeaders): ReadonlyMap<string, string> {
   return new Map(
-    [...cookie.matchAll(/(?:^|;) *([^=;]+)=([^;]*)/g)].map(([, name = '', value = '']) => [name, value]),
+    [...cookie.matchAll(/(?:^|;) *([^=; ][^=;]*)=([^;]*)/g)].map(([, name = '', value = '']) => [
+      name,
+      value,
+    ]),
   );
 }

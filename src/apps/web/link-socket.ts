@@ -3,10 +3,12 @@
  * users who may run commands on this host can authorize a browser. Only the requester sees a token; it is never stored.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { readBody } from '#src/api/body.ts';
 import type { ControlClient } from '#src/api/client.ts';
 import { ControlError } from '#src/api/client-error.ts';
+import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
 import { ProblemError, problem } from '#src/api/problem.ts';
-import { onlyFields, readBody, textField } from '#src/api/request.ts';
+import { onlyFields, textField } from '#src/api/request.ts';
 import type { SocketFiles } from '#src/api/server.ts';
 import type { Link, LinkRequest } from '#src/api/web-links.ts';
 import { type Host, HostError, type Millis } from '#src/host/ports.ts';
@@ -26,13 +28,15 @@ export interface LinkSocketOptions extends Pick<Host, 'clock' | 'random' | 'log'
   readonly client: ControlClient;
 }
 
+const MAX_CLIENTS = 256;
 const MAX_VALIDITY: Millis = 366 * 86_400_000;
 
 /** Serves until the program exits. Rejects with HostError if another picket-web is running or the socket fails. */
 export async function openLinkSocket(options: LinkSocketOptions): Promise<void> {
   const { socketPath, sockets, log } = options;
   const bound = await sockets.claim(socketPath, 'picket-web');
-  const server = createServer((request, response) => {
+  const server = createServer(SERVER_OPTIONS);
+  serveClients(server, { maxClients: MAX_CLIENTS }, (request, response) => {
     answer(options, request).then(
       (found) => reply(response, 200, found),
       (error: unknown) => {
@@ -100,5 +104,5 @@ async function issue(
 }
 
 function reply(response: ServerResponse, status: number, document: object): void {
-  response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(document));
+  respond(response, status, { 'content-type': 'application/json' }, JSON.stringify(document));
 }

@@ -34,9 +34,9 @@ export function createLiveStreams(watcher: Watcher, live: () => Live, clock: Clo
 
   const show = (): void => {
     if (open.size === 0) return;
-    // The message is built once for all browsers.
-    const text = message(live());
-    for (const [response, { isSuspended }] of open) if (!isSuspended) send(response, text);
+    // The message is built once, so that the backlogs of all browsers share its memory.
+    const data = message(live());
+    for (const [response, { isSuspended }] of open) if (!isSuspended) send(response, data);
   };
 
   async function checkLink([response, stream]: readonly [ServerResponse, Stream]): Promise<void> {
@@ -84,12 +84,12 @@ export function createLiveStreams(watcher: Watcher, live: () => Live, clock: Clo
   };
 }
 
-function send(response: ServerResponse, text: string): void {
+function send(response: ServerResponse, data: Buffer): void {
   if (response.writableEnded) return;
-  response.write(text);
+  response.write(data);
   if (response.writableLength > BACKLOG_LIMIT) response.destroy();
 }
 
-function message(live: Live): string {
-  return `data: ${JSON.stringify(live)}\n\n`;
+function message(live: Live): Buffer {
+  return Buffer.from(`data: ${JSON.stringify(live)}\n\n`);
 }

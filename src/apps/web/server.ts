@@ -4,11 +4,13 @@
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
+import { readBody } from '#src/api/body.ts';
 import { ControlError } from '#src/api/client-error.ts';
-import { limitClients } from '#src/api/client-limit.ts';
+import { respond, SERVER_OPTIONS, serveClients } from '#src/api/http-limits.ts';
 import { type Problem, ProblemError, problem } from '#src/api/problem.ts';
-import { onlyFields, readBody, textField } from '#src/api/request.ts';
+import { onlyFields, textField } from '#src/api/request.ts';
 import { dayAndTime } from '#src/conditions/times.ts';
+import { limitHandshakes } from '#src/host/handshakes.ts';
 import { type Address, type Clock, HostError, type Log, type Millis } from '#src/host/ports.ts';
 import type { DoctorView, SessionView, WhatIfView } from '#src/views/web/model.ts';
 import { richTextOf } from '#src/views/web/rich-text.ts';
@@ -56,18 +58,7 @@ const BODY_LIMIT = 4_096;
 const COMMAND_LIMIT = 256 * 1024;
 /** The page selects its view from these paths. */
 const VIEWS = /^\/(?:(?:services|nodes)(?:\/[^/]+)?|storage|fencing|events|what-if)$/;
-const SECOND: Millis = 1_000;
-/** Time limit for a client to read a response. */
-const RESPONSE_TIMEOUT: Millis = 30 * SECOND;
-
-/** Limits for receiving a request. */
-const REQUEST_LIMITS = {
-  headersTimeout: 10 * SECOND,
-  requestTimeout: 20 * SECOND,
-  keepAliveTimeout: 5 * SECOND,
-  connectionsCheckingInterval: 2 * SECOND,
-  maxHeaderSize: 16 * 1024,
-};
+const HANDSHAKE_TIMEOUT: Millis = 10_000;
 
 /** The page may load files from this server only, cannot be framed, and sends no referrer. */
 const HEADERS: Readonly<Record<string, string>> = {
@@ -83,19 +74,13 @@ const HEADERS: Readonly<Record<string, string>> = {
 /** Serves until closed. Rejects with HostError if the address cannot be bound. */
 export async function serveWeb(options: WebOptions): Promise<WebServer> {
   const { tls, address } = options;
-  const listener = (request: IncomingMessage, response: ServerResponse): void => {
-    places.busy(request.socket, response);
-    void answer(options, request, response);
-  };
-  const server: Server =
-    tls === undefined
-      ? createServer(REQUEST_LIMITS, listener)
-      : createTlsServer({ ...REQUEST_LIMITS, ...tls, handshakeTimeout: 10 * SECOND }, listener);
-  const places = limitClients(
+  const secure = tls && createTlsServer({ ...SERVER_OPTIONS, ...tls, handshakeTimeout: HANDSHAKE_TIMEOUT });
+  if (secure !== undefined) limitHandshakes(secure);
+  const server: Server = secure ?? createServer(SERVER_OPTIONS);
+  serveClients(
     server,
-    MAX_CLIENTS,
-    (socket) => socket.destroy(),
-    tls === undefined ? 'connection' : 'secureConnection',
+    { maxClients: MAX_CLIENTS, isTls: secure !== undefined },
+    (request, response) => void answer(options, request, response),
   );
   server.on('clientError', (_error, socket) => socket.destroy());
   await listen(server, address);
@@ -124,14 +109,11 @@ async function answer(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  response.on('error', () => response.destroy());
   for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
   try {
     await dispatch(options, request, response);
   } catch (error) {
     if (response.headersSent || response.destroyed || request.readableAborted) return;
-    // The rest of the request will not be read, so the connection cannot be reused.
-    if (!request.complete) response.setHeader('connection', 'close');
     const document = problemOf(error);
     if (document === undefined) {
       // The URL is not logged because it is untrusted input.
@@ -187,7 +169,7 @@ async function dispatch(
       return send(response, await options.whatIf());
     case 'POST /orders': {
       const pass = await sessions.operator(headers);
-      const body = await readBody(request, COMMAND_LIMIT);
+      const body = await readBody(request, { limit: COMMAND_LIMIT });
       onlyFields(body, ['words', 'services', 'answer', 'digest']);
       const question = await commandHandler.give({
         args: listField(body, 'words'),
@@ -201,7 +183,7 @@ async function dispatch(
     }
     case 'POST /orders/cancel': {
       await sessions.operator(headers);
-      const body = await readBody(request, BODY_LIMIT);
+      const body = await readBody(request, { limit: BODY_LIMIT });
       onlyFields(body, ['id']);
       commandHandler.cancel(Number(textField(body, 'id')));
       return send(response, {});
@@ -217,7 +199,7 @@ async function openSession(
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
-  const body = await readBody(request, BODY_LIMIT);
+  const body = await readBody(request, { limit: BODY_LIMIT });
   onlyFields(body, ['token']);
   const { pass, cookies } = await sessions.open(textField(body, 'token') ?? '', request.headers);
   response.setHeader('set-cookie', cookies);
@@ -247,14 +229,10 @@ function listField(body: Readonly<Record<string, unknown>>, name: string): reado
 }
 
 function sendFile(request: IncomingMessage, response: ServerResponse, { type, data, tag }: PageFile): void {
-  response.setTimeout(RESPONSE_TIMEOUT, () => response.destroy());
   response.setHeader('etag', tag);
   response.setHeader('cache-control', 'no-cache');
   if (request.headers['if-none-match'] === tag) response.writeHead(304).end();
-  else
-    response
-      .writeHead(200, { 'content-type': type, 'content-length': data.length })
-      .end(request.method === 'HEAD' ? undefined : data);
+  else respond(response, 200, { 'content-type': type }, data);
 }
 
 function send(response: ServerResponse, document: object): void {
@@ -269,9 +247,5 @@ function sendProblem(response: ServerResponse, document: Problem): void {
 }
 
 function write(response: ServerResponse, status: number, type: string, document: object): void {
-  const data = Buffer.from(JSON.stringify(document));
-  response.setTimeout(RESPONSE_TIMEOUT, () => response.destroy());
-  response
-    .writeHead(status, { 'content-type': type, 'content-length': data.length, 'cache-control': 'no-store' })
-    .end(data);
+  respond(response, status, { 'content-type': type, 'cache-control': 'no-store' }, JSON.stringify(document));
 }

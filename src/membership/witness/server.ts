@@ -100,10 +100,7 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
     return vouching?.nodes.includes(node) === true && sameEpoch(vouching.epoch, epoch);
   }
 
-  async function handle(packet: Uint8Array): Promise<Uint8Array | undefined> {
-    const plain = requests.open(packet);
-    const request = plain === undefined ? undefined : decodeWitnessRequest(plain);
-    if (request === undefined) return undefined;
+  async function handle(request: WitnessRequest): Promise<Uint8Array | undefined> {
     const { node, incarnation, sequence } = request;
     const known = request.witness === name();
     if (known && isReplayed(request)) return undefined;
@@ -126,11 +123,14 @@ export function createWitnessServer({ clock, random, log, ...deps }: WitnessServ
 
   return {
     answer(packet) {
-      if (waiting >= MAX_WAITING) return Promise.resolve(undefined);
+      // Only authenticated requests are queued, so that other datagrams use no memory and displace no request.
+      const plain = requests.open(packet);
+      const request = plain === undefined ? undefined : decodeWitnessRequest(plain);
+      if (request === undefined || waiting >= MAX_WAITING) return Promise.resolve(undefined);
       waiting++;
       return enqueue(() => {
         waiting--;
-        return handle(packet);
+        return handle(request);
       });
     },
     get holder() {

@@ -79,8 +79,12 @@ export function frame(message: Batch | ToCore): Uint8Array {
 export function readFrames<Message>(receive: (message: Message) => void): (bytes: Uint8Array) => void {
   let chunks: Uint8Array[] = [];
   let missing = HEADER_BYTES;
-  const lengthOf = (bytes: Buffer): number =>
-    bytes.length < HEADER_BYTES ? HEADER_BYTES : bytes.readUInt32BE();
+  function lengthOf(bytes: Buffer): number {
+    const length = bytes.length < HEADER_BYTES ? HEADER_BYTES : bytes.readUInt32BE();
+    if (length > HEADER_BYTES + MESSAGE_LIMIT_BYTES)
+      throw new RangeError(`a message of ${length} bytes is too large`);
+    return length;
+  }
   return (chunk) => {
     chunks.push(chunk);
     missing -= chunk.length;
